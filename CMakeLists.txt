@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(moldau VERSION 0.1.0 LANGUAGES CXX C)
+project(moldau VERSION 0.2.0 LANGUAGES CXX C)
 
 if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   message(FATAL_ERROR "Moldau builds with clang-19: g++ 12 destroys objects twice in coroutine calls "
@@ -14,6 +14,7 @@ include(unity)
 include(modules)
 include(protocol)
 enable_testing()
+configure_file(cmake/version.h.in generated/base/version.h)
 
 add_subdirectory(src)
 foreach(folder sim tests bench)

@@ -1,4 +1,14 @@
 # Libraries of Debian 12 that Moldau stands on. `./dev` installs what is missing.
+set(MOLDAU_STATIC_LIBRARIES "" CACHE PATH
+    "Link everything but the C library statically; packaging/static_libraries made this folder")
+if(MOLDAU_STATIC_LIBRARIES)
+  set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
+  set(CMAKE_LIBRARY_PATH ${MOLDAU_STATIC_LIBRARIES})
+  set(Boost_USE_STATIC_LIBS ON)
+  set(CMAKE_SKIP_RPATH ON)
+  add_link_options(-static-libstdc++ -static-libgcc -Wl,--icf=safe)
+endif()
+
 find_package(Threads REQUIRED)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
@@ -23,4 +33,13 @@ moldau_system_library(moldau_lz4 lz4frame.h lz4)
 moldau_system_library(moldau_snappy snappy.h snappy)
 moldau_system_library(moldau_re2 re2/re2.h re2)
 moldau_system_library(moldau_xxhash xxhash.h xxhash)
-moldau_system_library(moldau_rdkafka librdkafka/rdkafka.h rdkafka)
+
+# The headers and their settings stay as they are, so that the compiler cache of the release build serves this one too.
+if(MOLDAU_STATIC_LIBRARIES)
+  foreach(library fmt::fmt=fmt spdlog::spdlog=spdlog prometheus-cpp::core=prometheus-cpp-core)
+    string(REPLACE "=" ";" library ${library})
+    list(GET library 0 target)
+    list(GET library 1 name)
+    set_target_properties(${target} PROPERTIES IMPORTED_LOCATION_NONE ${MOLDAU_STATIC_LIBRARIES}/lib${name}.a)
+  endforeach()
+endif()

@@ -17,7 +17,7 @@ target_link_libraries(moldau_mutated PUBLIC moldau_server)
 moldau_precompile(moldau_mutated moldau_base)
 
 foreach(program simulate moldau check_vectors base_test protocol_test runtime_test storage_test client_test raft_test
-                metadata_test controller_test replication_test groups_test transactions_test quorum_test replicas_test
+                metadata_test controller_test replication_test groups_test transactions_test share_test quorum_test replicas_test
                 coordinators_test broker_test server_test)
   if(TARGET ${program})
     add_executable(${program}_mutants EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${program}>)

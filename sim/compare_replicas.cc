@@ -8,6 +8,7 @@
 #include "protocol/record_batch.h"
 #include "protocol/topic_name.h"
 #include "recorded_calls.h"
+#include "replicas/other_replica.h"
 
 namespace moldau::sim {
 
@@ -36,7 +37,7 @@ struct Asked {
 // Adds what the broker has from an offset on. Returns where to go on, or why that failed.
 task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica, Asked asked) {
   FetchRequest request;
-  request.replica_id = -1;
+  request.replica_id = request.replica_state.replica_id = replicas::debugging_consumer_id;
   request.max_bytes = 1 << 20;
   request.session_epoch = -1;  // no session
   // Compaction removes the records of aborted transactions, so they must not count.

@@ -42,6 +42,7 @@ void Faults::repeat(int64_t every_us, std::function<void()> fault) {
 }
 
 void Faults::schedule(int64_t end_us) {
+  begin_us_ = world_.now_us();
   end_us_ = end_us;
   world_.wire().faults.reset = plan_.segment_reset;
   for (Server* broker : targets_.brokers) {
@@ -129,6 +130,10 @@ void Faults::replace_disk() {
 
 // What was confirmed is on the disks of two brokers at least.
 void Faults::black_out() {
+  // Before a replica has made its log, its broker cannot say after a power cut that it has kept all records. If another
+  // broker loses its disk at the same time, partitions stay without a leader.
+  constexpr int64_t until_logs_are_there_us = 1'000'000;
+  if (world_.now_us() < begin_us_ + until_logs_are_there_us) return;
   Server& victim = pick_broker();
   if (!unclean_ends_.permit_all(targets_.brokers, victim)) return;
   for (const Server* server : targets_.brokers) world_.crash(server->machine);

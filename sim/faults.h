@@ -54,6 +54,7 @@ class Faults {
   runtime::simulated::World& world_;
   Targets targets_;
   UncleanEnds unclean_ends_;
+  int64_t begin_us_ = 0;
   int64_t end_us_ = 0;
 };
 

@@ -19,6 +19,7 @@ namespace {
 
 using State = Workload::State;
 using Ends = std::map<client::TopicPartition, int64_t>;
+constexpr int64_t producer_id_expiration_ms = 86'400'000;          // the default of producer.id.expiration.ms
 using Producers = std::map<int64_t, std::pair<int32_t, int32_t>>;  // as in State
 
 task<bool> find(Cluster& cluster, const Workload& workload, int64_t which, Ends& into) {
@@ -116,9 +117,12 @@ task<bool> read_producers(Cluster& cluster, State& state) {
     if (!reply || reply->message.topics.empty()) co_return false;
     for (const auto& partition : reply->message.topics.front().partitions) {
       if (partition.error_code != protocol::ErrorCode::none) co_return false;
-      for (const auto& producer : partition.active_producers)
+      for (const auto& producer : partition.active_producers) {
+        // A restart forgets producers that, by a clock that was behind, have been silent for long.
+        if (producer.last_timestamp < cluster.environment().wall_clock_ms() - producer_id_expiration_ms) continue;
         state.producers[partition_name(partition.partition_index)][producer.producer_id] = {producer.producer_epoch,
                                                                                             producer.last_sequence};
+      }
     }
   }
   co_return true;

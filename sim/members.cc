@@ -81,12 +81,13 @@ task<void> join_and_consume(runtime::Environment& environment, Workload& workloa
       if (member.generation() >= 0 && random.chance(0.3))
         late_commits.spawn(commit_late(environment, workload, reader, member.self(), random.between(0, 1000)));
       const int64_t asked_us = Shard::current().now_us();
+      const client::CommittingMember before = member.self();
       const auto joined = co_await member.join();
       if (!joined) {
         judge(workload, "a joining member", joined.error());
         // The next generation may have started although its response was lost. This commit must then be refused.
-        if (member.generation() >= 0 && random.chance(0.5))
-          (void)co_await commit(cluster, workload, reader, member.self());
+        // (With what it knows of the next generation, the member would commit partitions that are not its own.)
+        if (before.generation >= 0 && random.chance(0.5)) (void)co_await commit(cluster, workload, reader, before);
         break;
       }
       note_membership(workload, reader, instance_id.empty() ? member.member_id() : instance_id, member.generation(),

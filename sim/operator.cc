@@ -18,6 +18,8 @@ namespace {
 
 constexpr int32_t timeout_ms = 5000;
 constexpr int8_t preferred_election = 0;
+// For so long a broker repeats a request to the controllers, also if its client has given up.
+constexpr int64_t broker_patience_ms = 31'000;
 
 client::TopicPartition pick_partition(const Workload& workload, Random& random) {
   const bool is_of_groups = random.chance(0.3);
@@ -93,6 +95,7 @@ task<void> operate(runtime::Environment& environment, Workload& workload, int64_
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
   bool is_done = false;
+  int64_t settled_ms = 0;  // from then on, nothing that was asked before changes anything
   while (!is_done) {
     Cluster cluster(environment, cluster_options(workload));
     bool is_connected = true;
@@ -106,10 +109,15 @@ task<void> operate(runtime::Environment& environment, Workload& workload, int64_
         if (random.chance(0.2)) replicas.reset();
         const auto error = co_await reassign(cluster, workload, partition, std::move(replicas));
         is_connected = error.has_value();
+        if (!is_connected) settled_ms = runtime::Shard::current().now_ms() + broker_patience_ms;
         if (error == ErrorCode::none) ++workload.moves;
       }
     }
-    if (workload.draining) is_done = co_await spread_all(cluster, workload);
+    if (workload.draining) {
+      const int64_t wait_ms = settled_ms - runtime::Shard::current().now_ms();
+      if (wait_ms > 0) co_await runtime::sleep_ms(wait_ms);
+      is_done = co_await spread_all(cluster, workload);
+    }
     co_await cluster.close();
     co_await runtime::sleep_ms(100);
   }

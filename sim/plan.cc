@@ -26,6 +26,18 @@ static void choose_group_protocol(Plan& plan, Random& random) {
   if (plan.members > 0 && random.chance(0.5)) plan.group_protocol = random.chance(0.5) ? consumer : mixed;
 }
 
+// As few, for the same reason, and last of all.
+static void add_share_group(Plan& plan, Random& random) {
+  if (!random.chance(0.25)) return;
+  plan.share_workers = static_cast<int>(1 + random.below(3));
+  if (random.chance(0.5)) plan.share_keys = static_cast<int>(8 + random.below(20));
+}
+
+// Not where clocks jump: a record would come at the time that its leader takes it for.
+static void add_delayed_records(Plan& plan, Random& random) {
+  plan.has_delayed_records = random.chance(0.3) && plan.clock_jump_every_us == 0 && plan.clock_leap_every_us == 0;
+}
+
 std::string Plan::to_string() const {
   std::string text = fmt::format(
       "{} shards, {} partitions, {} producers{}, {} consumers{}, {} members ({} static), {} s, rolling after {} ms, "
@@ -47,6 +59,8 @@ std::string Plan::to_string() const {
   if (has_transactions())
     text += fmt::format("; {} writers with {} transactional ids and {} processors{}", writers, transactional_ids,
                         processors, old_transactions ? ", transaction.version 0" : "");
+  if (share_workers > 0) text += fmt::format("; {} workers that share records, {} keys", share_workers, share_keys);
+  if (has_delayed_records) text += "; delayed records";
   if (cluster)
     text += fmt::format(
         "; cluster{}{} with sessions of {} ms, lag up to {} ms, leaders balanced every {} s; every (ms) cut {} slow "
@@ -109,6 +123,8 @@ Plan draw_plan(uint64_t seed) {
   plan.written_back = random.chance(0.3) ? 0.2 : 0;
   add_transactions(plan, random);
   choose_group_protocol(plan, random);
+  add_share_group(plan, random);
+  add_delayed_records(plan, random);
   return plan;
 }
 
@@ -159,6 +175,8 @@ Plan draw_cluster_plan(uint64_t seed) {
   choose_group_protocol(plan, random);
   cluster.has_equal_nodes = random.chance(0.5);
   if (plan.durable_acks) cluster.blackout_every_us = every(0.7, 2000, 6000);
+  add_share_group(plan, random);
+  add_delayed_records(plan, random);
   return plan;
 }
 

@@ -37,7 +37,10 @@ struct Plan {
   int writers = 0;                // of transactions
   int transactional_ids = 1;      // that the writers share
   int processors = 0;             // that read the topic and write to another in transactions, one at a time
+  int share_workers = 0;          // of a share group
+  int share_keys = 0;             // in whose order they get records; 0: in any
   bool old_transactions = false;  // transaction.version 0 instead of 2
+  bool has_delayed_records = false;
   // Which protocol the members use. If each chooses at its start, the group changes its own again and again.
   enum class GroupProtocol : uint8_t { classic, consumer, mixed };
   GroupProtocol group_protocol = GroupProtocol::classic;

@@ -63,7 +63,7 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
       };
       const auto queued = co_await producer.send({.topic = topic_name,
                                                   .partition = partition,
-                                                  .key = {},
+                                                  .key = key_for(workload, value),
                                                   .value = bytes_of(value, size),
                                                   .headers = {},
                                                   .timestamp_ms = timestamp_ms},

@@ -48,12 +48,15 @@ class Scenario {
                   .wraps_sequences = plan_.wraps_sequences,
                   .isolation =
                       plan_.reads_committed ? client::Isolation::read_committed : client::Isolation::read_uncommitted,
+                  .has_delayed_topic = plan_.has_delayed_records,
                   .removes_records = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0,
                   .disks_lose_sectors = plan_.cluster && plan_.cluster->blackout_every_us > 0,
                   .history = {}} {
     workload_.history.retention_ms = plan_.retention_ms;
     workload_.history.retention_bytes = plan_.retention_bytes;
     workload_.history.has_transactions = plan_.has_transactions();
+    workload_.history.has_share_group = plan_.share_workers > 0;
+    workload_.history.share_keys = plan_.share_keys;
     if (plan_.cluster) workload_.history.stale_us = plan_.cluster->session_timeout_ms * 1000 + second_us;
     add_servers();
     if (options.trace) {
@@ -159,6 +162,14 @@ class Scenario {
           },
           true);
     }
+    for (int i = 0; i < plan_.share_workers; ++i)
+      clients_.add(fmt::format("10.0.2.{}", 230 + i),
+                   [this](Environment& environment) { return work(environment, workload_, world_.random().next()); });
+    if (plan_.has_delayed_records) {
+      add_producer(
+          [this](Environment& environment) { return write_delayed(environment, workload_, world_.random().next()); });
+      clients_.add("10.0.2.240", [this](Environment& environment) { return read_delayed(environment, workload_); });
+    }
     if (plan_.move_every_us > 0)
       clients_.add("10.0.2.250", [this](Environment& environment) {
         return move_partitions(environment, workload_, plan_.move_every_us / 1000, world_.random().next());
@@ -189,6 +200,12 @@ class Scenario {
     std::string behind;
     if (!world_.run_until([&] { return (behind = find_behind(goals)).empty(); }, patience_us))
       result_.faults.push_back("a consumer did not catch up within two minutes after the last fault: " + behind);
+    if (plan_.share_workers > 0) {
+      await("10.0.3.6", "the share group is not done", await_share_group);
+      for (int i = 0; i < plan_.partitions; ++i) workload_.history.shared_partitions.insert(partition_name(i));
+    }
+    if (!world_.run_until([&] { return (behind = find_late(workload_)).empty(); }, patience_us))
+      result_.faults.push_back("two minutes after the last fault: " + behind);
     workload_.stopping = true;
     clients_.let_end();
     if (!world_.run_until([this] { return !clients_.is_any_running(); }, patience_us))

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "base/log.h"
+#include "checker/history.h"
 #include "server/node.h"
 
 namespace moldau::sim {
@@ -25,10 +26,12 @@ std::string broker_properties(const Plan& plan) {
       "group.consumer.min.session.timeout.ms=500\ngroup.consumer.session.timeout.ms=1500\n"
       "group.consumer.min.heartbeat.interval.ms=100\ngroup.consumer.heartbeat.interval.ms=300\n"
       "group.consumer.assignment.interval.ms=100\n"
-      "transaction.state.log.num.partitions=2\n"
+      "transaction.state.log.num.partitions=2\nshare.coordinator.state.topic.num.partitions=2\n"
+      "group.share.min.record.lock.duration.ms={}\ngroup.share.record.lock.duration.ms={}\n"
+      "group.share.delivery.count.limit={}\n"
       "transaction.abort.timed.out.transaction.cleanup.interval.ms=500\n",
       plan.move_every_us > 0 ? fmt::format("{}", fmt::join(log_directories, ",")) : log_directories[0],
-      offsets_partitions, plan.checkpoint_ms);
+      offsets_partitions, plan.checkpoint_ms, share_lock_ms, share_lock_ms, share_delivery_limit);
 }
 
 std::string lone_node_properties(const Plan& plan, int id) {

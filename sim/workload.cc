@@ -98,6 +98,13 @@ task<bool> use_old_transactions(Cluster& cluster) {
 
 }  // namespace
 
+std::optional<Bytes> key_for(Workload& workload, Value value) {
+  if (workload.history.share_keys == 0 || value % 8 == 0) return std::nullopt;
+  const int key = static_cast<int>(value % static_cast<Value>(workload.history.share_keys));
+  workload.history.keys[value] = key;
+  return Bytes(1, static_cast<std::byte>(key));
+}
+
 task<void> prepare_cluster(runtime::Environment& environment, Workload& workload) {
   while (!workload.topic_exists) {
     Cluster cluster(environment, cluster_options(workload));
@@ -105,7 +112,11 @@ task<void> prepare_cluster(runtime::Environment& environment, Workload& workload
                             (!workload.has_derived_topic ||
                              co_await make_topic(cluster, workload, derived_topic_name,
                                                  {{"message.timestamp.after.max.ms", "9223372036854775807"}})) &&
-                            co_await make_topic(cluster, workload, topic_name, workload.topic_configs);
+                            (!workload.has_delayed_topic ||
+                             co_await make_topic(cluster, workload, delayed_topic_name,
+                                                 {{"moldau.delivery.delay.ms", "0"}, {"segment.ms", "1000"}})) &&
+                            co_await make_topic(cluster, workload, topic_name, workload.topic_configs) &&
+                            (!workload.history.has_share_group || co_await prepare_share_group(cluster, workload));
     co_await cluster.close();
     co_await runtime::sleep_ms(200);
   }

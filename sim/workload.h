@@ -27,6 +27,14 @@ namespace moldau::sim {
 inline constexpr const char* topic_name = "t";
 inline constexpr const char* derived_topic_name = "derived";  // of the processors; without retention
 
+inline constexpr const char* delayed_topic_name = "delayed";
+
+struct DelayedRecord {
+  int64_t due_ms = 0;
+  bool is_acknowledged = false;
+  bool has_come = false;
+};
+
 struct Workload {
   runtime::simulated::World& world;
   std::vector<const Server*> brokers;  // by id, beginning with 1
@@ -36,6 +44,7 @@ struct Workload {
   bool has_old_transactions = false;  // transaction.version is 0
   bool wraps_sequences = false;       // producers start with sequence numbers just below the maximum
   client::Isolation isolation = client::Isolation::read_uncommitted;
+  bool has_delayed_topic = false;
   bool removes_records = false;     // retention is on
   bool disks_lose_sectors = false;  // readers are told, until the records are repaired
 
@@ -52,6 +61,8 @@ struct Workload {
   int next_process = 0;
   size_t moves = 0;                                                           // started
   std::map<std::pair<std::string, Partition>, int64_t> acknowledged_commits;  // the highest, by group and partition
+  std::map<Value, DelayedRecord> delayed;
+  int64_t next_delayed_offset = 0;  // of their reader
   // Errors that a correct client must never get, such as a refused sequence number. Each one is a fault.
   std::vector<std::string> surprises;
 
@@ -74,6 +85,8 @@ struct Workload {
 [[nodiscard]] inline Partition partition_name(int partition) { return partition_name(topic_partition(partition)); }
 // Those of both topics.
 [[nodiscard]] std::vector<client::TopicPartition> all_partitions(const Workload& workload);
+// The key of a record that has this value, if the share group reads in the order of keys.
+[[nodiscard]] std::optional<Bytes> key_for(Workload& workload, Value value);
 [[nodiscard]] client::ClusterOptions cluster_options(const Workload& workload);
 // Adds `error` to `surprises` if a correct client must never get it.
 void judge(Workload& workload, const char* what, const client::Error& error);
@@ -91,6 +104,17 @@ runtime::task<void> join_and_consume(runtime::Environment& environment, Workload
 // The same with the protocol of KIP-848.
 runtime::task<void> join_consumer_group(runtime::Environment& environment, Workload& workload, std::string group,
                                         std::string instance_id, uint64_t seed);
+// Of the share group, if there is one.
+[[nodiscard]] runtime::task<bool> prepare_share_group(client::Cluster& cluster, const Workload& workload);
+runtime::task<void> work(runtime::Environment& environment, Workload& workload, uint64_t seed);
+// Waits until the group is done with all records. `problem`: see compare_replicas().
+runtime::task<void> await_share_group(runtime::Environment& environment, const Workload& workload,
+                                      std::string& problem);
+// The writer and the reader of the topic whose records have delivery times.
+runtime::task<void> write_delayed(runtime::Environment& environment, Workload& workload, uint64_t seed);
+runtime::task<void> read_delayed(runtime::Environment& environment, Workload& workload);
+// Describes an acknowledged record of this topic that the reader has not got. Returns an empty string if there is none.
+[[nodiscard]] std::string find_late(const Workload& workload);
 // Moves a random partition every `every_ms` on average.
 runtime::task<void> move_partitions(runtime::Environment& environment, Workload& workload, int64_t every_ms,
                                     uint64_t seed);

@@ -7,33 +7,42 @@ moldau_module(protocol LIBRARIES moldau_base ZLIB::ZLIB moldau_zstd moldau_lz4 m
                        SOURCES ${moldau_message_sources} EXCLUDE "/protocol/json/")
 moldau_protocol_json()
 moldau_module(runtime LIBRARIES moldau_base Threads::Threads)
+moldau_module(sasl LIBRARIES moldau_base moldau_re2 OpenSSL::Crypto Boost::json)
+moldau_module(tls LIBRARIES moldau_runtime OpenSSL::SSL)
+moldau_module(oauth LIBRARIES moldau_tls moldau_sasl)
 moldau_module(storage LONG_TESTS LIBRARIES moldau_protocol moldau_runtime)
-moldau_module(client LIBRARIES moldau_protocol moldau_runtime)
+moldau_module(client LIBRARIES moldau_protocol moldau_oauth moldau_tls)
 moldau_module(raft LIBRARIES moldau_protocol moldau_xxhash)
 moldau_module(metadata LIBRARIES moldau_protocol moldau_re2)
 include(configs)
-moldau_module(controller LIBRARIES moldau_metadata)
+moldau_module(quotas LIBRARIES moldau_metadata)
+moldau_module(controller LIBRARIES moldau_quotas moldau_sasl)
 moldau_module(replication LONG_TESTS LIBRARIES moldau_protocol)
 moldau_module(groups LIBRARIES moldau_metadata moldau_re2 moldau_xxhash)
 moldau_module(transactions LIBRARIES moldau_protocol)
-moldau_module(security LIBRARIES moldau_metadata)
+moldau_module(share LIBRARIES moldau_protocol)
+moldau_module(delivery LIBRARIES moldau_protocol)
+moldau_module(security LIBRARIES moldau_metadata moldau_sasl)
 moldau_module(telemetry LIBRARIES moldau_metadata)
 include(access)
 # These folders' tests have a whole node around their code (server/node_for_test.h).
 set(moldau_node_for_test moldau_server moldau_protocol_json)
 moldau_module(quorum LIBRARIES moldau_storage moldau_client moldau_raft moldau_controller moldau_security
                      TEST_LIBRARIES ${moldau_node_for_test})
-moldau_module(replicas LIBRARIES moldau_quorum moldau_replication TEST_LIBRARIES ${moldau_node_for_test})
-moldau_module(coordinators LIBRARIES moldau_replicas moldau_groups moldau_transactions
+moldau_module(replicas LIBRARIES moldau_quorum moldau_replication moldau_delivery TEST_LIBRARIES ${moldau_node_for_test})
+moldau_module(coordinators LIBRARIES moldau_replicas moldau_groups moldau_transactions moldau_share
                            TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(broker LIBRARIES moldau_coordinators moldau_telemetry moldau_re2 TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(server LIBRARIES moldau_broker TEST_LIBRARIES moldau_protocol_json)
 moldau_module(admin LIBRARIES moldau_broker prometheus-cpp::core)
 # A sanitizer's build has no use for the command line's clients, which are many sources and read what the layers below checked.
+moldau_module(doctor NOT_SANITIZED LIBRARIES moldau_client moldau_groups moldau_re2)
 moldau_module(cli NOT_SANITIZED
-                  LIBRARIES moldau_server moldau_admin moldau_client moldau_record_json CLI11::CLI11 moldau_rdkafka
+                  LIBRARIES moldau_server moldau_admin moldau_client moldau_doctor moldau_record_json CLI11::CLI11
                             Boost::json
                   EXCLUDE "/cli/main\\.cc$")
+
+include(page)
 
 add_executable(moldau cli/main.cc)
 target_link_libraries(moldau PRIVATE moldau_cli)

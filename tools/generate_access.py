@@ -97,7 +97,7 @@ def header(lines: list[tuple[tables.Api, list[Check]]]) -> str:
 
 
 def main(schema: Path, out: Path) -> None:
-    messages = [parse_message(path) for path in sorted(schema.glob("*/*_request.message"))]
+    messages = [parse_message(path) for kind in ("request", "response") for path in sorted(schema.glob(f"*/*_{kind}.message"))]
     text = header(parse(schema / "access.table", tables.parse_apis(schema / "apis.table", messages)))
     out.parent.mkdir(parents=True, exist_ok=True)
     if not out.exists() or out.read_text() != text:

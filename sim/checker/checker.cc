@@ -56,6 +56,14 @@ std::string_view name_of(Anomaly anomaly) {
       return "processed twice";
     case Anomaly::never_processed:
       return "never processed";
+    case Anomaly::delivered_again:
+      return "delivered again";
+    case Anomaly::locked_twice:
+      return "locked twice";
+    case Anomaly::never_done:
+      return "never done";
+    case Anomaly::overtaken:
+      return "overtaken";
   }
   return "?";
 }
@@ -74,6 +82,7 @@ std::vector<Finding> check(const History& history, size_t limit) {
   check_retention(history, observed, findings);
   check_transactions(history, observed, findings);
   check_processing(history, findings);
+  check_share_group(history, findings);
   return findings.take();
 }
 

@@ -39,6 +39,10 @@ enum class Anomaly : uint8_t {
   torn_transaction,        // a part of an operation took effect, and another part did not
   processed_twice,         // a group made two values from the same one
   never_processed,         // a group's committed offset passed a value from which it had made nothing
+  delivered_again,         // a share group got a record that was done
+  locked_twice,            // two members of a share group had a lock on the same record
+  never_done,              // a share group passed a record that no member had accepted or rejected
+  overtaken,               // a share group got a record before an earlier one with its key was done
 };
 
 [[nodiscard]] std::string_view name_of(Anomaly anomaly);

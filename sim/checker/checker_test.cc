@@ -469,6 +469,38 @@ History random_history(uint64_t seed, int writes) {
   return history;
 }
 
+// The records of the valid history, of which 101 and 102 have the same key: each is delivered and accepted in turn.
+History shared() {
+  History history = good();
+  history.has_share_group = true;
+  history.share_keys = 1;
+  history.keys = {{101, 0}, {102, 0}};
+  history.shared_partitions = {p};
+  int64_t now_us = 100;
+  for (const Read& record : history.final_reads[0].read) {
+    history.share_deliveries.push_back({p, record.offset, record.value, 1, "a", now_us, now_us + 5, now_us + 10});
+    history.share_answers.push_back({p, record.offset, true, now_us + 10, now_us + 15});
+    now_us += 20;
+  }
+  return history;
+}
+
+TEST(Checker, judges_what_a_share_group_got) {
+  EXPECT_TRUE(check(shared()).empty());
+  History history = shared();
+  history.share_deliveries.push_back({p, 0, 101, 2, "b", 120, 125, 130});
+  EXPECT_EQ(kinds(history), std::vector{Anomaly::delivered_again});
+  history = shared();
+  history.share_deliveries.push_back({p, 0, 101, 1, "b", 106, 108, 130});
+  EXPECT_EQ(kinds(history), std::vector{Anomaly::locked_twice});
+  history = shared();
+  history.share_answers.erase(history.share_answers.begin() + 1);
+  EXPECT_EQ(kinds(history), std::vector{Anomaly::never_done});
+  history = shared();
+  history.share_deliveries.push_back({p, 3, 102, 1, "b", 101, 104, 104});
+  EXPECT_EQ(kinds(history), std::vector{Anomaly::overtaken});
+}
+
 TEST(Checker, accepts_random_valid_histories_and_finds_a_fault_planted_in_each) {
   for (uint64_t seed = 0; seed < 300; ++seed) {
     const History right = random_history(seed, 60);

@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 
@@ -9,13 +11,16 @@ namespace {
 
 // Returns what is wrong with `told`, if anything is. It is right if some commit of this offset may have succeeded, and
 // no later commit had certainly replaced it `stale_us` before the request was sent.
-std::optional<Anomaly> judge(const CommittedOffset& told, const std::vector<const Commit*>& commits, int64_t stale_us) {
+std::optional<Anomaly> judge(const CommittedOffset& told, const std::vector<const Commit*>& commits, int64_t stale_us,
+                             const Commit*& instead) {
   auto wrong = Anomaly::committed_invented;
   const auto replaced = [&](int64_t completed_us) {
-    return std::ranges::any_of(commits, [&](const Commit* other) {
+    const auto found = std::ranges::find_if(commits, [&](const Commit* other) {
       return other->outcome == Outcome::ok && other->invoked_us > completed_us &&
              other->completed_us < told.invoked_us - stale_us;
     });
+    if (found != commits.end()) instead = *found;
+    return found != commits.end();
   };
   for (const Commit* commit : commits) {
     if (commit->offset != told.offset || commit->invoked_us > told.completed_us) continue;
@@ -93,9 +98,13 @@ void check_commits(const History& history, Findings& findings) {
   static const std::vector<const Commit*> none;
   for (const CommittedOffset& told : history.committed) {
     const auto group = groups.find({told.group, told.partition});
-    if (const auto wrong = judge(told, group == groups.end() ? none : group->second, history.stale_us))
-      findings.add(*wrong, "group {}: the coordinator returned offset {} of {} at {} us", told.group, told.offset,
-                   told.partition, told.completed_us);
+    const Commit* instead = nullptr;
+    if (const auto wrong = judge(told, group == groups.end() ? none : group->second, history.stale_us, instead))
+      findings.add(*wrong, "group {}: the coordinator returned offset {} of {} at {} us{}", told.group, told.offset,
+                   told.partition, told.completed_us,
+                   instead == nullptr
+                       ? ""
+                       : fmt::format(", after a commit of {} at {} us", instead->offset, instead->completed_us));
   }
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -115,6 +116,29 @@ struct CommittedOffset {
   int64_t offset = -1;  // -1: none
 };
 
+inline constexpr int64_t share_lock_ms = 1000;
+inline constexpr int share_delivery_limit = 10;
+
+// A member of the share group got a record.
+struct ShareDelivery {
+  Partition partition;
+  int64_t offset = 0;
+  Value value = 0;
+  int delivery_count = 0;
+  std::string member;
+  int64_t asked_us = 0;
+  int64_t got_us = 0;
+  int64_t held_until_us = 0;  // it had the lock until then at least, unless the partition's leader changed
+};
+// It said what became of the record.
+struct ShareAnswer {
+  Partition partition;
+  int64_t offset = 0;
+  bool ends = true;  // accepted or rejected, not released
+  int64_t invoked_us = 0;
+  int64_t stored_us = INT64_MAX;  // when it learned that the answer was stored
+};
+
 struct History {
   std::vector<Operation> operations;
   std::vector<Watermarks> watermarks;
@@ -125,6 +149,12 @@ struct History {
   std::vector<Membership> memberships;
   // Groups in which members go from epoch to epoch one by one, and that may begin anew with epoch 1.
   std::set<std::string> groups_with_epochs;
+  bool has_share_group = false;
+  std::vector<ShareDelivery> share_deliveries;
+  std::vector<ShareAnswer> share_answers;
+  std::set<Partition> shared_partitions;  // that the share group has read to the end
+  int share_keys = 0;                     // the share group reads in the order of so many keys; 0: in any order
+  std::map<Value, int> keys;              // of the records that have one
   // The clients use transactions and read committed data.
   bool has_transactions = false;
   // For this long, a leader that was replaced may go on to answer with what it knows.

@@ -50,8 +50,10 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
       for (const Value value : values) {
         const auto writer = observed.writer.find(value);
         if (writer != observed.writer.end() && writer->second->outcome == Outcome::fail && log.read.contains(value))
-          findings.add(Anomaly::aborted_read, "value {} at {} offset {} was read, but its write had failed", value,
-                       partition, offset);
+          findings.add(Anomaly::aborted_read,
+                       "value {} at {} offset {} was read, but its write, by process {} from {} to {} us, had failed",
+                       value, partition, offset, writer->second->process, writer->second->invoked_us,
+                       writer->second->completed_us);
       }
     }
   }

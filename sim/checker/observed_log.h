@@ -41,5 +41,6 @@ void check_lookups(const History& history, const ObservedLogs& observed, Finding
 void check_retention(const History& history, const ObservedLogs& observed, Findings& findings);
 void check_transactions(const History& history, const ObservedLogs& observed, Findings& findings);
 void check_processing(const History& history, Findings& findings);
+void check_share_group(const History& history, Findings& findings);
 
 }  // namespace moldau::sim

@@ -14,7 +14,11 @@ using ::testing::Not;
 struct FakeNode : MetricsSource {
   MetricRegistry registry;
   Readiness state{.is_ready = true};
-  std::vector<MetricFamily> collect() override { return registry.collect(); }
+  Detail asked{};
+  std::vector<MetricFamily> collect(Detail detail) override {
+    asked = detail;
+    return registry.collect();
+  }
   Readiness readiness() override { return state; }
 };
 
@@ -45,7 +49,7 @@ TEST(MetricsText, a_histogram_is_cumulative_in_seconds_and_ends_in_infinity) {
 TEST(ProcessMetrics, include_memory_open_files_and_the_build) {
   const std::string text = metrics_text(process_metrics("9.8.7"));
   for (const char* name : {"process_resident_memory_bytes", "process_open_fds", "process_cpu_seconds_total",
-                           "process_start_time_seconds", "moldau_heap_bytes"}) {
+                           "process_start_time_seconds", "moldau_heap_bytes", "moldau_disk_written_bytes_total"}) {
     EXPECT_THAT(text, HasSubstr(std::string("\n") + name + " "));
   }
   EXPECT_THAT(text, HasSubstr("moldau_build_info{version=\"9.8.7\""));
@@ -69,6 +73,16 @@ TEST(HttpAnswers, health_readiness_and_metrics_have_their_own_paths) {
   EXPECT_THAT(answer_http("GET", "/metrics", node, "1").body, HasSubstr("moldau_x_total 1\n"));
   EXPECT_EQ(answer_http("GET", "/metricsx", node, "1").status, 404);
   EXPECT_EQ(answer_http("POST", "/metrics", node, "1").status, 405);
+}
+
+TEST(HttpAnswers, a_scrape_may_choose_how_finely_it_wants_partitions) {
+  FakeNode node;
+  for (const auto& [target, detail] : {std::pair{"/metrics", Detail::suitable},
+                                       {"/metrics?by=topic", Detail::topics},
+                                       {"/metrics?by=partition", Detail::partitions}}) {
+    EXPECT_EQ(answer_http("GET", target, node, "1").status, 200);
+    EXPECT_EQ(node.asked, detail) << target;
+  }
 }
 
 }  // namespace

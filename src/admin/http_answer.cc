@@ -1,9 +1,21 @@
 #include "admin/http_answer.h"
 
+#include "admin/familiar_names.h"
 #include "admin/metrics_text.h"
 #include "admin/process_metrics.h"
 
 namespace moldau::admin {
+
+bool is_for_programs(std::string_view target) {
+  const std::string_view path = target.substr(0, target.find('?'));
+  return path == "/health" || path == "/ready" || path == "/metrics";
+}
+
+static Detail detail_of(std::string_view target) {
+  if (target.ends_with("?by=partition")) return Detail::partitions;
+  if (target.ends_with("?by=topic")) return Detail::topics;
+  return Detail::suitable;
+}
 
 HttpAnswer answer_http(std::string_view method, std::string_view target, MetricsSource& source,
                        std::string_view version) {
@@ -20,8 +32,9 @@ HttpAnswer answer_http(std::string_view method, std::string_view target, Metrics
     return {.status = 503, .body = "not ready: " + readiness.reason + "\n"};
   }
   if (path == "/metrics") {
-    std::vector<MetricFamily> families = source.collect();
+    std::vector<MetricFamily> families = source.collect(detail_of(target));
     merge_metrics(families, process_metrics(version));
+    add_familiar_names(families);
     return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(families)};
   }
   return {.status = 404, .body = "Not found. Available paths: /health, /ready, /metrics.\n"};

@@ -1,6 +1,7 @@
 // HttpServer: serves health checks and metrics over HTTP (moldau.http.listener), in its own thread.
 //
-// It answers one request per connection, then closes it. A request may have 8 KiB. Receiving it and sending the
+// It answers one request per connection, then closes it. A request may have 8 KiB, and 1 MiB more as its body if there
+// are pages. Receiving it and sending the
 // response may take ten seconds each. Beyond 64 connections, it closes new ones at once. http_answer.h creates the
 // responses.
 #pragma once
@@ -10,6 +11,7 @@
 #include <string>
 
 #include "admin/metrics_source.h"
+#include "admin/pages.h"
 #include "base/result.h"
 
 namespace moldau::admin {
@@ -17,11 +19,16 @@ namespace moldau::admin {
 class HttpServer {
  public:
   // Listens on host:port (port 0: any free port) and starts the thread. The error is a message for the operator.
-  // `source` must outlive the server.
+  // `source` must outlive the server. `pages`, if there are any, are asked for all other paths; they must live until
+  // stop() has returned, and drop the requests that they have not answered before the server is destroyed.
   [[nodiscard]] static result<std::unique_ptr<HttpServer>, std::string> start(const std::string& host, uint16_t port,
                                                                               MetricsSource& source,
-                                                                              std::string version);
-  virtual ~HttpServer() = default;  // closes all connections and stops the thread
+                                                                              std::string version,
+                                                                              Pages* pages = nullptr);
+  virtual ~HttpServer() = default;  // stops, and closes all connections
+
+  // Serves nothing from now on.
+  virtual void stop() = 0;
 
   [[nodiscard]] virtual uint16_t port() const = 0;
 };

@@ -16,7 +16,7 @@ using ::testing::Not;
 using ::testing::StartsWith;
 
 struct FakeNode : MetricsSource {
-  std::vector<MetricFamily> collect() override {
+  std::vector<MetricFamily> collect(Detail) override {
     return {{"moldau_x_total", "X.", MetricKind::counter, {MetricSample{.value = 4}}}};
   }
   Readiness readiness() override { return {.is_ready = true}; }

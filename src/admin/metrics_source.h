@@ -10,12 +10,15 @@
 
 namespace moldau::admin {
 
+// Whether partitions have series of their own, or only their topics. `suitable` leaves it to the source.
+enum class Detail : uint8_t { suitable, partitions, topics };
+
 class MetricsSource {
  public:
   virtual ~MetricsSource() = default;
 
   // Returns all metrics of the node. Each family appears once.
-  [[nodiscard]] virtual std::vector<MetricFamily> collect() = 0;
+  [[nodiscard]] virtual std::vector<MetricFamily> collect(Detail detail) = 0;
 
   // Whether the node serves clients, and if not, why ("loading partition 12 of 40").
   struct Readiness {

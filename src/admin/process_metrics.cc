@@ -41,6 +41,20 @@ std::optional<double> boot_time_seconds() {
   return std::nullopt;
 }
 
+// Adds what the process has read from disks and written to them. Linux may refuse to tell it.
+void add_disk_bytes(std::vector<MetricFamily>& families) {
+  std::ifstream file("/proc/self/io");
+  for (std::string name; file >> name;) {
+    double bytes = 0;
+    file >> bytes;
+    if (name == "read_bytes:")
+      families.push_back(single("moldau_disk_read_bytes_total", "Bytes read from disks.", MetricKind::counter, bytes));
+    if (name == "write_bytes:")
+      families.push_back(
+          single("moldau_disk_written_bytes_total", "Bytes written to disks.", MetricKind::counter, bytes));
+  }
+}
+
 int open_files() {
   DIR* directory = ::opendir("/proc/self/fd");
   if (directory == nullptr) return -1;
@@ -70,6 +84,7 @@ std::vector<MetricFamily> process_metrics(std::string_view version) {
     if (const auto boot = boot_time_seconds())
       gauge("process_start_time_seconds", "Start of the process, in seconds since 1970.", *boot + field(22) / ticks);
   }
+  add_disk_bytes(families);
   if (const int count = open_files(); count >= 0) gauge("process_open_fds", "Open file descriptors.", count);
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0)

@@ -1,6 +1,7 @@
 #include "broker/api_shard.h"
 
 #include "protocol/api_table.h"
+#include "security/acl_authorizer.h"
 
 namespace moldau::broker {
 
@@ -11,12 +12,32 @@ static size_t session_slots(const replicas::Replicas& replicas) {
   return static_cast<size_t>(std::max(of_node, 0)) / replicas.environment.shards().size();
 }
 
-ApiShard::ApiShard(replicas::ReplicaShard& of)
+static size_t share_session_slots(const replicas::Replicas& replicas) {
+  const size_t shards = replicas.environment.shards().size();
+  return (static_cast<size_t>(replicas.config.groups.share.max_share_sessions) + shards - 1) / shards;
+}
+
+static std::unique_ptr<security::Authorizer> make_authorizer(replicas::ReplicaShard& shard) {
+  const std::optional<metadata::AuthorizerConfig>& config = shard.replicas.config.authorizer;
+  if (!config) return security::allow_all();
+  const auto count_denial = [&metrics = shard.metrics](protocol::ApiKey api) {
+    metrics
+        .counter("moldau_denied_total", "Resources that clients were denied, by what they asked.",
+                 {{"api", std::string(protocol::api_info(api).name)}})
+        .add();
+  };
+  return std::make_unique<security::AclAuthorizer>(
+      *config, [&clock = shard.shard] { return clock.now_us() / 1000; }, count_denial);
+}
+
+ApiShard::ApiShard(replicas::ReplicaShard& of, SharedBuckets& buckets)
     : replicas(of),
       shard(of.shard),
-      authorizer(security::allow_all()),
+      authorizer(make_authorizer(of)),
       refusals(of.metrics),
-      fetch_sessions(session_slots(of.replicas), of.replicas.environment.random()) {}
+      fetch_sessions(session_slots(of.replicas), of.replicas.environment.random()),
+      share_sessions(share_session_slots(of.replicas), of.shard.index()),
+      metered_clients(buckets, of.replicas.given_config, of.metrics) {}
 
 const metadata::MetadataImagePtr& ApiShard::image() const {
   static const metadata::MetadataImagePtr none = std::make_shared<const metadata::MetadataImage>();

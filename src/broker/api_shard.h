@@ -8,7 +8,10 @@
 #include <unordered_map>
 
 #include "broker/fetch_session.h"
+#include "broker/metered_client.h"
+#include "broker/notable_writers.h"
 #include "broker/refusal.h"
+#include "broker/share_sessions.h"
 #include "replicas/replicas.h"
 #include "security/authorizer.h"
 
@@ -21,13 +24,16 @@ struct ApiMetrics {
 
 class ApiShard {
  public:
-  explicit ApiShard(replicas::ReplicaShard& replicas);
+  ApiShard(replicas::ReplicaShard& replicas, SharedBuckets& buckets);
 
   replicas::ReplicaShard& replicas;
   runtime::Shard& shard;
   std::unique_ptr<security::Authorizer> authorizer;  // the gate of every request consults it
   Refusals refusals;
   FetchSessionCache fetch_sessions;
+  ShareSessions share_sessions;
+  NotableWriters notable_writers;
+  MeteredClients metered_clients;
 
   // The newest metadata, empty before the first has arrived. A handler copies the pointer once and uses the same image
   // until it returns.

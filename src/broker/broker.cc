@@ -3,21 +3,28 @@
 #include <algorithm>
 
 #include "replicas/partition.h"
+#include "security/acl_index.h"
 
 namespace moldau::broker {
 
 using runtime::task;
 
 Broker::Broker(replicas::Replicas& held, replicas::ReplicaMover& of_replicas, quorum::ControllerChannel& to_controller,
-               coordinators::GroupCoordinators& of_groups, coordinators::TransactionCoordinators& of_transactions)
+               coordinators::GroupCoordinators& of_groups, coordinators::TransactionCoordinators& of_transactions,
+               coordinators::ShareCoordinators& of_shares, coordinators::ShareReaders& of_share_readers)
     : replicas(held),
       mover(of_replicas),
       controller(to_controller),
       groups(of_groups),
       transactions(of_transactions),
+      shares(of_shares),
+      share_readers(of_share_readers),
       config(held.config),
+      quota_buckets{.home = held.first_shard().shard, .table = {}},
       shards(held.environment.shards(),
-             [&held](const runtime::Shard& shard) { return std::make_unique<ApiShard>(held.shards.of(shard)); }),
+             [this, &held](const runtime::Shard& shard) {
+               return std::make_unique<ApiShard>(held.shards.of(shard), quota_buckets);
+             }),
       producer_ids(held, to_controller),
       telemetry({.max_push_bytes = held.config.network.telemetry_max_bytes}) {}
 
@@ -40,6 +47,13 @@ task<void> Broker::opened(replicas::ReplicaShard& shard, replicas::Partition& pa
 
 void Broker::topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) {
   for (const metadata::TopicPtr& topic : topics) shards.of(shard.shard).forget_fetched(*topic);
+}
+
+task<void> Broker::acls_changed(const metadata::MetadataImage& image) {
+  if (!config.authorizer) co_return;
+  std::shared_ptr<const security::AclIndex> acls;
+  co_await replicas.environment.run_off_shard([&] { acls = std::make_shared<const security::AclIndex>(image.acls); });
+  co_await shards.on_all([&acls](ApiShard& shard) { shard.authorizer->use(acls); });
 }
 
 }  // namespace moldau::broker

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@
 #include "broker/logger_level.h"
 #include "broker/producer_ids.h"
 #include "coordinators/group_coordinators.h"
+#include "coordinators/share_readers.h"
 #include "coordinators/transaction_coordinators.h"
 #include "quorum/controller_channel.h"
 #include "replicas/replica_mover.h"
@@ -25,19 +27,27 @@ class Broker final : public replicas::Subscriber {
  public:
   // All arguments must outlive the broker.
   Broker(replicas::Replicas& replicas, replicas::ReplicaMover& mover, quorum::ControllerChannel& controller,
-         coordinators::GroupCoordinators& groups, coordinators::TransactionCoordinators& transactions);
+         coordinators::GroupCoordinators& groups, coordinators::TransactionCoordinators& transactions,
+         coordinators::ShareCoordinators& shares, coordinators::ShareReaders& share_readers);
 
   replicas::Replicas& replicas;
   replicas::ReplicaMover& mover;
   quorum::ControllerChannel& controller;
   coordinators::GroupCoordinators& groups;
   coordinators::TransactionCoordinators& transactions;
+  coordinators::ShareCoordinators& shares;
+  coordinators::ShareReaders& share_readers;
   const metadata::NodeConfig& config;
+  SharedBuckets quota_buckets;
   runtime::PerShard<ApiShard> shards;
   ProducerIds producer_ids;
   LoggerLevel logger_level;
   telemetry::ClientTelemetry telemetry;  // on shard 0
   std::string cluster_id;
+  // Whether this node could go by a changed configuration, as far as files of its own decide it. The node sets it; from
+  // any shard.
+  using CheckOfConfig = std::function<runtime::task<result<void, std::string>>(metadata::ConfigMap effective)>;
+  CheckOfConfig check_config;
   std::vector<metadata::ListenerEndpoint> advertised_listeners;  // port 0 is replaced by the bound port
   std::atomic<bool> ready{false};                                // recovered, registered and serving
 
@@ -48,6 +58,7 @@ class Broker final : public replicas::Subscriber {
   runtime::task<void> opened(replicas::ReplicaShard& shard, replicas::Partition& partition,
                              const metadata::Partition& described) override;
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
+  runtime::task<void> acls_changed(const metadata::MetadataImage& image) override;
 };
 
 }  // namespace moldau::broker

@@ -10,7 +10,8 @@ using protocol::ErrorCode;
 
 static constexpr int16_t create_topics_version = 7;
 
-static CreateTopicsRequest::CreatableTopic describe_topic(const metadata::NodeConfig& config, const std::string& name) {
+static CreateTopicsRequest::CreatableTopic describe_topic(const metadata::NodeConfig& config, const std::string& name,
+                                                          bool is_for_coordinators) {
   CreateTopicsRequest::CreatableTopic topic;
   topic.name = name;
   topic.num_partitions = config.topics.num_partitions;
@@ -34,6 +35,18 @@ static CreateTopicsRequest::CreatableTopic describe_topic(const metadata::NodeCo
     set("min.insync.replicas", std::to_string(config.transactions.transaction_state_log_min_isr));
     set("segment.bytes", std::to_string(config.transactions.transaction_state_log_segment_bytes));
     set("unclean.leader.election.enable", "false");
+  } else if (name == protocol::share_group_state_topic) {
+    const metadata::ShareGroupsConfig& share = config.groups.share;
+    topic.num_partitions = share.state_topic_num_partitions;
+    topic.replication_factor = share.state_topic_replication_factor;
+    set("cleanup.policy", "delete");
+    set("compression.type", "producer");
+    set("min.insync.replicas", std::to_string(share.state_topic_min_isr));
+    set("retention.ms", "-1");
+    set("segment.bytes", std::to_string(share.state_topic_segment_bytes));
+  } else if (is_for_coordinators) {
+    set("errors.deadletterqueue.group.enable", "true");
+    set("message.timestamp.type", "CreateTime");
   }
   return topic;
 }
@@ -41,14 +54,17 @@ static CreateTopicsRequest::CreatableTopic describe_topic(const metadata::NodeCo
 static std::string_view factor_setting(std::string_view topic) {
   if (topic == protocol::offsets_topic) return "offsets.topic.replication.factor";
   if (topic == protocol::transaction_state_topic) return "transaction.state.log.replication.factor";
+  if (topic == protocol::share_group_state_topic) return "share.coordinator.state.topic.replication.factor";
   return "default.replication.factor";
 }
 
-runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::string> names) {
+runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::string> names,
+                                          const controller::Requester* requester) {
   CreateTopicsRequest request;
-  for (const std::string& name : names) request.topics.push_back(describe_topic(broker.config, name));
-  const protocol::CreateTopicsResponse response =
-      co_await broker.controller.ask(security::Authorized::as_node(), std::move(request), create_topics_version);
+  for (const std::string& name : names)
+    request.topics.push_back(describe_topic(broker.config, name, requester == nullptr));
+  const protocol::CreateTopicsResponse response = co_await broker.controller.ask(
+      security::Authorized::as_node(), std::move(request), create_topics_version, requester);
   ApiShard& shard = broker.shards.of(runtime::Shard::current());
   for (const auto& topic : response.topics) {
     const ErrorCode error = topic.error_code;

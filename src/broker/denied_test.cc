@@ -1,12 +1,21 @@
 // A caller without any permission gets the same answers as from Apache Kafka, whose StandardAuthorizer had no ACLs:
 // 4.3.1, and 4.4.0 for the APIs that are new in it. testdata/denied.txt has one line per request, with API, version,
 // case, request and answer.
+#include <gmock/gmock.h>
+
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <fstream>
 #include <set>
 
 #include "protocol/json/message_types.h"
+#include "protocol/messages/create_topics_request.h"
+#include "protocol/messages/create_topics_response.h"
+#include "protocol/messages/offset_commit_request.h"
+#include "protocol/messages/offset_commit_response.h"
+#include "protocol/messages/update_features_request.h"
+#include "protocol/messages/update_features_response.h"
+#include "protocol/topic_name.h"
 #include "security/rule_authorizer_for_test.h"
 #include "server/node_for_test.h"
 
@@ -102,7 +111,62 @@ void deny_everything(broker::Broker& broker) {
   for (auto& shard : broker.shards) shard->authorizer = std::make_unique<security::RuleAuthorizer>();
 }
 
+// Every text in the request that a topic may have as its name.
+void add_names(const boost::json::value& request, std::set<std::string>& names) {
+  if (const auto* object = request.if_object())
+    for (const auto& [key, member] : *object) add_names(member, names);
+  if (const auto* array = request.if_array())
+    for (const auto& member : *array) add_names(member, names);
+  const auto* text = request.if_string();
+  if (text != nullptr && !protocol::invalid_topic_name(*text)) names.emplace(*text);
+}
+
+std::set<std::string> names_in(const Case& one) {
+  protocol::Reader reader(one.request);
+  const int16_t key = reader.int16();
+  reader.int16();
+  reader.int32();
+  reader.nullable_string(false, true);
+  if (protocol::find_api(key)->request_header_version(one.version) >= 2) reader.unsigned_varint();
+  const auto json = protocol::find_message_type(one.api + "Request")->decode_to_json(reader, one.version);
+  std::set<std::string> names;
+  if (json) add_names(*json, names);
+  return names;
+}
+
+// Makes a topic, and a group with an offset, of every name that some request contains.
+task<void> make_all_that_is_named(TestBroker& broker) {
+  std::set<std::string> names;
+  for (const Case& one : cases()) names.merge(names_in(one));
+  EXPECT_GT(names.size(), 20U);
+  for (const std::string& name : names) {
+    protocol::CreateTopicsRequest creating;
+    auto& topic = creating.topics.emplace_back();
+    topic.name = name;
+    topic.num_partitions = topic.replication_factor = 1;
+    co_await broker.ask<protocol::CreateTopicsResponse>(creating);
+    protocol::OffsetCommitRequest committing;
+    committing.group_id = name;
+    committing.topics.emplace_back().name = name;
+    committing.topics.back().partitions.emplace_back().committed_offset = 5;
+    co_await broker.ask<protocol::OffsetCommitResponse>(committing, 9);
+  }
+}
+
+// The Kafka that gave the answers had no share groups and no streams groups.
+task<void> disable_newer_groups(TestBroker& broker) {
+  protocol::UpdateFeaturesRequest request;
+  for (const char* feature : {"share.version", "streams.version"}) {
+    auto& update = request.feature_updates.emplace_back();
+    update.feature = feature;
+    update.max_version_level = 0;
+    update.upgrade_type = 2;  // a downgrade that loses nothing
+  }
+  EXPECT_EQ((co_await broker.ask<protocol::UpdateFeaturesResponse>(request)).error_code, protocol::ErrorCode::none);
+}
+
 task<void> ask_all(TestBroker& broker) {
+  co_await disable_newer_groups(broker);
   broker.broker().cluster_id = "TW9sZGF1TW9sZGF1TW9sZA";  // of the Kafka cluster that gave these answers
   deny_everything(broker.broker());
   for (const Case& one : cases()) {
@@ -113,6 +177,64 @@ task<void> ask_all(TestBroker& broker) {
 }
 
 TEST(DeniedCaller, gets_what_kafka_answers) { with_broker(ask_all); }
+
+// Kafka had none of the topics and groups that the requests name.
+task<void> ask_all_about_what_exists(TestBroker& broker) {
+  co_await make_all_that_is_named(broker);
+  co_await ask_all(broker);
+}
+TEST(DeniedCaller, cannot_tell_what_exists) { with_broker(ask_all_about_what_exists); }
+
+// With share groups, too: the same answers whether the groups and topics exist or not.
+TEST(DeniedCaller, learns_nothing_of_share_groups) {
+  const auto ask = [](TestBroker& broker, std::vector<std::string>& answers) -> task<void> {
+    deny_everything(broker.broker());
+    for (const Case& one : cases())
+      if (one.api.contains("Share")) answers.push_back(described(one, co_await broker.ask_frame(one.request)));
+  };
+  std::vector<std::string> of_none, of_all;
+  with_broker([&](TestBroker& broker) { return ask(broker, of_none); });
+  with_broker([&](TestBroker& broker) -> task<void> {
+    co_await make_all_that_is_named(broker);
+    co_await ask(broker, of_all);
+  });
+  EXPECT_GE(of_none.size(), 10U);
+  EXPECT_EQ(of_none, of_all);
+}
+
+task<void> ask_as_a_node(TestBroker& broker) {
+  deny_everything(broker.broker());
+  broker.client().role = ListenerRole::controller;
+  broker.client().listener_name = "CONTROLLER";
+  int asked = 0;
+  for (const security::AccessLine& line : security::access_table) {
+    const auto is_of_nodes = [](const security::Check& check) {
+      return check.operation == security::Operation::cluster_action;
+    };
+    const auto key = static_cast<int16_t>(line.api);
+    const broker::ApiHandler& handler = broker::find_handler(key, ListenerRole::controller);
+    if (handler.handle == nullptr || line.checks.empty() || !std::ranges::all_of(line.checks, is_of_nodes)) continue;
+    const protocol::ApiInfo& api = protocol::api_info(line.api);
+    ++asked;
+    const int16_t version = handler.versions.max;
+    const auto* type = protocol::find_message_type(std::string(api.name) + "Request");
+    protocol::Writer writer;
+    writer.int16(key);
+    writer.int16(version);
+    writer.int32(7);
+    writer.nullable_string(std::string("test"), false, true);
+    if (api.request_header_version(version) >= 2) writer.unsigned_varint(0);
+    void* const request = type->create();
+    type->write_fields(writer, request, version);
+    type->destroy(request);
+    const Case one{
+        .api = std::string(api.name), .version = version, .name = {}, .request = writer.take(), .answer = {}};
+    EXPECT_THAT(described(one, co_await broker.ask_frame(one.request)), ::testing::HasSubstr("\"errorCode\":31"))
+        << api.name;
+  }
+  EXPECT_GT(asked, 10);
+}
+TEST(DeniedCaller, cannot_pass_for_a_node) { with_broker(ask_as_a_node); }
 
 TEST(DeniedCaller, is_covered_for_every_api_that_is_served) {
   std::set<std::string> shown;

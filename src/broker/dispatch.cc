@@ -2,7 +2,9 @@
 
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
+#include "broker/metered_request.h"
 #include "broker/reply.h"
+#include "broker/take_sasl_token.h"
 
 namespace moldau::broker {
 
@@ -37,12 +39,38 @@ static task<Reply> forward(RequestContext& context, ByteView frame) {
   co_return reply;
 }
 
+// After version 0 of SaslHandshake, tokens come and go without headers.
+static task<Reply> answer_bare_token(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView token) {
+  const auto progress = co_await take_sasl_token(broker, shard, connection, token);
+  Reply reply;
+  reply.closes = !progress;
+  if (!progress) co_return reply;
+  protocol::Writer writer;
+  writer.int32(static_cast<int32_t>(progress->answer.size()));
+  writer.raw(progress->answer);
+  reply.frame = writer.take();
+  co_return reply;
+}
+
+static Reply refuse_before_login(const ClientConnection& connection, int16_t api_key, int64_t now_us) {
+  const std::string_view name = protocol::api_info(static_cast<ApiKey>(api_key)).name;
+  if (connection.sasl->is_expired(now_us))
+    return refuse(RefusalKind::authentication,
+                  fmt::format("{} came after its login had ended; clients must log in again before that", name));
+  return refuse(RefusalKind::authentication,
+                fmt::format("{} came before it had logged in, which listener {} requires: set security.protocol and "
+                            "sasl.mechanism in the client",
+                            name, connection.listener_name));
+}
+
 task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView frame,
                           std::shared_ptr<void> bytes) {
   RequestContext context{.broker = broker, .shard = shard, .connection = connection, .bytes = std::move(bytes)};
   context.received_us = shard.shard.now_us();
   const int64_t started_us = shard.shard.read_clock_us();
 
+  if (connection.sasl != nullptr && connection.sasl->expects_bare_token())
+    co_return co_await answer_bare_token(broker, shard, connection, frame);
   protocol::Reader reader(frame);
   context.api_key = reader.int16();
   context.version = reader.int16();
@@ -54,6 +82,9 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   const ApiHandler& handler = find_handler(context.api_key, connection.role);
   if (handler.handle == nullptr)
     co_return refuse(RefusalKind::unknown_api, fmt::format("unknown or unsupported API key {}", context.api_key));
+  if (connection.sasl != nullptr &&
+      !connection.sasl->may_send(static_cast<ApiKey>(context.api_key), context.received_us))
+    co_return refuse_before_login(connection, context.api_key, context.received_us);
   // ApiVersions answers every version, because clients use it to find out which versions are supported (KIP-511).
   const bool is_api_versions = context.api_key == static_cast<int16_t>(ApiKey::api_versions);
   if (!handler.versions.contains(context.version) && !is_api_versions)
@@ -73,7 +104,11 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
 
   const bool is_for_controller =
       api.is_forwarded && connection.role == ListenerRole::broker && broker.controller.is_remote();
-  Reply reply = co_await (is_for_controller ? forward(context, frame) : handler.handle(context));
+  task<Reply> answer = is_for_controller ? forward(context, frame) : handler.handle(context);
+  // Strangers must neither use up a client's quota nor fill the memory with names of clients.
+  const bool is_known = connection.sasl == nullptr || connection.sasl->is_authenticated();
+  const bool has_quotas = is_known && !shard.image()->client_quotas.empty() && !api.is_cluster_action;
+  Reply reply = co_await (has_quotas ? serve_metered(context, std::move(answer)) : std::move(answer));
   ApiMetrics& metrics = shard.api_metrics(context.api_key);
   metrics.latency->record_us(shard.shard.read_clock_us() - started_us);
   metrics.requests->add();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/fetch_session.h"
+#include "broker/metered_client.h"
 #include "metadata/image.h"
 #include "replicas/fetch_watch.h"
 #include "replicas/replicas.h"
@@ -20,7 +21,8 @@ struct FetchedPartition {
   runtime::FilePtr file;
   uint64_t position = 0;
   uint64_t size_bytes = 0;
-  bool ends_wait = false;  // an error or a diverging epoch: the fetch must answer at once
+  std::shared_ptr<const Bytes> bytes;  // the records instead of a file, without those that cannot be read now
+  bool ends_wait = false;              // an error or a diverging epoch: the fetch must answer at once
 };
 
 // Turns the result into an error.
@@ -29,11 +31,13 @@ void refuse(FetchedPartition& result, protocol::ErrorCode error);
 struct FetchTerms {
   int16_t version = 0;
   bool read_committed = false;
-  int32_t max_bytes = 0;  // for the whole response
+  bool reads_waiting = false;  // also records that wait for their delivery time: see replicas::debugging_consumer_id
+  int32_t max_bytes = 0;       // for the whole response
   // The broker that fetches, if the reader is a follower, and its epoch.
   std::optional<std::pair<int32_t, int64_t>> follower;
-  std::string rack;      // of a consumer (KIP-392); empty if it did not say
-  std::string listener;  // of a consumer: a replica that it is sent to must have it
+  std::string rack;                  // of a consumer (KIP-392); empty if it did not say
+  std::string listener;              // of a consumer: a replica that it is sent to must have it
+  MeteredClientPtr payer = nullptr;  // whom the time for reading is charged to
 };
 
 // Reads the items of a fetch. The results are in the same order; an item whose topic the caller may not read gets an

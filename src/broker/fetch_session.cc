@@ -22,8 +22,10 @@ std::string key_of(const std::string& topic, const Uuid& topic_id, int32_t parti
 }
 
 void update(FetchItem& item, const FetchRequest::FetchPartition& asked) {
-  // A follower that has just learned of a new epoch has ignored what it was told meanwhile.
-  if (item.current_leader_epoch != asked.current_leader_epoch) item.told_high_watermark = -1;
+  // A request names a partition again if it wants other records. If not, the follower has begun to copy it anew,
+  // perhaps in a new epoch, and has ignored what it was told meanwhile.
+  if (item.current_leader_epoch != asked.current_leader_epoch || item.fetch_offset == asked.fetch_offset)
+    item.told_high_watermark = -1;
   item.current_leader_epoch = asked.current_leader_epoch;
   item.fetch_offset = asked.fetch_offset;
   item.last_fetched_epoch = asked.last_fetched_epoch;
@@ -76,13 +78,17 @@ bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::Parti
   return kind != Kind::incremental || changed;
 }
 
-FetchContext FetchSessionCache::open(const FetchRequest& request, int16_t version, int64_t now_us) {
+FetchContext FetchSessionCache::open(const FetchRequest& request, int16_t version, int64_t now_us,
+                                     const std::string& caller) {
   const bool full = request.session_epoch == initial_epoch || request.session_epoch == final_epoch;
-  return full ? open_full(request, version, now_us) : open_incremental(request, version, now_us);
+  return full ? open_full(request, version, now_us, caller) : open_incremental(request, version, now_us, caller);
 }
 
-FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t version, int64_t now_us) {
-  if (request.session_id != 0) sessions_.erase(request.session_id);
+FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t version, int64_t now_us,
+                                          const std::string& caller) {
+  if (const auto former = sessions_.find(request.session_id);
+      former != sessions_.end() && former->second->owner == caller)
+    sessions_.erase(former);
   FetchContext context;
   context.own_items = items_of(request);
   const bool wanted = request.session_epoch == initial_epoch;
@@ -90,6 +96,7 @@ FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t v
   if (wanted && !context.own_items.empty() && make_room(privileged, context.own_items.size(), now_us)) {
     auto session = std::make_shared<FetchSession>();
     session->id = new_id();
+    session->owner = caller;
     session->by_topic_id = version >= first_fetch_session_version_by_id;
     session->privileged = privileged;
     session->created_us = session->last_used_us = now_us;
@@ -107,10 +114,11 @@ FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t v
   return context;
 }
 
-FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, int16_t version, int64_t now_us) {
+FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, int16_t version, int64_t now_us,
+                                                 const std::string& caller) {
   FetchContext context;
   const auto found = sessions_.find(request.session_id);
-  if (found == sessions_.end()) {
+  if (found == sessions_.end() || found->second->owner != caller) {
     context.error = ErrorCode::fetch_session_id_not_found;
     return context;
   }

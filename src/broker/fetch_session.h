@@ -38,6 +38,7 @@ struct FetchItem {
 
 struct FetchSession {
   int32_t id = 0;
+  std::string owner;  // a principal: others cannot use or end it
   int32_t next_epoch = 1;
   bool by_topic_id = false;
   bool privileged = false;  // belongs to a follower
@@ -72,14 +73,18 @@ class FetchSessionCache {
   // Keeps at most `slots` sessions. Give each shard another `seed`, so that their session ids differ.
   FetchSessionCache(size_t slots, uint64_t seed) : slots_(slots), next_random_(seed) {}
 
-  [[nodiscard]] FetchContext open(const protocol::FetchRequest& request, int16_t version, int64_t now_us);
+  // `caller` is the client's principal.
+  [[nodiscard]] FetchContext open(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
+                                  const std::string& caller = {});
 
   [[nodiscard]] size_t size() const { return sessions_.size(); }
   [[nodiscard]] uint64_t evictions() const { return evictions_; }
 
  private:
-  [[nodiscard]] FetchContext open_full(const protocol::FetchRequest& request, int16_t version, int64_t now_us);
-  [[nodiscard]] FetchContext open_incremental(const protocol::FetchRequest& request, int16_t version, int64_t now_us);
+  [[nodiscard]] FetchContext open_full(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
+                                       const std::string& caller);
+  [[nodiscard]] FetchContext open_incremental(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
+                                              const std::string& caller);
   [[nodiscard]] bool make_room(bool privileged, size_t item_count, int64_t now_us);
   [[nodiscard]] int32_t new_id();
 

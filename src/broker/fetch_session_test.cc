@@ -106,21 +106,24 @@ TEST(FetchSessions, a_partition_is_included_again_after_its_error_has_passed) {
 }
 
 // Otherwise its high watermark would stand still until the next record.
-TEST(FetchSessions, a_follower_in_a_new_leader_epoch_is_told_everything_again) {
-  FetchSessionCache cache(10, 1);
-  FetchResponse::PartitionData answer;
-  answer.high_watermark = 7;
-  answer.log_start_offset = 0;
-  int32_t id = 0;
-  {
-    auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
-    id = first.session_id;
-    EXPECT_TRUE(first.include(*first.items[0], answer, false));
+TEST(FetchSessions, a_follower_that_begins_anew_is_told_everything_again) {
+  for (const int32_t epoch : {0, 1}) {
+    SCOPED_TRACE(epoch);
+    FetchSessionCache cache(10, 1);
+    FetchResponse::PartitionData answer;
+    answer.high_watermark = 7;
+    answer.log_start_offset = 0;
+    int32_t id = 0;
+    {
+      auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
+      id = first.session_id;
+      EXPECT_TRUE(first.include(*first.items[0], answer, false));
+    }
+    FetchRequest request = fetch(id, 1, {0});
+    request.topics[0].partitions[0].current_leader_epoch = epoch;
+    auto second = cache.open(request, by_name, 1);
+    EXPECT_TRUE(second.include(*second.items[0], answer, false));
   }
-  FetchRequest request = fetch(id, 1, {0});
-  request.topics[0].partitions[0].current_leader_epoch = 1;
-  auto second = cache.open(request, by_name, 1);
-  EXPECT_TRUE(second.include(*second.items[0], answer, false));
 }
 
 TEST(FetchSessions, a_full_cache_evicts_a_session_only_after_two_idle_minutes) {
@@ -130,6 +133,15 @@ TEST(FetchSessions, a_full_cache_evicts_a_session_only_after_two_idle_minutes) {
   const int32_t later = cache.open(fetch(0, 0, {0}), by_name, 130'000'000).session_id;
   EXPECT_NE(later, 0);
   EXPECT_EQ(cache.open(fetch(first, 1, {}), by_name, 130'000'001).error, ErrorCode::fetch_session_id_not_found);
+}
+
+TEST(FetchSessions, belong_to_the_principal_that_has_created_them) {
+  FetchSessionCache cache(10, 1);
+  const int32_t id = cache.open(fetch(0, 0, {0}), by_name, 0, "alice").session_id;
+  ASSERT_NE(id, 0);
+  EXPECT_EQ(cache.open(fetch(id, 1, {}), by_name, 0, "bob").error, ErrorCode::fetch_session_id_not_found);
+  (void)cache.open(fetch(id, -1, {1}), by_name, 0, "bob");  // would end it
+  EXPECT_EQ(partitions(cache.open(fetch(id, 1, {}), by_name, 0, "alice")), std::vector<int32_t>{0});
 }
 
 }  // namespace

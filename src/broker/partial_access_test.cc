@@ -146,7 +146,10 @@ task<void> create_story(TestBroker& broker) {
   EXPECT_EQ(by_name["theirs"].error_message, "Authorization failed.");
   EXPECT_EQ(by_name["twice"].error_code, ErrorCode::invalid_request);
   allow_only(broker, [](RuleAuthorizer& rules) { rules.allow_on_cluster(create); });
-  EXPECT_EQ((co_await broker.ask<CreateTopicsResponse>(creating({"any"}))).topics.at(0).error_code, ErrorCode::none);
+  EXPECT_EQ((co_await broker.ask<CreateTopicsResponse>(creating({"a.b"}))).topics.at(0).error_code, ErrorCode::none);
+  allow_only(broker, [](RuleAuthorizer& rules) { rules.allow(create, topic, "a_b"); });
+  EXPECT_EQ((co_await broker.ask<CreateTopicsResponse>(creating({"a_b"}))).topics.at(0).error_message,
+            "Topic 'a_b' collides with another topic");
 }
 TEST(PartialAccess, create_topics_needs_the_topic_or_the_cluster_and_hides_settings) { with_broker(create_story); }
 
@@ -202,6 +205,13 @@ task<void> data_story(TestBroker& broker) {
   EXPECT_EQ(produced.responses.at(0).partition_responses.at(0).error_code, denied_topic);
   EXPECT_NE(produced.responses.at(1).partition_responses.at(0).error_code, denied_topic);
   EXPECT_EQ(produced.responses.at(2).partition_responses.at(0).error_code, ErrorCode::unknown_topic_id);
+  allow_only(broker, [](RuleAuthorizer& rules) { rules.allow(write, topic, "missing").allow(read, topic, "mine"); });
+  ProduceRequest by_name;
+  by_name.acks = 1;
+  by_name.topic_data.emplace_back().name = "missing";
+  by_name.topic_data.back().partition_data.emplace_back().records = Records(ByteView());
+  const auto refused = co_await broker.ask<ProduceResponse>(by_name, 12);
+  EXPECT_EQ(refused.responses.at(0).partition_responses.at(0).error_code, ErrorCode::unknown_topic_or_partition);
 
   FetchRequest fetch;
   fetch.session_epoch = 0;
@@ -311,6 +321,32 @@ task<void> config_story(TestBroker& broker) {
   EXPECT_THAT(altered, ElementsAre(denied_cluster, denied_topic, ErrorCode::none, denied_group));
 }
 TEST(PartialAccess, settings_need_access_to_their_resource) { with_broker(config_story); }
+
+// The broker refuses one of two changes of the same resource before the controller sees them: the other is no less
+// repeated.
+task<void> repeated_story(TestBroker& broker) {
+  allow_only(broker, [](RuleAuthorizer&) {});
+  broker.broker().check_config = [](const metadata::ConfigMap& effective) -> task<result<void, std::string>> {
+    if (effective.contains("ssl.keystore.location")) co_return fail(std::string("no such file"));
+    co_return result<void, std::string>{};
+  };
+  IncrementalAlterConfigsRequest altering;
+  for (const char* name : {"ssl.keystore.location", "log.retention.ms"}) {
+    auto& resource = altering.resources.emplace_back();
+    resource.resource_type = static_cast<int8_t>(metadata::ResourceType::broker);
+    resource.resource_name = "1";
+    auto& change = resource.configs.emplace_back();
+    change.name = name;
+    change.value = "1000";
+  }
+  std::vector<ErrorCode> altered;
+  for (const auto& one : (co_await broker.ask<IncrementalAlterConfigsResponse>(altering)).responses)
+    altered.push_back(one.error_code);
+  EXPECT_THAT(altered, ElementsAre(ErrorCode::invalid_request, ErrorCode::invalid_request));
+}
+TEST(PartialAccess, a_resource_that_is_named_twice_needs_no_access_because_nothing_changes) {
+  with_broker(repeated_story);
+}
 
 }  // namespace
 }  // namespace moldau::broker

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/metered_time.h"
 #include "metadata/image.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
@@ -91,9 +92,10 @@ runtime::task<void> call_partitions_here(replicas::ReplicaShard& shard, const st
 }
 
 // Runs the calls of each shard in the order of `calls`, one after the other unless they are concurrent, and different
-// shards in parallel.
+// shards in parallel. `payer`, if not null, is charged for the time that they take on other shards.
 template <AsksPartition Call>
-runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Call> calls) {
+runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Call> calls,
+                                    MeteredClientPtr payer = nullptr) {
   std::vector<bool> is_home(replicas.shards.size(), false);
   for (const Call& call : calls) {
     const replicas::ReplicaShard& home = replicas.home_of(call.key.topic_id, call.key.partition);
@@ -103,7 +105,13 @@ runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Ca
   if (is_home[here] && std::ranges::count(is_home, true) == 1)
     co_return co_await call_partitions_here(replicas.shards.at(here), calls);
   co_await replicas.shards.on_some([&](size_t shard) { return is_home[shard]; },
-                                   [&](replicas::ReplicaShard& shard) { return call_partitions_here(shard, calls); });
+                                   [&](replicas::ReplicaShard& shard) {
+                                     auto answers = call_partitions_here(shard, calls);
+                                     const bool is_timed = payer != nullptr && payer->time.bucket != nullptr;
+                                     const bool is_elsewhere = static_cast<size_t>(shard.shard.index()) != here;
+                                     return is_timed && is_elsewhere ? charge_time(payer, std::move(answers))
+                                                                     : std::move(answers);
+                                   });
 }
 
 }  // namespace moldau::broker

@@ -5,8 +5,6 @@
 
 namespace moldau::broker {
 
-static constexpr int64_t log_interval_us = 60'000'000;
-
 std::string_view refusal_kind_name(RefusalKind kind) {
   switch (kind) {
     case RefusalKind::frame_size:
@@ -29,29 +27,42 @@ std::string_view refusal_kind_name(RefusalKind kind) {
       return "slow";
     case RefusalKind::unanswered:
       return "unanswered";
+    case RefusalKind::authentication:
+      return "authentication";
   }
   return "other";
 }
 
-Refusals::Refusals(MetricRegistry& metrics) {
+Refusals::Refusals(MetricRegistry& metrics)
+    : metrics_(metrics), limit_([] { return runtime::Shard::current().now_us() / 1000; }) {
   for (size_t i = 0; i < refusal_kinds; ++i)
-    kinds_[i].counter = &metrics.counter("moldau_refused_total", "Connections closed because of what the client sent.",
-                                         {{"reason", std::string(refusal_kind_name(static_cast<RefusalKind>(i)))}});
+    counters_[i] = &metrics.counter("moldau_refused_total", "Connections closed because of what the client sent.",
+                                    {{"reason", std::string(refusal_kind_name(static_cast<RefusalKind>(i)))}});
 }
 
-void Refusals::count(const Refusal& refusal, std::string_view peer) {
-  Kind& kind = kinds_[static_cast<size_t>(refusal.kind)];
-  kind.counter->add();
-  const int64_t now_us = runtime::Shard::current().now_us();
-  if (kind.ever_logged && now_us - kind.logged_us < log_interval_us) {
-    ++kind.unlogged;
-    return;
-  }
-  log_warning("closed a connection from {}: {}{}", peer, refusal.detail,
-              kind.unlogged > 0 ? fmt::format(" ({} more for this reason since the last message)", kind.unlogged) : "");
-  kind.ever_logged = true;
-  kind.logged_us = now_us;
-  kind.unlogged = 0;
+static void log_closed_before(const LineLimit::HeldBack& held) {
+  if (!held.line.empty())
+    log_warning("closed {} more connections from {}: {}", held.times, held.source, held.line);
+  else if (!held.source.empty())
+    log_warning("closed {} other connections from {}", held.times, held.source);
+  else
+    log_warning("closed {} connections from other addresses", held.times);
+}
+
+void Refusals::count(const Refusal& refusal, std::string_view listener, std::string_view peer) {
+  counters_[static_cast<size_t>(refusal.kind)]->add();
+  for (const LineLimit::HeldBack& held : limit_.take_held_back()) log_closed_before(held);
+  const std::string source = fmt::format("{} on listener {}", peer, listener);
+  // Only the details of a failed login matter one by one: they name the user.
+  const bool is_login = refusal.kind == RefusalKind::authentication;
+  const std::string line = is_login ? refusal.detail : std::string(refusal_kind_name(refusal.kind));
+  if (limit_.admits(source, line)) log_warning("closed a connection from {}: {}", source, refusal.detail);
+}
+
+void Refusals::count_failed_login(const std::string& listener, const std::string& mechanism) {
+  metrics_
+      .counter("moldau_failed_logins_total", "Logins that failed.", {{"listener", listener}, {"mechanism", mechanism}})
+      .add();
 }
 
 }  // namespace moldau::broker

@@ -1,5 +1,5 @@
-// Refusals: counts and logs connections that are closed because of what the client has sent. Each kind is logged at
-// most once a minute, so that a client cannot fill the log.
+// Refusals: counts and logs connections that are closed because of what the client has sent. Of each client and
+// listener, the log shows each kind once a minute, and each kind of failed login; base/line_limit.h keeps it short.
 #pragma once
 
 #include <array>
@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/line_limit.h"
 #include "base/metrics.h"
 
 namespace moldau::broker {
@@ -21,9 +22,10 @@ enum class RefusalKind : uint8_t {
   malformed_request,
   memory,
   slow,
-  unanswered
+  unanswered,
+  authentication
 };
-inline constexpr size_t refusal_kinds = 10;
+inline constexpr size_t refusal_kinds = 11;
 
 struct Refusal {
   RefusalKind kind = RefusalKind::malformed_request;
@@ -36,17 +38,15 @@ struct Refusal {
 class Refusals {
  public:
   explicit Refusals(MetricRegistry& metrics);
-  // Counts a refusal, and logs it unless the same kind was logged within the last minute. `peer`: the client's address.
-  void count(const Refusal& refusal, std::string_view peer);
+  // `peer`: the client's address.
+  void count(const Refusal& refusal, std::string_view listener, std::string_view peer);
+  // A login that failed; count() logs it.
+  void count_failed_login(const std::string& listener, const std::string& mechanism);
 
  private:
-  struct Kind {
-    Counter* counter = nullptr;
-    int64_t logged_us = 0;
-    uint64_t unlogged = 0;
-    bool ever_logged = false;
-  };
-  std::array<Kind, refusal_kinds> kinds_;
+  MetricRegistry& metrics_;
+  std::array<Counter*, refusal_kinds> counters_{};
+  LineLimit limit_;
 };
 
 }  // namespace moldau::broker

@@ -17,11 +17,13 @@
 #include "metadata/image.h"
 #include "runtime/network.h"
 #include "security/authorizer.h"
+#include "security/sasl_session.h"
 
 namespace moldau::broker {
 
 class ApiShard;
 class Broker;
+class MeteredClient;
 
 // Whether a connection is still open. Requests that may wait long, such as a fetch, register a hook to end early.
 class ConnectionWatch {
@@ -39,7 +41,8 @@ class ConnectionWatch {
 
 // A client's connection.
 struct ClientConnection {
-  security::Principal principal;  // as the listener has authenticated the client
+  security::Principal principal;                // as the listener has authenticated the client
+  std::shared_ptr<security::SaslSession> sasl;  // null on a listener without SASL
   runtime::Address peer;
   runtime::Address local;
   std::string listener_name;
@@ -47,6 +50,8 @@ struct ClientConnection {
   std::string software_name;  // from ApiVersions (KIP-511), "unknown" before
   std::string software_version;
   std::shared_ptr<ConnectionWatch> watch;
+  bool needs_another_controller = false;  // this node does not decide what was asked last
+  int64_t paused_until_us = 0;            // by a quota: the connection reads no further request before that
 };
 
 [[nodiscard]] inline security::Caller caller_of(const ClientConnection& connection) {
@@ -64,6 +69,8 @@ struct RequestContext {
   ByteView body;                // after the header
   std::shared_ptr<void> bytes;  // keeps `body` and all views into it alive
   int64_t received_us = 0;      // on the shard's clock
+  // The client, if its requests may be limited by quotas. A handler that finds out that the client is a node resets it.
+  std::shared_ptr<const MeteredClient> payer = nullptr;
 
   // The newest metadata on this shard.
   [[nodiscard]] metadata::MetadataImagePtr image() const;
@@ -76,12 +83,14 @@ struct Reply {
     runtime::FilePtr file;
     uint64_t position = 0;
     uint64_t size_bytes = 0;
+    std::shared_ptr<const Bytes> bytes;  // if set, send these, and there is no file
   };
   Bytes frame;                                      // empty if there is no response (Produce with acks=0)
   std::vector<FileRange> ranges;                    // sorted by after_bytes
   std::vector<std::shared_ptr<const void>> owners;  // objects that must stay alive until the response is sent
   std::optional<Refusal> refusal;                   // if set, the connection closes without a response
   bool closes = false;                              // the connection closes after this response
+  std::shared_ptr<const MeteredClient> payer;       // who pays for the time that sending takes; null: nobody
 };
 
 }  // namespace moldau::broker

@@ -215,6 +215,25 @@ task<void> markers_story(TestBroker& broker) {
   EXPECT_EQ(co_await end_transaction(broker, "t", 9, true), ErrorCode::unknown_topic_or_partition);
   EXPECT_EQ(co_await end_transaction(broker, "none", 0, true), ErrorCode::unknown_topic_or_partition);
 }
+
+task<void> repeated_markers_story(TestBroker& broker) {
+  WriteTxnMarkersRequest request;
+  for (const int32_t partition : {0, 1, 9}) {
+    auto& marker = request.markers.emplace_back();
+    marker.producer_id = producer;
+    marker.topics.push_back({"t", {partition}});
+  }
+  const auto response = co_await broker.ask<WriteTxnMarkersResponse>(request);
+  EXPECT_EQ(response.markers.size(), 1) << "a coordinator of Apache Kafka would see only one of several";
+  Errors errors;
+  for (const auto& topic : response.markers.at(0).topics) errors.push_back(topic.partitions.at(0).error_code);
+  EXPECT_EQ(errors, (Errors{ErrorCode::none, ErrorCode::none, ErrorCode::unknown_topic_or_partition}));
+}
+TEST(Transactions, a_producer_has_one_entry_in_the_answer_to_several_markers) {
+  Coordinator coordinator;
+  with_coordinator(coordinator, repeated_markers_story);
+}
+
 TEST(Transactions, readers_of_committed_records_wait_for_the_marker) {
   Coordinator coordinator;
   with_coordinator(coordinator, markers_story);

@@ -12,6 +12,8 @@ void add_cluster(Command app, Context& context) {
   add_cluster_elect(cluster, context);
   add_cluster_reassign(cluster, context);
   add_cluster_drain(cluster, context);
+  add_cluster_config(cluster, context);
+  add_cluster_features(cluster, context);
 }
 
 }  // namespace moldau::cli

@@ -6,27 +6,30 @@
 #include <iterator>
 
 #include "cli/commands.h"
-#include "cli/durable_recipe.h"
 #include "cli/session.h"
 #include "cli/table.h"
 #include "cli/units.h"
 #include "client/nodes.h"
+#include "doctor/durable_recipe.h"
 
 namespace moldau::cli {
+
+using doctor::Deviation;
 
 static void show_deviations(const std::vector<Deviation>& found, size_t topics, size_t running_brokers) {
   if (found.empty()) {
     print(fmt::format(
         "{} checked, and all is well: replication factor {}, min.insync.replicas {}, no unclean election.\n",
-        counted(topics, "topic"), durable_replication_factor, durable_min_insync_replicas));
+        counted(topics, "topic"), doctor::durable_replication_factor, doctor::durable_min_insync_replicas));
     return;
   }
   Table table({{"TOPIC"}, {"SETTING"}, {"VALUE"}, {"WANTED"}});
   for (const Deviation& one : found) table.add({one.topic, one.setting, one.value, one.wanted});
   print(table.to_string() + "\nTo mend this:\n");
-  if (running_brokers < durable_replication_factor)
-    print(fmt::format("  Start {} first.\n",
-                      counted(static_cast<size_t>(durable_replication_factor - running_brokers), "more broker")));
+  if (running_brokers < doctor::durable_replication_factor)
+    print(
+        fmt::format("  Start {} first.\n",
+                    counted(static_cast<size_t>(doctor::durable_replication_factor - running_brokers), "more broker")));
   for (const Deviation& one : found) print(fmt::format("  {}\n", printable(one.remedy)));
 }
 
@@ -36,11 +39,12 @@ static task<std::vector<Deviation>> check_defaults(client::Cluster& cluster,
                                                    const std::vector<client::TopicMetadata>& topics) {
   std::vector<Deviation> found;
   if (const auto defaults = co_await client::create_topic(cluster, {.name = "moldau-check", .validate_only = true}))
-    found = deviations_of_new_topics(*defaults);
+    found = doctor::deviations_of_new_topics(*defaults);
   for (const auto& broker : described.brokers) {
     if (broker.is_fenced) continue;
-    if (const auto settings = co_await client::configs_of_broker(cluster, broker.id, settings_of_internal_topics()))
-      std::ranges::move(deviations_of_broker(broker.id, *settings, topics), std::back_inserter(found));
+    if (const auto settings =
+            co_await client::configs_of_broker(cluster, broker.id, doctor::settings_of_internal_topics()))
+      std::ranges::move(doctor::deviations_of_broker(broker.id, *settings, topics), std::back_inserter(found));
   }
   co_return found;
 }
@@ -52,9 +56,9 @@ static task<ExitCode> check_recipe(const Context& context, client::Cluster& clus
   if (!topics) co_return fail_with(context, topics.error());
   std::vector<std::string> names;
   for (const auto& topic : *topics) names.push_back(topic.name);
-  const auto configs = co_await client::configs_of_topics(cluster, std::move(names), settings_of_recipe());
+  const auto configs = co_await client::configs_of_topics(cluster, std::move(names), doctor::settings_of_recipe());
   if (!configs) co_return fail_with(context, configs.error());
-  std::vector<Deviation> found = deviations(*topics, *configs);
+  std::vector<Deviation> found = doctor::deviations(*topics, *configs);
   std::ranges::move(co_await check_defaults(cluster, *described, *topics), std::back_inserter(found));
   if (context.is_json) {
     boost::json::array json;

@@ -1,12 +1,15 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <boost/json/object.hpp>
+#include <map>
 #include <memory>
 
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "cli/units.h"
+#include "client/log_directories.h"
 #include "client/reassignments.h"
 
 namespace moldau::cli {
@@ -75,6 +78,26 @@ task<ExitCode> elect_preferred(const Context& context, const ElectOptions& optio
   co_return is_complete ? ExitCode::ok : ExitCode::failed;
 }
 
+// Puts the replica with the most bytes first. An election takes the first that runs, which may have a new, empty disk.
+task<std::vector<int32_t>> fullest_first(client::Cluster& cluster, const client::TopicPartition& partition,
+                                         std::vector<int32_t> replicas) {
+  std::map<int32_t, int64_t> sizes;
+  for (const int32_t broker : replicas) {
+    const auto directories = co_await client::log_directories_of(cluster, broker);
+    if (!directories) continue;  // it does not run
+    for (const client::LogDirectoryMetadata& directory : *directories)
+      for (const client::ReplicaInDirectory& replica : directory.replicas)
+        if (!replica.is_future && replica.topic == partition.topic && replica.partition == partition.partition)
+          sizes[broker] = replica.size_bytes;
+  }
+  const auto fullest = std::ranges::max_element(replicas, {}, [&sizes](int32_t broker) {
+    const auto size = sizes.find(broker);
+    return size == sizes.end() ? int64_t{-1} : size->second;
+  });
+  std::rotate(replicas.begin(), fullest, fullest + 1);
+  co_return replicas;
+}
+
 task<ExitCode> elect_uncleanly(const Context& context, const ElectOptions& options, client::Cluster& cluster) {
   const auto topics = co_await cluster.all_topics();
   if (!topics) co_return fail_with(context, topics.error());
@@ -104,8 +127,14 @@ task<ExitCode> elect_uncleanly(const Context& context, const ElectOptions& optio
                ? "No broker is known to have all of them"
                : fmt::format("Start broker {} instead if you can: it was in sync last", fmt::join(*in_sync, " or ")));
   if (!confirm(options.is_sure, "Elect another replica all the same?")) co_return ExitCode::failed;
-  const auto elected =
-      co_await hold_election(context, cluster, client::Election::unclean, {{options.topic, options.partition}});
+  const client::TopicPartition meant{options.topic, options.partition};
+  std::vector<int32_t> order = co_await fullest_first(cluster, meant, partition.replicas);
+  if (order != partition.replicas) {
+    const auto refused = co_await client::reassign(cluster, {{meant, std::move(order)}});
+    if (!refused) co_return fail_with(context, refused.error());
+    if (!refused->empty()) co_return fail_with(context, refused->front().error);
+  }
+  const auto elected = co_await hold_election(context, cluster, client::Election::unclean, {meant});
   if (!elected) co_return fail_with(context, elected.error());
   if (*elected == 0) co_return ExitCode::failed;
   if (context.is_json)

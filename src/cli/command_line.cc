@@ -4,10 +4,12 @@
 
 #include <cstdio>
 
+#include "base/version.h"
 #include "cli/arguments.h"
 #include "cli/commands.h"
 #include "cli/context.h"
-#include "cli/version.h"
+#include "cli/quota.h"
+#include "cli/session.h"
 
 namespace moldau::cli {
 
@@ -15,8 +17,9 @@ namespace {
 
 constexpr const char* footer = R"(
 Exit codes: 0 success; 1 refused or failed; 2 invalid command line; 3 no broker reachable; 4 damaged data found;
-            5 timed out; 130 interrupted.
-Environment: MOLDAU_BOOTSTRAP_SERVER sets the default of --bootstrap-server.
+            5 timed out; 10 doctor has findings; 130 interrupted.
+Environment: MOLDAU_BOOTSTRAP_SERVER and MOLDAU_COMMAND_CONFIG set the defaults of --bootstrap-server and
+             --command-config.
 
 Examples:
   moldau topic create orders --partitions 3
@@ -24,6 +27,7 @@ Examples:
   moldau consume orders --from-beginning --until-end
   moldau group describe billing
   moldau cluster status
+  moldau doctor
   moldau log verify ./moldau-data)";
 
 constexpr const char* command_footer = R"(
@@ -35,36 +39,55 @@ int run_command_line(int argc, const char* const* argv) {
   Context context;
   CommandLine line({.name = "moldau",
                     .description = "Moldau: an Apache Kafka broker and its command-line client in one program.",
-                    .version = fmt::format("moldau {}", version),
+                    .version = fmt::format("moldau {}", program_version),
                     .footer = footer,
                     .command_footer = command_footer});
   Command app = line.root();
-  app.add_option("-b,--bootstrap-server", context.bootstrap, "Brokers to connect to, as host:port[,host:port]...")
-      .from_environment("MOLDAU_BOOTSTRAP_SERVER")
-      .shows_default();
+  const Argument bootstrap =
+      app.add_option("-b,--bootstrap-server", context.bootstrap, "Brokers to connect to, as host:port[,host:port]...")
+          .from_environment("MOLDAU_BOOTSTRAP_SERVER")
+          .shows_default();
+  app.add_option("-C,--command-config", context.command_config,
+                 "File of Kafka's client properties: how to connect with TLS and log in")
+      .from_environment("MOLDAU_COMMAND_CONFIG");
   app.add_option("--timeout", context.timeout, "Time limit for a request, including retries, such as 500ms or 2m")
       .shows_default();
   app.add_option("--client-id", context.client_id, "Client id to send to brokers").shows_default();
   app.add_flag("--json", context.is_json, "Print results and errors as JSON, one value per line");
 
   add_server(app);
+  add_dev(app);
   add_topic(app, context);
   add_produce(app, context);
   add_consume(app, context);
   add_group(app, context);
+  add_dead_letter(app, context);
   add_transaction(app, context);
+  add_acl(app, context);
   add_cluster(app, context);
+  add_user(app, context);
+  add_certificate(app, context);
+  add_quota(app, context);
+  add_doctor(app, context);
   add_directory(app, context);
   add_log(app, context);
   add_storage(app, context);
   add_api_versions(app, context);
 
+  // Names in Kafka's protocol have at most 32767 bytes.
+  constexpr size_t longest_argument = 32'000;
+  for (int i = 1; i < argc; ++i)
+    if (std::string_view(argv[i]).size() > longest_argument) {
+      complain(context, fmt::format("argument {} has more than {} bytes", i, longest_argument), "Shorten it");
+      return static_cast<int>(ExitCode::usage);
+    }
   const auto work = line.read(argc, argv);
   if (!work) {
     complain(context, work.error().message, fmt::format("See: {} --help", work.error().command));
     return static_cast<int>(ExitCode::usage);
   }
   if (!*work) return static_cast<int>(ExitCode::ok);  // --help and --version
+  if (!bootstrap.is_given()) take_bootstrap_of_file(context);
   const ExitCode exit_code = (*work)();
   if (std::fflush(stdout) != 0 && exit_code == ExitCode::ok) return static_cast<int>(ExitCode::failed);
   return static_cast<int>(exit_code);

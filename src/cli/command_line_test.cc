@@ -32,7 +32,7 @@ void expect_usage(std::vector<const char*> words, const char* complaint) {
 }
 
 TEST(CommandLine, a_missing_or_unknown_command_lists_the_available_ones) {
-  expect_usage({}, "missing command; available: server, topic,");
+  expect_usage({}, "missing command; available: server, dev, topic,");
   expect_usage({"topics"}, "unknown command 'topics'; available: server,");
   expect_usage({"topic"}, "topic: missing command; available: create, list,");
   expect_usage({"group", "lag"}, "group: unknown command 'lag'; available: list,");

@@ -9,6 +9,7 @@ namespace moldau::cli {
 struct Context;
 
 void add_server(Command app);
+void add_dev(Command app);
 void add_topic(Command app, Context& context);  // with its subcommands:
 void add_topic_create(Command topic, Context& context);
 void add_topic_list(Command topic, Context& context);
@@ -20,13 +21,21 @@ void add_consume(Command app, Context& context);
 void add_group(Command app, Context& context);  // with its subcommands:
 void add_group_list(Command group, Context& context);
 void add_group_describe(Command group, Context& context);
+void add_group_alter(Command group, Context& context);
 void add_group_seek(Command group, Context& context);
 void add_group_delete(Command group, Context& context);
+void add_dead_letter(Command app, Context& context);  // with its subcommands:
+void add_dead_letter_list(Command dead_letter, Context& context);
+void add_dead_letter_resend(Command dead_letter, Context& context);
 void add_transaction(Command app, Context& context);  // with its subcommands:
 void add_transaction_list(Command transaction, Context& context);
 void add_transaction_describe(Command transaction, Context& context);
 void add_transaction_find_hanging(Command transaction, Context& context);
 void add_transaction_abort(Command transaction, Context& context);
+void add_acl(Command app, Context& context);  // with its subcommands:
+void add_acl_list(Command acl, Context& context);
+void add_acl_add(Command acl, Context& context);
+void add_acl_remove(Command acl, Context& context);
 void add_cluster(Command app, Context& context);  // with its subcommands:
 void add_cluster_status(Command cluster, Context& context);
 void add_cluster_brokers(Command cluster, Context& context);
@@ -36,6 +45,11 @@ void add_cluster_check(Command cluster, Context& context);
 void add_cluster_elect(Command cluster, Context& context);
 void add_cluster_reassign(Command cluster, Context& context);
 void add_cluster_drain(Command cluster, Context& context);
+void add_cluster_config(Command cluster, Context& context);
+void add_cluster_features(Command cluster, Context& context);
+void add_user(Command app, Context& context);
+void add_certificate(Command app, Context& context);
+void add_doctor(Command app, Context& context);
 void add_directory(Command app, Context& context);  // with its subcommands:
 void add_directory_list(Command directory, Context& context);
 void add_directory_move(Command directory, Context& context);
@@ -47,6 +61,7 @@ void add_log_repair_index(Command log, Context& context);
 void add_storage(Command app, Context& context);  // with its subcommands:
 void add_storage_format(Command storage, Context& context);
 void add_storage_info(Command storage, Context& context);
+void add_storage_take_over(Command storage, Context& context);
 void add_storage_random_uuid(Command storage);
 void add_api_versions(Command app, Context& context);
 

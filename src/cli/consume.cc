@@ -75,11 +75,19 @@ task<ExitCode> consume(const Context& context, const ConsumeOptions& options, Re
   }
   runtime::Shard& shard = runtime::Shard::current();
   int64_t last_record_us = shard.now_us();
+  std::optional<int64_t> give_up_us;  // set while no broker can be reached
   bool goes_on = !options.count || *options.count > 0;
   while (goes_on && !stop.is_requested && !fetcher.positions().empty()) {
     const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options.idle_ms.value_or(500)));
     const auto fetched = co_await fetcher.poll(wait_ms);
-    if (!fetched) co_return fail_with(context, fetched.error());
+    if (!fetched) {
+      // A leader may have ended; another takes its place, or it comes back.
+      if (!give_up_us) give_up_us = cluster.retry_deadline_us();
+      if (client::is_worth_retrying(fetched.error()) && co_await cluster.back_off(*give_up_us)) continue;
+      output.report();
+      co_return fail_with(context, fetched.error());
+    }
+    give_up_us.reset();
     for (const auto& one : *fetched) {
       const int64_t end = starts->at(one.partition).end;
       for (const auto& record : one.records) {
@@ -100,7 +108,7 @@ task<ExitCode> consume(const Context& context, const ConsumeOptions& options, Re
   co_return stop.is_requested ? ExitCode::interrupted : output.exit_code_at_end(context);
 }
 
-struct Words {
+struct ConsumeWords {
   std::string from;
   std::string group;
   int64_t offset = 0;
@@ -120,7 +128,8 @@ ExitCode refuse(const Context& context, std::string_view message, std::string_vi
   return ExitCode::usage;
 }
 
-ExitCode run_consume(const Context& context, const Words& words, bool has_offset, bool has_tail, bool has_count) {
+ExitCode run_consume(const Context& context, const ConsumeWords& words, bool has_offset, bool has_tail,
+                     bool has_count) {
   ConsumeOptions options;
   const auto from = parse_partition_list(words.from);
   if (!from)
@@ -164,17 +173,17 @@ ExitCode run_consume(const Context& context, const Words& words, bool has_offset
       return refuse(
           context, "--group reads from the group's committed offsets and chooses partitions itself",
           "Change the offsets first with: moldau group seek. Only --from-beginning is allowed, for a new group");
-    return consume_as_group(context, options, output);
   }
   return run_until_stopped(context, [&](client::Cluster& cluster, StopRequest& stop) {
-    return consume(context, options, output, cluster, stop);
+    return options.group.empty() ? consume(context, options, output, cluster, stop)
+                                 : consume_as_group(context, options, output, cluster, stop);
   });
 }
 
 }  // namespace
 
 void add_consume(Command app, Context& context) {
-  auto words = std::make_shared<Words>();
+  auto words = std::make_shared<ConsumeWords>();
   Command command = app.add_command("consume", "Print the records of a topic");
   command.add_option("topic", words->from, "Topic to read; topic:0,2,5-7 reads only these partitions").required();
   command.add_option("-g,--group", words->group, "Join this consumer group, and commit the offsets of printed records");

@@ -9,6 +9,7 @@
 #include "cli/partition_list.h"
 #include "cli/progress.h"
 #include "cli/record_format.h"
+#include "cli/session.h"
 #include "client/fetcher.h"
 
 namespace moldau::cli {
@@ -54,7 +55,9 @@ class RecordOutput {
   int write_error_ = 0;  // errno of the first write that failed
 };
 
-// Reads as a member of a group, through librdkafka, and commits the offsets of the records that were printed.
-[[nodiscard]] ExitCode consume_as_group(const Context& context, const ConsumeOptions& options, RecordOutput& output);
+// Reads as a member of a group, and commits the offsets of the records that were printed.
+[[nodiscard]] runtime::task<ExitCode> consume_as_group(const Context& context, const ConsumeOptions& options,
+                                                       RecordOutput& output, client::Cluster& cluster,
+                                                       StopRequest& stop);
 
 }  // namespace moldau::cli

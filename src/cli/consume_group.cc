@@ -1,213 +1,228 @@
+// `moldau consume --group`: prints what a member of a consumer group reads.
+//
+// Records are printed on a thread of their own, because whoever reads the output may be slow (`| less`), and the member
+// keeps its place in the group meanwhile. Their offsets are committed once the output is flushed.
 #include <fmt/core.h>
-#include <librdkafka/rdkafka.h>
 
-#include <atomic>
-#include <chrono>
-#include <csignal>
+#include <algorithm>
 #include <map>
-#include <memory>
-#include <string>
+#include <span>
 
 #include "cli/consume.h"
-#include "cli/session.h"
-#include "cli/table.h"
+#include "client/group_consumer.h"
+#include "client/offsets.h"
+#include "runtime/scope.h"
 
 namespace moldau::cli {
 
 namespace {
 
-std::atomic<int> stop_signals{0};
+using client::client_result;
+using client::Error;
+using client::FetchedRecord;
+using client::TopicPartition;
 
-extern "C" void on_stop_signal(int) {
-  if (stop_signals.fetch_add(1) > 0) std::_Exit(static_cast<int>(ExitCode::interrupted));
-}
+constexpr size_t records_at_once = 1000;  // between two flushes
+constexpr int64_t heartbeat_check_us = 500'000;
+constexpr int64_t pause_after_error_us = 500'000;
+constexpr int64_t last_words_ms = 5000;  // for commit and leave after a stop signal
 
-struct DestroyConsumer {
-  void operator()(rd_kafka_t* consumer) const { rd_kafka_destroy(consumer); }
-};
-struct DestroyMessage {
-  void operator()(rd_kafka_message_t* message) const { rd_kafka_message_destroy(message); }
-};
-struct DestroyList {
-  void operator()(rd_kafka_topic_partition_list_t* list) const { rd_kafka_topic_partition_list_destroy(list); }
-};
-using Consumer = std::unique_ptr<rd_kafka_t, DestroyConsumer>;
-using Message = std::unique_ptr<rd_kafka_message_t, DestroyMessage>;
-using List = std::unique_ptr<rd_kafka_topic_partition_list_t, DestroyList>;
-
-client::Error error_of(rd_kafka_resp_err_t code, std::string_view what, const std::string& text) {
-  const bool is_unreachable = code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN || code == RD_KAFKA_RESP_ERR__TRANSPORT ||
-                              code == RD_KAFKA_RESP_ERR__RESOLVE;
-  if (is_unreachable) {
-    return {.kind = client::Error::Kind::cannot_connect,
-            .message = fmt::format("{}: {}", what, text),
-            .advice =
-                "Check that a broker is running there. If it is one of a cluster, name the others: --bootstrap-server "
-                "HOST:PORT,HOST:PORT"};
-  }
-  if (code > 0) return client::server_error(static_cast<protocol::ErrorCode>(code), what, text);
-  return {.kind = client::Error::Kind::disconnected, .message = fmt::format("{}: {}", what, text)};
-}
-
-std::optional<Bytes> copy_of(const void* data, size_t size) {
-  if (data == nullptr) return std::nullopt;
-  const auto* first = static_cast<const std::byte*>(data);
-  return Bytes(first, first + size);
-}
-
-client::FetchedRecord record_of(const rd_kafka_message_t& message) {
-  rd_kafka_timestamp_type_t type = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
-  client::FetchedRecord record{.offset = message.offset,
-                               .timestamp_ms = rd_kafka_message_timestamp(&message, &type),
-                               .key = copy_of(message.key, message.key_len),
-                               .value = copy_of(message.payload, message.len)};
-  if (type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME) record.timestamp_type = protocol::TimestampType::log_append_time;
-  rd_kafka_headers_t* headers = nullptr;
-  if (rd_kafka_message_headers(&message, &headers) == RD_KAFKA_RESP_ERR_NO_ERROR) {
-    const char* name = nullptr;
-    const void* value = nullptr;
-    size_t size = 0;
-    for (size_t i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &size) == RD_KAFKA_RESP_ERR_NO_ERROR; ++i)
-      record.headers.emplace_back(name, copy_of(value, size));
-  }
-  return record;
-}
-
-// Does what librdkafka does without a callback. `has_joined` is a bool: the group may have no partition for its member.
-void on_rebalance(rd_kafka_t* consumer, rd_kafka_resp_err_t what, rd_kafka_topic_partition_list_t* partitions,
-                  void* has_joined) {
-  const bool is_assignment = what == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
-  rd_kafka_assign(consumer, is_assignment ? partitions : nullptr);
-  if (is_assignment) *static_cast<bool*>(has_joined) = true;
-}
-
-// `has_joined` becomes true with the first assignment, and must outlive the consumer.
-client::client_result<Consumer> make_consumer(const Context& context, const ConsumeOptions& options, bool& has_joined) {
-  rd_kafka_conf_t* conf = rd_kafka_conf_new();
-  rd_kafka_conf_set_opaque(conf, &has_joined);
-  rd_kafka_conf_set_rebalance_cb(conf, on_rebalance);
-  std::string error(512, '\0');
-  const auto set = [&](const char* name, const std::string& value) {
-    return rd_kafka_conf_set(conf, name, value.c_str(), error.data(), error.size()) == RD_KAFKA_CONF_OK;
-  };
-  const bool is_set =
-      set("bootstrap.servers", context.bootstrap) && set("group.id", options.group) &&
-      set("client.id", context.client_id) && set("enable.auto.offset.store", "false") &&
-      set("auto.offset.reset", options.from_beginning ? "earliest" : "latest") && set("enable.partition.eof", "true") &&
-      set("allow.auto.create.topics", "false") &&
-      set("isolation.level",
-          options.isolation == client::Isolation::read_committed ? "read_committed" : "read_uncommitted");
-  rd_kafka_t* made = is_set ? rd_kafka_new(RD_KAFKA_CONSUMER, conf, error.data(), error.size()) : nullptr;
-  if (made == nullptr) {
-    rd_kafka_conf_destroy(conf);
-    return fail(client::Error{.kind = client::Error::Kind::invalid, .message = std::string(error.c_str())});
-  }
-  rd_kafka_set_log_level(made, 2);  // errors arrive as messages; do not log them as well
-  rd_kafka_poll_set_consumer(made);
-  return Consumer(made);
-}
-
-// Remembers the offsets of printed records until the output is flushed. Only then may they be committed.
-class Unwritten {
+class GroupReading {
  public:
-  explicit Unwritten(rd_kafka_t* consumer) : consumer_(consumer) {}
+  GroupReading(const Context& context, const ConsumeOptions& options, RecordOutput& output, client::Cluster& cluster,
+               StopRequest& stop)
+      : context_(context),
+        options_(options),
+        output_(output),
+        cluster_(cluster),
+        stop_(stop),
+        consumer_(cluster, {.group_id = options.group,
+                            .topic = options.from.topic,
+                            .isolation = options.isolation,
+                            .begins_at_first_record = options.from_beginning,
+                            .tell = [&context](const std::string& what) { warn(context, what); }}) {}
 
-  void add(const rd_kafka_message_t& message) {
-    next_offsets_[{rd_kafka_topic_name(message.rkt), message.partition}] = message.offset + 1;
-    ++records_;
-  }
-  [[nodiscard]] bool is_many() const { return records_ >= 1000; }
-  // Flushes the output and marks the offsets for commit. If the output cannot be written, returns false and marks none.
-  [[nodiscard]] bool write(RecordOutput& output) {
-    if (!output.flush()) return false;
-    const List offsets(rd_kafka_topic_partition_list_new(static_cast<int>(next_offsets_.size())));
-    for (const auto& [partition, next] : next_offsets_)
-      rd_kafka_topic_partition_list_add(offsets.get(), partition.first.c_str(), partition.second)->offset = next;
-    rd_kafka_offsets_store(consumer_, offsets.get());  // ignores partitions that were reassigned meanwhile
-    next_offsets_.clear();
-    records_ = 0;
-    return true;
-  }
+  task<ExitCode> run();
 
  private:
-  rd_kafka_t* consumer_;
-  std::map<std::pair<std::string, int32_t>, int64_t> next_offsets_;
-  size_t records_ = 0;
+  // Returns an error that does not pass by itself.
+  task<client_result<>> read_all();
+  task<client_result<>> read_some();
+  task<client_result<>> note_assignment();
+  task<client_result<>> print(const client::FetchedPartition& fetched);
+  task<void> print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records);
+  void finish_ended_partitions();
+  [[nodiscard]] bool is_idle() const;
+  task<void> give_up_when_stopped();
+  task<client_result<>> leave();
+
+  const Context& context_;
+  const ConsumeOptions& options_;
+  RecordOutput& output_;
+  client::Cluster& cluster_;
+  StopRequest& stop_;
+  client::GroupConsumer consumer_;
+  std::map<TopicPartition, int64_t> ends_;  // for --until-end: where each partition ended when this member first had it
+  int assignments_ = 0;
+  int64_t last_record_us_ = 0;
+  bool goes_on_ = true;
+  bool is_waiting_for_broker_ = false;
+  // Of the records that are being printed.
+  size_t printed_ = 0;
+  bool is_printing_ = false;
+  runtime::Signal has_printed_;
 };
+
+task<ExitCode> GroupReading::run() {
+  last_record_us_ = runtime::Shard::current().now_us();
+  runtime::Scope watching;
+  watching.spawn(give_up_when_stopped());
+  const auto done = !options_.count || *options_.count > 0 ? co_await read_all() : client_result<>{};
+  const bool was_stopped = stop_.is_requested;
+  goes_on_ = false;
+  stop_.changed.notify_all();
+  co_await watching.join();
+  const auto left = co_await leave();
+  output_.report();
+  if (!done && !was_stopped) co_return fail_with(context_, done.error());
+  if (!left) {
+    const ExitCode failed = fail_with(context_, left.error());
+    co_return was_stopped ? ExitCode::interrupted : failed;
+  }
+  co_return was_stopped ? ExitCode::interrupted : output_.exit_code_at_end(context_);
+}
+
+// Whatever the member waits for then ends at once, such as the other members' joining.
+task<void> GroupReading::give_up_when_stopped() {
+  while (goes_on_ && !stop_.is_requested) co_await stop_.changed.wait();
+  if (stop_.is_requested) cluster_.give_up();
+}
+
+task<client_result<>> GroupReading::leave() {
+  if (!stop_.is_requested) co_return co_await consumer_.leave(cluster_);
+  client::ClusterOptions options = cluster_.options();
+  options.retry_timeout_ms = std::min(options.retry_timeout_ms, last_words_ms);
+  client::Cluster last_words(cluster_.environment(), std::move(options));
+  auto left = co_await consumer_.leave(last_words);
+  co_await last_words.close();
+  co_return left;
+}
+
+task<client_result<>> GroupReading::read_all() {
+  while (goes_on_ && !stop_.is_requested && !is_idle()) {
+    auto done = co_await read_some();
+    if (done) {
+      is_waiting_for_broker_ = false;
+      continue;
+    }
+    // Whoever was a member waits for brokers that restart, however long it takes.
+    if (stop_.is_requested || assignments_ == 0 || !client::is_worth_retrying(done.error())) co_return done;
+    if (!std::exchange(is_waiting_for_broker_, true))
+      warn(context_, fmt::format("{}; trying again until it works", done.error().message));
+    (void)co_await stop_.changed.wait_until(runtime::Shard::current().now_us() + pause_after_error_us);
+  }
+  co_return client_result<>{};
+}
+
+bool GroupReading::is_idle() const {
+  return options_.idle_ms && assignments_ > 0 &&
+         runtime::Shard::current().now_us() - last_record_us_ >= *options_.idle_ms * 1000;
+}
+
+task<client_result<>> GroupReading::read_some() {
+  const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options_.idle_ms.value_or(500)));
+  MOLDAU_CO_CHECK(co_await consumer_.stay());
+  if (assignments_ != consumer_.assignments()) {
+    MOLDAU_CO_CHECK(co_await note_assignment());
+    if (options_.until_end) finish_ended_partitions();
+    if (!goes_on_) co_return client_result<>{};
+  }
+  MOLDAU_CO_TRY(const auto fetched, co_await consumer_.poll(wait_ms));
+  for (const client::FetchedPartition& one : fetched) {
+    MOLDAU_CO_CHECK(co_await print(one));
+    if (!goes_on_ || stop_.is_requested) co_return client_result<>{};
+  }
+  if (options_.until_end) finish_ended_partitions();
+  co_return client_result<>{};
+}
+
+task<client_result<>> GroupReading::note_assignment() {
+  if (options_.until_end) {
+    std::vector<client::OffsetQuery> queries;
+    for (const TopicPartition& partition : consumer_.assignment())
+      if (!ends_.contains(partition)) queries.push_back({partition, client::latest_offset});
+    MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, std::move(queries), options_.isolation));
+    for (const client::FoundOffset& one : found) {
+      if (one.error) co_return fail(Error(*one.error));
+      ends_[one.partition] = one.offset;
+    }
+  }
+  if (consumer_.assignment().empty())
+    warn(context_, fmt::format("group {} has no partition of {} left for this member; it waits for one", options_.group,
+                               options_.from.topic));
+  assignments_ = consumer_.assignments();
+  last_record_us_ = runtime::Shard::current().now_us();
+  co_return client_result<>{};
+}
+
+void GroupReading::finish_ended_partitions() {
+  for (const TopicPartition& partition : consumer_.assignment()) {
+    const auto position = consumer_.positions().find(partition);
+    if (position != consumer_.positions().end() && position->second >= ends_.at(partition)) consumer_.pause(partition);
+  }
+  if (!consumer_.assignment().empty() && consumer_.positions().empty()) goes_on_ = false;
+}
+
+task<client_result<>> GroupReading::print(const client::FetchedPartition& fetched) {
+  const int64_t end = options_.until_end ? ends_.at(fetched.partition) : INT64_MAX;
+  std::span<const FetchedRecord> left = fetched.records;
+  while (!left.empty() && left.back().offset >= end) left = left.first(left.size() - 1);
+  while (!left.empty()) {
+    const auto now = left.first(std::min(left.size(), records_at_once));
+    co_await print_off_shard(fetched.partition, now);
+    // Records that did not reach the output are not done.
+    if (printed_ == 0) co_return client_result<>{};
+    consumer_.done(fetched.partition, now[printed_ - 1].offset + 1);
+    left = left.subspan(printed_);
+    last_record_us_ = runtime::Shard::current().now_us();
+    if (!goes_on_ || stop_.is_requested) co_return client_result<>{};
+  }
+  // Behind the last record there may be markers of transactions.
+  consumer_.done(fetched.partition, std::min(fetched.next_offset, end));
+  if (fetched.error && !client::is_worth_retrying(*fetched.error)) co_return fail(Error(*fetched.error));
+  co_return client_result<>{};
+}
+
+// Sets `printed_` to how many of them were printed and flushed, and `goes_on_` to whether more are wanted.
+task<void> GroupReading::print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records) {
+  printed_ = 0;
+  is_printing_ = true;
+  runtime::Scope printing;
+  printing.spawn([](GroupReading& self, const TopicPartition& from, std::span<const FetchedRecord> some) -> task<void> {
+    co_await self.cluster_.environment().run_off_shard([&] {
+      size_t count = 0;
+      bool is_more_wanted = true;
+      while (is_more_wanted && count < some.size()) is_more_wanted = self.output_.put(from, some[count++]);
+      const bool is_flushed = self.output_.flush();
+      self.printed_ = is_flushed ? count : 0;
+      self.goes_on_ = is_more_wanted && is_flushed;
+    });
+    self.is_printing_ = false;
+    self.has_printed_.notify_all();
+  }(*this, partition, records));
+  while (is_printing_) {
+    if (!co_await has_printed_.wait_until(runtime::Shard::current().now_us() + heartbeat_check_us))
+      co_await consumer_.keep_alive();
+  }
+  co_await printing.join();
+}
 
 }  // namespace
 
-ExitCode consume_as_group(const Context& context, const ConsumeOptions& options, RecordOutput& output) {
-  if (const auto checked = cluster_options(context); !checked) return fail_with(context, checked.error());
-  // librdkafka waits forever for a broker or coordinator, and does not report a missing topic. Check them first.
-  const ExitCode reachable = run_with_cluster(context, [&](client::Cluster& cluster) -> task<ExitCode> {
-    return [](const Context& shown, const ConsumeOptions& wanted, client::Cluster& asked) -> task<ExitCode> {
-      const auto topic = co_await asked.topic(wanted.from.topic);
-      if (!topic) co_return fail_with(shown, topic.error());
-      const auto coordinator = co_await asked.group_coordinator(wanted.group);
-      co_return coordinator ? ExitCode::ok : fail_with(shown, coordinator.error());
-    }(context, options, cluster);
-  });
-  if (reachable != ExitCode::ok) return reachable;
-
-  bool has_joined = false;
-  auto made = make_consumer(context, options, has_joined);
-  if (!made) return fail_with(context, made.error());
-  const Consumer consumer = std::move(*made);
-  std::signal(SIGINT, on_stop_signal);
-  std::signal(SIGTERM, on_stop_signal);
-
-  const List topics(rd_kafka_topic_partition_list_new(1));
-  rd_kafka_topic_partition_list_add(topics.get(), options.from.topic.c_str(), RD_KAFKA_PARTITION_UA);
-  if (const auto code = rd_kafka_subscribe(consumer.get(), topics.get()); code != RD_KAFKA_RESP_ERR_NO_ERROR)
-    return fail_with(context, error_of(code, "cannot subscribe", rd_kafka_err2str(code)));
-
-  std::optional<client::Error> error;
-  std::map<int32_t, bool> ended;
-  Unwritten unwritten(consumer.get());
-  auto last_record = std::chrono::steady_clock::now();
-  bool goes_on = !options.count || *options.count > 0;
-  while (goes_on && !error && stop_signals == 0) {
-    const Message message(rd_kafka_consumer_poll(consumer.get(), 100));
-    if (!message) {
-      goes_on = unwritten.write(output);
-      if (!has_joined) last_record = std::chrono::steady_clock::now();
-      const auto idle = std::chrono::steady_clock::now() - last_record;
-      if (options.idle_ms && idle >= std::chrono::milliseconds(*options.idle_ms)) break;
-      continue;
-    }
-    switch (message->err) {
-      case RD_KAFKA_RESP_ERR_NO_ERROR:
-        goes_on = output.put({rd_kafka_topic_name(message->rkt), message->partition}, record_of(*message));
-        unwritten.add(*message);
-        if (unwritten.is_many()) goes_on = unwritten.write(output) && goes_on;
-        ended[message->partition] = false;
-        last_record = std::chrono::steady_clock::now();
-        break;
-      case RD_KAFKA_RESP_ERR__PARTITION_EOF: {
-        goes_on = unwritten.write(output);
-        ended[message->partition] = true;
-        rd_kafka_topic_partition_list_t* raw = nullptr;
-        rd_kafka_assignment(consumer.get(), &raw);
-        const List assigned(raw);
-        bool all_ended = assigned && assigned->cnt > 0;
-        for (int i = 0; all_ended && i < assigned->cnt; ++i) all_ended = ended[assigned->elems[i].partition];
-        if (options.until_end && all_ended) goes_on = false;
-        break;
-      }
-      case RD_KAFKA_RESP_ERR__TRANSPORT:
-      case RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN:
-        break;  // librdkafka reconnects by itself
-      default:
-        error = error_of(message->err, fmt::format("group {}", options.group), rd_kafka_message_errstr(message.get()));
-    }
-  }
-  (void)unwritten.write(output);
-  output.report();
-  rd_kafka_commit(consumer.get(), nullptr, 0);
-  rd_kafka_consumer_close(consumer.get());
-  if (error) return fail_with(context, *error);
-  return stop_signals > 0 ? ExitCode::interrupted : output.exit_code_at_end(context);
+task<ExitCode> consume_as_group(const Context& context, const ConsumeOptions& options, RecordOutput& output,
+                                client::Cluster& cluster, StopRequest& stop) {
+  GroupReading reading(context, options, output, cluster, stop);
+  co_return co_await reading.run();
 }
 
 }  // namespace moldau::cli

@@ -45,12 +45,13 @@ std::string_view kind_name(client::Error::Kind kind) {
   return "unknown";
 }
 
-void say(const Context& context, std::string_view message, std::string_view advice, boost::json::object json) {
+void say(const Context& context, std::string_view message, std::string_view advice, boost::json::object json,
+         std::string_view severity = "error") {
   std::fflush(stdout);
   if (context.is_json) {
     json["message"] = message;
     if (!advice.empty()) json["advice"] = advice;
-    fmt::print(stderr, "{}\n", boost::json::serialize(boost::json::object{{"error", std::move(json)}}));
+    fmt::print(stderr, "{}\n", boost::json::serialize(boost::json::object{{severity, std::move(json)}}));
     return;
   }
   fmt::print(stderr, "moldau: {}\n", printable(message));
@@ -71,6 +72,8 @@ void complain(const Context& context, const client::Error& error) {
 void complain(const Context& context, std::string_view message, std::string_view advice) {
   say(context, message, advice, {{"kind", "invalid"}});
 }
+
+void warn(const Context& context, std::string_view message) { say(context, message, {}, {}, "warning"); }
 
 ExitCode fail_with(const Context& context, const client::Error& error) {
   complain(context, error);

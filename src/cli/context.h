@@ -17,6 +17,7 @@ namespace moldau::cli {
 
 struct Context {
   std::string bootstrap = "127.0.0.1:9092";  // host:port[,host:port]...
+  std::string command_config;                // a file of Kafka's client properties; empty: plain text
   std::string timeout = "30s";
   std::string client_id = "moldau-cli";
   bool is_json = false;
@@ -27,6 +28,9 @@ void print_json(const boost::json::value& v);  // on one line
 void complain(const Context& context, const client::Error& error);
 // Reports an error that was found before any request was sent.
 void complain(const Context& context, std::string_view message, std::string_view advice);
+
+// Tells something that the user should know, although the command goes on.
+void warn(const Context& context, std::string_view message);
 
 // Reports the error and returns its exit code.
 [[nodiscard]] ExitCode fail_with(const Context& context, const client::Error& error);

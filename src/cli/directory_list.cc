@@ -41,7 +41,7 @@ std::vector<std::string> row_of(const client::LogDirectoryMetadata& directory) {
           size(directory.usable_bytes)};
 }
 
-task<ExitCode> list(const Context& context, client::Cluster& cluster) {
+task<ExitCode> list_directories(const Context& context, client::Cluster& cluster) {
   const auto directories = co_await client::log_directories(cluster);
   if (!directories) co_return fail_with(context, directories.error());
   if (context.is_json) {
@@ -74,7 +74,7 @@ void add_directory_list(Command directory, Context& context) {
   Command command =
       directory.add_command("list", "List log directories, their partitions and size, and moves in progress");
   command.runs([&context] {
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return list(context, cluster); });
+    return run_with_cluster(context, [&](client::Cluster& cluster) { return list_directories(context, cluster); });
   });
 }
 

@@ -12,6 +12,7 @@ enum class ExitCode : int {
   cannot_connect = 3,  // no broker could be reached
   damaged = 4,         // a `log` command found damage
   timed_out = 5,       // no answer in time, or --idle ended `consume -n` early
+  unhealthy = 10,      // `doctor` has findings
   interrupted = 130,   // SIGINT or SIGTERM before the work was done
 };
 

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "client/fetcher.h"
+#include "client/share_groups.h"
 
 namespace moldau::cli {
 
@@ -47,9 +48,17 @@ task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionL
 
 task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluster, client::GroupDescription group) {
   std::map<client::TopicPartition, PartitionLag> by_partition;
-  MOLDAU_CO_TRY(const auto committed, co_await client::committed_offsets(cluster, group.id));
-  for (const auto& offset : committed) by_partition[offset.partition].committed = offset.offset;
+  const bool is_shared = group.type == client::share_group_type;
+  MOLDAU_CO_TRY(const auto committed, co_await client::offsets_of(cluster, group.id, group.type));
+  for (const auto& offset : committed) {
+    by_partition[offset.partition].committed = offset.offset;
+    by_partition[offset.partition].left = offset.left;
+  }
   for (const auto& member : group.members) {
+    if (is_shared) {  // any number of members read a partition
+      for (const auto& partition : member.assignment) by_partition[partition];
+      continue;
+    }
     for (const auto& partition : member.assignment) by_partition[partition].member_id = member.id;
     for (const auto& partition : member.target) by_partition[partition].target_member_id = member.id;
   }

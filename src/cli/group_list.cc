@@ -12,7 +12,7 @@ namespace moldau::cli {
 
 namespace {
 
-task<ExitCode> list(const Context& context, client::Cluster& cluster) {
+task<ExitCode> list_groups(const Context& context, client::Cluster& cluster) {
   const auto groups = co_await client::list_groups(cluster);
   if (!groups) co_return fail_with(context, groups.error());
   if (context.is_json) {
@@ -39,7 +39,7 @@ task<ExitCode> list(const Context& context, client::Cluster& cluster) {
 void add_group_list(Command group, Context& context) {
   Command command = group.add_command("list", "List groups");
   command.runs([&context] {
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return list(context, cluster); });
+    return run_with_cluster(context, [&](client::Cluster& cluster) { return list_groups(context, cluster); });
   });
 }
 

@@ -32,11 +32,11 @@ boost::json::object partitions_json(const std::vector<client::TopicPartition>& p
   return json;
 }
 
-boost::json::object member_json(const GroupMember& member) {
+boost::json::object member_json(const GroupMember& member, const std::string& group_type) {
   boost::json::object json{{"member", member.id},
                            {"client", member.client_id},
                            {"host", member.host},
-                           {"protocol", member.has_classic_protocol ? "classic" : "consumer"},
+                           {"protocol", member.has_classic_protocol ? "classic" : group_type},
                            {"topics", boost::json::array(member.topics.begin(), member.topics.end())},
                            {"partitions", member.assignment.size()},
                            {"assignment", partitions_json(member.assignment)}};
@@ -94,6 +94,22 @@ std::string summary_text(const GroupDescription& group) {
   return text + "\n";
 }
 
+// Of a share group, whose members all read all partitions that are assigned to them.
+std::string shared_lags_text(const std::vector<PartitionLag>& lags) {
+  if (lags.empty()) return "The group has not read anything yet.\n";
+  Table table(
+      {{"TOPIC"}, {"PARTITION", right}, {"FIRST LEFT", right}, {"END", right}, {"LEFT", right}, {"OLDEST", right}});
+  int64_t total = 0;
+  for (const PartitionLag& lag : lags) {
+    const int64_t left = lag.records();
+    total += std::max<int64_t>(0, left);
+    table.add({lag.partition.topic, std::to_string(lag.partition.partition),
+               lag.committed < 0 ? "-" : count_text(lag.committed), lag.end < 0 ? "?" : count_text(lag.end),
+               left < 0 ? "-" : count_text(left), lag.age_ms < 0 ? "-" : duration_text(lag.age_ms)});
+  }
+  return table.to_string() + fmt::format("Records that are not done: {}\n", count_text(total));
+}
+
 std::string lags_text(const std::vector<PartitionLag>& lags) {
   if (lags.empty()) return "The group has no committed offsets and no assigned partitions.\n";
   Table table({{"TOPIC"},
@@ -135,14 +151,15 @@ std::string members_text(const std::vector<GroupMember>& members) {
 }  // namespace
 
 std::string group_text(const GroupDescription& group, const std::vector<PartitionLag>& lags) {
-  std::string text = summary_text(group) + "\n" + lags_text(lags);
+  std::string text =
+      summary_text(group) + "\n" + (group.type == client::share_group_type ? shared_lags_text(lags) : lags_text(lags));
   if (!group.members.empty()) text += "\n" + members_text(group.members);
   return text;
 }
 
 boost::json::object group_json(const GroupDescription& group, const std::vector<PartitionLag>& lags) {
   boost::json::array members;
-  for (const GroupMember& member : group.members) members.push_back(member_json(member));
+  for (const GroupMember& member : group.members) members.push_back(member_json(member, group.type));
   boost::json::array partitions;
   for (const PartitionLag& lag : lags) partitions.push_back(lag_json(lag));
   boost::json::object json{{"group", group.id},

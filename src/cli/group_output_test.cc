@@ -82,5 +82,18 @@ TEST(GroupOutput, has_both_assignments_in_json) {
   EXPECT_EQ(member.at("target"), boost::json::parse(R"({"orders": [1]})"));
 }
 
+TEST(GroupOutput, shows_what_a_share_group_has_not_done) {
+  client::GroupDescription group{.id = "workers", .state = "Stable", .type = "share", .coordinator = "127.0.0.1:9092"};
+  group.members = {{.id = "a", .has_classic_protocol = false}};
+  const std::vector<PartitionLag> lags{
+      {.partition = {"jobs", 0}, .committed = 1200, .left = 3, .start = 0, .end = 1500, .age_ms = 4000}};
+  EXPECT_THAT(group_text(group, lags), ::testing::HasSubstr("TOPIC  PARTITION  FIRST LEFT    END  LEFT  OLDEST\n"
+                                                            "jobs           0       1,200  1,500     3   4.0 s\n"
+                                                            "Records that are not done: 3\n"));
+  const boost::json::object json = group_json(group, lags);
+  EXPECT_EQ(json.at("partitions").at(0).at("lag"), 3);
+  EXPECT_EQ(json.at("members").at(0).at("protocol"), "share");
+}
+
 }  // namespace
 }  // namespace moldau::cli

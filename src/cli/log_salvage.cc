@@ -11,6 +11,7 @@
 #include "cli/context.h"
 #include "cli/progress.h"
 #include "cli/units.h"
+#include "raft/format.h"
 #include "runtime/real/environment.h"
 #include "storage/salvage.h"
 
@@ -139,7 +140,7 @@ ExitCode run_offline(const Context& context, const std::string& folder, Work wor
   }
   set_log_level(LogLevel::off);  // the command itself prints what the storage would log
   ExitCode code = ExitCode::failed;
-  const auto environment = runtime::make_real_environment({});
+  const auto environment = runtime::make_real_environment({.is_private = raft::may_hold_secrets});
   environment->run([&] { return work(*environment, code); });
   return code;
 }

@@ -5,8 +5,8 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "cli/units.h"
-#include "protocol/json/base64.h"
+#include "base/base64.h"
+#include "base/readable.h"
 
 namespace moldau::cli {
 
@@ -45,35 +45,13 @@ std::string json_text(const client::TopicPartition& partition, const client::Fet
 
 }  // namespace
 
-bool is_utf8(std::string_view text) {
-  for (size_t i = 0; i < text.size();) {
-    const auto lead = static_cast<unsigned char>(text[i]);
-    const size_t length = lead < 0x80                   ? 1
-                          : lead >= 0xC2 && lead < 0xE0 ? 2
-                          : lead >= 0xE0 && lead < 0xF0 ? 3
-                          : lead >= 0xF0 && lead < 0xF5 ? 4
-                                                        : 0;
-    if (length == 0 || i + length > text.size()) return false;
-    uint32_t point = length == 1 ? lead : lead & (0x7FU >> length);
-    for (size_t j = 1; j < length; ++j) {
-      const auto next = static_cast<unsigned char>(text[i + j]);
-      if ((next & 0xC0) != 0x80) return false;
-      point = point << 6 | (next & 0x3F);
-    }
-    const bool is_overlong = (length == 3 && point < 0x800) || (length == 4 && point < 0x10000);
-    if (is_overlong || point > 0x10FFFF || (point >= 0xD800 && point < 0xE000)) return false;
-    i += length;
-  }
-  return true;
-}
-
 void put_bytes(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes) {
   if (!bytes)
     json[name] = nullptr;
   else if (is_utf8(as_text(*bytes)))
     json[name] = as_text(*bytes);
   else
-    json[std::string(name) + "_base64"] = protocol::to_base64(*bytes);
+    json[std::string(name) + "_base64"] = to_base64(*bytes);
 }
 
 std::optional<RecordFormat> RecordFormat::parse(std::string_view text) {

@@ -32,6 +32,5 @@ class RecordFormat {
 
 // Sets json[name] to the bytes as text or null; if they are not UTF-8, sets json[name + "_base64"] instead.
 void put_bytes(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes);
-[[nodiscard]] bool is_utf8(std::string_view text);
 
 }  // namespace moldau::cli

@@ -43,11 +43,5 @@ TEST(RecordFormat, json_distinguishes_null_text_and_binary_values) {
             "\n");
 }
 
-TEST(RecordFormat, only_valid_utf8_counts_as_text) {
-  for (const char* text : {"", "a", "größer", "€", "\U0001F600"}) EXPECT_TRUE(is_utf8(text)) << text;
-  for (const char* text : {"\xff", "\xc3", "\xc0\x80", "\xe0\x80\x80", "\xed\xa0\x80", "\xf5\x80\x80\x80", "a\x80"})
-    EXPECT_FALSE(is_utf8(text));
-}
-
 }  // namespace
 }  // namespace moldau::cli

@@ -1,22 +1,31 @@
 #include <sys/resource.h>
 
+#include <algorithm>
+#include <cstdlib>
 #include <memory>
+#include <optional>
 #include <thread>
 
 #include "admin/http_server.h"
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/config_file.h"
+#include "cli/local_host.h"
 #include "cli/node_metrics.h"
+#include "cli/secure_node.h"
+#include "cli/service_manager.h"
 #include "server/run_server.h"
 
 namespace moldau::cli {
 
 namespace {
 
+constexpr const char* secure_folder = "moldau-secure";
+
 struct Arguments {
   ConfigSource config;
   int shards = 0;
+  bool is_secure = false;
 };
 
 // Each segment, index and connection needs a file descriptor.
@@ -27,21 +36,59 @@ void raise_open_file_limit() {
   (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+// What a client needs to know of a node that was set up by --secure.
+void tell_clients(const SecureNode& node, const metadata::ListenerEndpoint& address) {
+  log_info("clients connect to {}:{} (SASL_SSL, SCRAM-SHA-512)", address.host, address.port);
+  log_info("they trust the certificate {}", node.authority);
+  log_info("the first user is {}; the password and all other settings are in {}", node.user, node.client_properties);
+  log_info("try it: moldau --command-config {} topic list", node.client_properties);
+}
+
+// Whoever starts a node without a configuration may not have thought of who can reach it.
+bool serves_strangers(const metadata::NetworkConfig& network) {
+  return std::ranges::any_of(network.listeners, [](const metadata::ListenerEndpoint& listener) {
+    return !is_local_host(listener.host) && listener.protocol == metadata::SecurityProtocol::plaintext;
+  });
+}
+
 int run(Arguments& arguments) {
+  std::optional<SecureNode> secure;
+  if (arguments.is_secure) {
+    auto prepared = prepare_secure_node(arguments.config.file.empty() ? secure_folder : arguments.config.file,
+                                        arguments.config.overrides);
+    if (!prepared) {
+      fmt::print(stderr, "moldau: {}\n", prepared.error());
+      return 1;
+    }
+    arguments.config.file = prepared->server_properties;
+    secure = std::move(*prepared);
+  }
   if (arguments.shards > 0) arguments.config.overrides.push_back("moldau.shards=" + std::to_string(arguments.shards));
   auto config = load_config(arguments.config);
   if (!config) return 2;
+  if (arguments.config.file.empty() && serves_strangers(config->node.network)) {
+    fmt::print(
+        stderr,
+        "moldau: without a configuration file, a node serves only this machine: add --secure to serve others over "
+        "TLS and with a password, or write the listeners into a file\n");
+    return 2;
+  }
   for (const std::string& note : config->notes) log_warning("{}", note);
   raise_open_file_limit();
   const metadata::OwnConfig own = config->node.own;
   server::RunOptions options;
   options.shards = own.shards.value_or(static_cast<int>(std::max(1U, std::thread::hardware_concurrency())));
-  options.on_starting = [own](server::Node& node) -> std::shared_ptr<void> {
-    return own.http_port ? start_http(node, own.http_host, *own.http_port) : nullptr;
+  options.on_starting = [given = *config](server::Node& node) -> std::shared_ptr<void> {
+    auto http = given.node.own.http_port ? start_http(node, given) : nullptr;
+    return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(http, feed_watchdog(node));
   };
-  options.on_ready = [](server::Node& node) {
+  options.on_ready = [secure](server::Node& node) {
     for (const runtime::Address& address : node.addresses()) log_info("listening on {}", address.to_string());
     log_info("cluster {}, node {}: ready", node.broker().cluster_id, node.broker().config.node_id);
+    if (secure) tell_clients(*secure, node.broker().advertised_listeners.front());
+    tell_service_manager("READY=1\nSTATUS=serving clients");
+    // For whoever waits for another broker's words, as packaging/container/launch explains.
+    if (const char* message = std::getenv("MOLDAU_READY_MESSAGE")) log_info("{}", message);
   };
   const auto outcome = server::run_server(std::move(*config), std::move(options));
   if (outcome) return 0;
@@ -56,6 +103,9 @@ void add_server(Command app) {
   Command command =
       app.add_command("server", "Run a node; without a file, on 127.0.0.1:9092 with data in ./moldau-data");
   command.add_option("file", arguments->config.file, "Configuration file in the format of Kafka's server.properties");
+  command.add_flag("--secure", arguments->is_secure,
+                   "Serve other machines, over TLS and only with a password; sets everything up in ./moldau-secure, or "
+                   "in the folder given in place of a file");
   command.add_option("--override", arguments->config.overrides,
                      "Set KEY=VALUE instead of the file's value; may be repeated");
   command.add_flag("--strict", arguments->config.strict, "Refuse to start if the configuration has unknown keys");

@@ -49,15 +49,34 @@ client::client_result<ClusterOptions> cluster_options(const Context& context) {
   options.connection.client_id = context.client_id;
   options.connection.request_timeout_ms = *timeout_ms;
   options.connection.connect_timeout_ms = std::min<int64_t>(*timeout_ms, 10'000);
+  options.connection.examines_refusals = true;
   options.retry_timeout_ms = *timeout_ms;
   return options;
 }
 
+client::client_result<ClientProperties> client_properties(const Context& context) {
+  if (context.command_config.empty()) return ClientProperties();
+  return ClientProperties::read(context.command_config);
+}
+
+void take_bootstrap_of_file(Context& context) {
+  const auto properties = client_properties(context);  // the command itself reports what is wrong with the file
+  if (!properties) return;
+  if (const std::string* servers = properties->find("bootstrap.servers")) context.bootstrap = *servers;
+}
+
 namespace {
 
-task<void> work_and_close(runtime::Environment& environment, const ClusterOptions& options, const StoppableWork& work,
-                          StopRequest& stop, ExitCode& exit_code) {
-  Cluster cluster(environment, options);
+task<void> work_and_close(const Context& context, runtime::Environment& environment, ClusterOptions options,
+                          const ClientProperties& properties, const StoppableWork& work, StopRequest& stop,
+                          ExitCode& exit_code) {
+  auto security = co_await properties.load_security(environment);
+  if (!security) {
+    exit_code = fail_with(context, security.error());
+    co_return;
+  }
+  options.connection.security = *std::move(security);
+  Cluster cluster(environment, std::move(options));
   exit_code = co_await work(cluster, stop);
   co_await cluster.close();
 }
@@ -65,6 +84,9 @@ task<void> work_and_close(runtime::Environment& environment, const ClusterOption
 ExitCode run(const Context& context, const StoppableWork& work, bool takes_signals) {
   const auto options = cluster_options(context);
   if (!options) return fail_with(context, options.error());
+  const auto properties = client_properties(context);
+  if (!properties) return fail_with(context, properties.error());
+  for (const std::string& fault : properties->faults()) warn(context, fault);
   set_log_level(LogLevel::error);  // the runtime's other messages concern only operators of a node
   StopRequest stop;
   runtime::RealOptions real;
@@ -77,7 +99,7 @@ ExitCode run(const Context& context, const StoppableWork& work, bool takes_signa
   }
   const auto environment = runtime::make_real_environment(std::move(real));
   ExitCode exit_code = ExitCode::failed;
-  environment->run([&] { return work_and_close(*environment, *options, work, stop, exit_code); });
+  environment->run([&] { return work_and_close(context, *environment, *options, *properties, work, stop, exit_code); });
   return exit_code;
 }
 

@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "cli/client_properties.h"
 #include "cli/context.h"
 #include "client/cluster.h"
 #include "runtime/environment.h"
@@ -20,6 +21,11 @@ struct StopRequest {
 
 // Converts the options in `context`, or returns an error if one is invalid.
 [[nodiscard]] client::client_result<client::ClusterOptions> cluster_options(const Context& context);
+
+// Reads the file of --command-config.
+[[nodiscard]] client::client_result<ClientProperties> client_properties(const Context& context);
+// Connects to the bootstrap.servers of that file, if it has any.
+void take_bootstrap_of_file(Context& context);
 
 using ClusterWork = std::function<task<ExitCode>(client::Cluster&)>;
 // Runs `work`, then closes the connections. SIGINT kills the process, as it does by default.

@@ -3,9 +3,10 @@
 namespace moldau::cli {
 
 void add_storage(Command app, Context& context) {
-  Command storage = app.add_command("storage", "Format a node's log directories before its first start");
+  Command storage = app.add_command("storage", "Look after the log directories of a node that does not run");
   add_storage_format(storage, context);
   add_storage_info(storage, context);
+  add_storage_take_over(storage, context);
   add_storage_random_uuid(storage);
 }
 

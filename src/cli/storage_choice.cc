@@ -6,6 +6,7 @@
 #include <charconv>
 #include <optional>
 
+#include "cli/scram_user.h"
 #include "metadata/config/host_port.h"
 #include "metadata/new_cluster.h"
 
@@ -82,20 +83,18 @@ result<replicas::StorageFormat, std::string> storage_format_of(const StorageOpti
     return fail(
         std::string("--cluster-id is empty: give the id of the cluster, or a new one from 'moldau storage "
                     "random-uuid'"));
-  if (!options.scram_users.empty())
-    return fail(
-        std::string("--add-scram: Moldau does not support SASL yet, so it would let everybody in: leave it out"));
   metadata::NewClusterFeatures features;
   if (!options.release.empty()) features.release = options.release;
   MOLDAU_TRY(features.chosen, parse_features(options.features));
   features.has_dynamic_quorum = !has_static_quorum(config);
-  // Brokers of Moldau could not join a cluster that starts with all features of Kafka.
-  const bool is_alone = !config.node.may_have_company() && options.initial_controllers.empty();
-  features.has_several_brokers = options.release.empty() && !is_alone;
   MOLDAU_TRY(const metadata::FeatureLevels levels, metadata::levels_of_new_cluster(features));
   replicas::StorageFormat format;
   format.cluster_id = options.cluster_id;
   format.bootstrap = metadata::bootstrap_records(levels);
+  for (const std::string& text : options.scram_users) {
+    MOLDAU_TRY(metadata::MetadataRecord user, parse_scram_user(text));
+    format.bootstrap.push_back(std::move(user));
+  }
   MOLDAU_TRY(format.voters, first_voters(options, config));
   format.kraft_version = features.has_dynamic_quorum ? 1 : 0;
   return format;

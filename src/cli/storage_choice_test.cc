@@ -65,17 +65,12 @@ TEST(StorageChoice, the_release_and_single_features_determine_the_bootstrap_reco
   EXPECT_FALSE(levels.contains("group.version"));
 }
 
-TEST(StorageChoice, a_separate_controller_starts_with_features_that_brokers_of_moldau_serve) {
+TEST(StorageChoice, a_separate_controller_starts_with_the_features_of_the_release) {
   metadata::LoadedConfig separate = config_of(true);
   separate.node.is_broker = false;
   separate.node.network.controller_listeners = {{"CONTROLLER", "", 9093}};
-  const auto has_share_groups = [&](std::string release) {
-    const auto format =
-        storage_format_of({.cluster_id = "c", .release = std::move(release), .is_standalone = true}, separate);
-    return metadata::finalized_by(format->bootstrap).contains("share.version");
-  };
-  EXPECT_FALSE(has_share_groups(""));
-  EXPECT_TRUE(has_share_groups("4.3")) << "chosen by name";
+  const auto format = storage_format_of({.cluster_id = "c", .release = "", .is_standalone = true}, separate);
+  EXPECT_TRUE(metadata::finalized_by(format->bootstrap).contains("streams.version"));
 }
 
 TEST(StorageChoice, a_wrong_option_gets_an_error_that_says_what_to_do) {

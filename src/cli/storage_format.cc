@@ -10,7 +10,8 @@
 #include "cli/commands.h"
 #include "cli/config_file.h"
 #include "cli/context.h"
-#include "cli/storage_choice.h"
+#include "cli/format_storage.h"
+#include "raft/format.h"
 #include "runtime/real/environment.h"
 
 namespace moldau::cli {
@@ -75,10 +76,7 @@ ExitCode run_format(const Context& context, const FormatArguments& arguments) {
     return ExitCode::usage;
   }
   set_log_level(LogLevel::error);  // the result says what was formatted
-  Formatted formatted;
-  const auto environment = runtime::make_real_environment({});
-  environment->run(
-      [&] { return format_into(formatted, *environment, config->node, *how, arguments.ignores_formatted); });
+  const Formatted formatted = format_storage(config->node, *how, arguments.ignores_formatted);
   if (!formatted) {
     complain(context, formatted.error(), "");
     return ExitCode::failed;
@@ -88,6 +86,14 @@ ExitCode run_format(const Context& context, const FormatArguments& arguments) {
 }
 
 }  // namespace
+
+Formatted format_storage(const metadata::NodeConfig& config, const replicas::StorageFormat& format,
+                         bool ignores_formatted) {
+  Formatted formatted;
+  const auto environment = runtime::make_real_environment({.is_private = raft::may_hold_secrets});
+  environment->run([&] { return format_into(formatted, *environment, config, format, ignores_formatted); });
+  return formatted;
+}
 
 void add_storage_format(Command storage, Context& context) {
   auto arguments = std::make_shared<FormatArguments>();
@@ -106,7 +112,8 @@ void add_storage_format(Command storage, Context& context) {
   command.add_option("-I,--initial-controllers", options.initial_controllers,
                      "The controllers of a new cluster, as ID@HOST:PORT:DIRECTORY_ID[,...]");
   command.add_flag("-g,--ignore-formatted", arguments->ignores_formatted, "Leave formatted directories as they are");
-  command.add_option("-S,--add-scram", options.scram_users, "Not supported yet, because Moldau has no SASL");
+  command.add_option("-S,--add-scram", options.scram_users,
+                     "A user of the new cluster, as 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'; may be repeated");
   command.runs([arguments, &context] { return run_format(context, *arguments); });
 }
 

@@ -1,7 +1,5 @@
 #include "cli/table.h"
 
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "base/assert.h"
@@ -17,22 +15,6 @@ size_t width_of(const std::string& text) {
 }
 
 }  // namespace
-
-std::string printable(std::string_view text) {
-  std::string shown;
-  for (const char c : text) {
-    const auto code = static_cast<unsigned char>(c);
-    if (c == '\n')
-      shown += "\\n";
-    else if (c == '\t')
-      shown += "\\t";
-    else if (code < 0x20 || code == 0x7F)
-      shown += fmt::format("\\x{:02x}", code);
-    else
-      shown += c;
-  }
-  return shown;
-}
 
 void Table::add(std::vector<std::string> cells) {
   MOLDAU_ASSERT(cells.size() == columns_.size());

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "base/readable.h"
+
 namespace moldau::cli {
 
 class Table {
@@ -26,8 +28,5 @@ class Table {
   std::vector<Column> columns_;
   std::vector<std::vector<std::string>> rows_;
 };
-
-// Replaces control characters by \n, \t or \xNN.
-[[nodiscard]] std::string printable(std::string_view text);
 
 }  // namespace moldau::cli

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "cli/commands.h"
-#include "cli/key_value.h"
 #include "cli/session.h"
+#include "cli/settings.h"
 #include "client/topics.h"
 
 namespace moldau::cli {
@@ -60,23 +60,14 @@ void add_topic_alter(Command topic, Context& context) {
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
   command.runs([options, &context] {
-    std::vector<client::ConfigChange> changes;
-    for (const std::string& setting : options->set) {
-      auto parsed = parse_key_value(setting);
-      if (!parsed) {
-        complain(context, fmt::format("invalid setting '{}'", setting),
-                 "Write --set key=value, such as --set retention.ms=60000");
-        return ExitCode::usage;
-      }
-      changes.push_back({std::move(parsed->first), std::move(parsed->second)});
-    }
-    for (const std::string& name : options->unset) changes.push_back({name, std::nullopt});
-    if (changes.empty() && options->partitions == 0) {
+    const auto changes = config_changes(context, options->set, options->unset);
+    if (!changes) return ExitCode::usage;
+    if (changes->empty() && options->partitions == 0) {
       complain(context, "nothing to change", "Give --set key=value, --unset key or --partitions N");
       return ExitCode::usage;
     }
     return run_with_cluster(context,
-                            [&](client::Cluster& cluster) { return alter(context, *options, changes, cluster); });
+                            [&](client::Cluster& cluster) { return alter(context, *options, *changes, cluster); });
   });
 }
 

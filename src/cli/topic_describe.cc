@@ -4,9 +4,11 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <memory>
+#include <optional>
 
 #include "cli/commands.h"
 #include "cli/session.h"
+#include "cli/settings.h"
 #include "cli/table.h"
 #include "cli/units.h"
 #include "client/offsets.h"
@@ -26,29 +28,10 @@ struct PartitionOffsets {
   int64_t end = -1;
 };
 
-std::string_view source_name(client::ConfigEntry::Source source) {
-  using Source = client::ConfigEntry::Source;
-  switch (source) {
-    case Source::topic:
-      return "topic";
-    case Source::broker_dynamic:
-      return "broker";
-    case Source::cluster_dynamic:
-      return "cluster";
-    case Source::file:
-      return "server.properties";
-    case Source::fallback:
-      return "default";
-    default:
-      return "unknown";
-  }
-}
+// Null if the user may not see them.
+using Settings = std::optional<std::vector<client::ConfigEntry>>;
 
-std::string value_of(const client::ConfigEntry& entry) {
-  return entry.is_sensitive ? "(hidden)" : entry.value.value_or("(none)");
-}
-
-void show_json(const client::TopicMetadata& topic, const std::vector<client::ConfigEntry>& configs,
+void show_json(const client::TopicMetadata& topic, const Settings& configs,
                const std::vector<PartitionOffsets>& offsets) {
   boost::json::array partitions;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -63,7 +46,7 @@ void show_json(const client::TopicMetadata& topic, const std::vector<client::Con
                                              {"end_offset", offsets[i].end}});
   }
   boost::json::object settings;
-  for (const auto& entry : configs) {
+  for (const auto& entry : configs.value_or(std::vector<client::ConfigEntry>())) {
     settings[entry.name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
                                                {"source", source_name(entry.source)}};
   }
@@ -71,15 +54,17 @@ void show_json(const client::TopicMetadata& topic, const std::vector<client::Con
                                  {"id", topic.id.to_string()},
                                  {"internal", topic.is_internal},
                                  {"partitions", std::move(partitions)},
-                                 {"settings", std::move(settings)}});
+                                 {"settings", configs ? boost::json::value(std::move(settings)) : nullptr}});
 }
 
-void show(const client::TopicMetadata& topic, const std::vector<client::ConfigEntry>& configs,
-          const std::vector<PartitionOffsets>& offsets, bool with_all_settings) {
+void show(const client::TopicMetadata& topic, const Settings& configs, const std::vector<PartitionOffsets>& offsets,
+          bool with_all_settings) {
   print(fmt::format("Topic {}\n  id        {}\n", topic.name, topic.id.to_string()));
-  if (!with_all_settings) {
+  if (!configs) {
+    print("  settings  refused: they need the right to DESCRIBE_CONFIGS\n");
+  } else if (!with_all_settings) {
     std::string own;
-    for (const auto& entry : configs) {
+    for (const auto& entry : *configs) {
       if (entry.source != client::ConfigEntry::Source::topic) continue;
       own += fmt::format("{}{}={}", own.empty() ? "" : ", ", entry.name, printable(value_of(entry)));
     }
@@ -103,10 +88,11 @@ void show(const client::TopicMetadata& topic, const std::vector<client::ConfigEn
                at.start < 0 || at.end < 0 ? "?" : count_text(at.end - at.start)});
   }
   print(table.to_string());
-  if (!with_all_settings) return;
+  if (!with_all_settings || !configs) return;
   print("\n");
   Table settings({{"SETTING"}, {"VALUE"}, {"FROM"}});
-  for (const auto& entry : configs) settings.add({entry.name, value_of(entry), std::string(source_name(entry.source))});
+  for (const auto& entry : *configs)
+    settings.add({entry.name, value_of(entry), std::string(source_name(entry.source))});
   print(settings.to_string());
 }
 
@@ -121,8 +107,10 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
       continue;
     }
     const client::TopicMetadata& topic = **known;
-    const auto configs = co_await client::topic_configs(cluster, name);
-    if (!configs) co_return fail_with(context, configs.error());
+    auto described = co_await client::topic_configs(cluster, name);
+    if (!described && described.error().code != protocol::ErrorCode::topic_authorization_failed)
+      co_return fail_with(context, described.error());
+    const Settings configs = described ? Settings(*std::move(described)) : std::nullopt;
     std::vector<client::OffsetQuery> queries;
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
       const client::TopicPartition partition{name, static_cast<int32_t>(i)};
@@ -140,10 +128,10 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
       (queries[i].timestamp == client::earliest_offset ? target.start : target.end) = one.offset;
     }
     if (context.is_json) {
-      show_json(topic, *configs, offsets);
+      show_json(topic, configs, offsets);
     } else {
       if (!std::exchange(is_first, false)) print("\n");
-      show(topic, *configs, offsets, options.with_all_settings);
+      show(topic, configs, offsets, options.with_all_settings);
     }
   }
   co_return exit_code;

@@ -34,7 +34,7 @@ task<ExitCode> list(const Context& context, bool with_internal, client::Cluster&
     co_return ExitCode::ok;
   }
   if (topics.empty()) {
-    print("There are no topics. Create one with: moldau topic create NAME\n");
+    print("This user sees no topics: there are none, or it may not describe them.\n");
     co_return ExitCode::ok;
   }
   Table table({{"TOPIC"}, {"PARTITIONS", Table::Align::right}, {"REPLICAS", Table::Align::right}, {"STATE"}});

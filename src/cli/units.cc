@@ -1,9 +1,5 @@
 #include "cli/units.h"
 
-#include <fmt/chrono.h>
-#include <fmt/core.h>
-
-#include <array>
 #include <charconv>
 #include <chrono>
 
@@ -165,24 +161,6 @@ std::optional<int64_t> parse_instant_ms(std::string_view text) {
   return ms - sign * (*zone_hour * hour_ms + *zone_minute * minute_ms);
 }
 
-std::string instant_text(int64_t ms_since_1970) {
-  constexpr int64_t year_9999_ms = 253'402'300'799'999;
-  if (ms_since_1970 < 0) return "-";
-  if (ms_since_1970 > year_9999_ms) return fmt::format("@{}", ms_since_1970);
-  const auto seconds = static_cast<time_t>(ms_since_1970 / second_ms);
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), ms_since_1970 % second_ms);
-}
-
-std::string duration_text(int64_t duration_ms) {
-  if (duration_ms < 0) return "-" + duration_text(-duration_ms);
-  if (duration_ms < second_ms) return fmt::format("{} ms", duration_ms);
-  if (duration_ms < minute_ms) return fmt::format("{}.{} s", duration_ms / second_ms, duration_ms % second_ms / 100);
-  if (duration_ms < hour_ms)
-    return fmt::format("{}m {}s", duration_ms / minute_ms, duration_ms % minute_ms / second_ms);
-  if (duration_ms < day_ms) return fmt::format("{}h {}m", duration_ms / hour_ms, duration_ms % hour_ms / minute_ms);
-  return fmt::format("{}d {}h", duration_ms / day_ms, duration_ms % day_ms / hour_ms);
-}
-
 std::optional<int64_t> parse_size(std::string_view text) {
   int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -200,29 +178,6 @@ std::optional<int64_t> parse_size(std::string_view text) {
   for (size_t i = 0; i < power; ++i)
     if (__builtin_mul_overflow(number, is_binary ? 1024 : 1000, &number)) return std::nullopt;
   return number;
-}
-
-std::string size_text(uint64_t bytes) {
-  if (bytes < 1024) return fmt::format("{} B", bytes);
-  constexpr std::array units{"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-  double value = static_cast<double>(bytes) / 1024;
-  size_t unit = 0;
-  for (; value >= 1023.95 && unit + 1 < units.size(); ++unit) value /= 1024;
-  return fmt::format("{:.1f} {}", value, units[unit]);
-}
-
-std::string count_text(int64_t count) {
-  std::string digits = fmt::format("{}", count);
-  const size_t first = count < 0 ? 1 : 0;
-  for (size_t i = digits.size(); i > first + 3;) {
-    i -= 3;
-    digits.insert(i, 1, ',');
-  }
-  return digits;
-}
-
-std::string counted(size_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count_text(static_cast<int64_t>(count)), noun, count == 1 ? "" : "s");
 }
 
 std::optional<HostPort> parse_host_port(std::string_view text) {

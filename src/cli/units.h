@@ -1,10 +1,12 @@
-// Parses and formats times, durations, sizes, counts and addresses.
+// Parses times, durations, sizes and addresses; base/readable.h formats them.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "base/readable.h"
 
 namespace moldau::cli {
 
@@ -15,18 +17,8 @@ namespace moldau::cli {
 // (UTC); a date; "@1750000000000" or a plain number of more than 10 digits (ms since 1970). Returns ms since 1970.
 [[nodiscard]] std::optional<int64_t> parse_instant_ms(std::string_view text);
 
-// "2026-11-22T16:00:00.123Z", or "-" for a negative time.
-[[nodiscard]] std::string instant_text(int64_t ms_since_1970);
-// "850 ms", "12.5 s", "3m 20s", "2h 5m", "4d 3h"; rounded down.
-[[nodiscard]] std::string duration_text(int64_t duration_ms);
 // Accepts "1000" (bytes), "50MB" (millions), "50MiB" (binary), and the same with k, G and T.
 [[nodiscard]] std::optional<int64_t> parse_size(std::string_view text);
-// "512 B", "1.5 KiB", "3.2 GiB".
-[[nodiscard]] std::string size_text(uint64_t bytes);
-// "1,234,567".
-[[nodiscard]] std::string count_text(int64_t count);
-// "1 partition", "1,234 partitions".
-[[nodiscard]] std::string counted(size_t count, std::string_view noun);
 
 // "host:port", "[::1]:9092" or "host" (port 9092).
 struct HostPort {

@@ -53,20 +53,6 @@ TEST(Units, printed_times_parse_to_the_same_time) {
   EXPECT_EQ(instant_text(-1), "-");
 }
 
-TEST(Units, durations_sizes_and_counts_are_rounded_for_reading) {
-  EXPECT_EQ(duration_text(850), "850 ms");
-  EXPECT_EQ(duration_text(12'560), "12.5 s");
-  EXPECT_EQ(duration_text(200'000), "3m 20s");
-  EXPECT_EQ(duration_text(90'000'000), "1d 1h");
-  EXPECT_EQ(size_text(512), "512 B");
-  EXPECT_EQ(size_text(1536), "1.5 KiB");
-  EXPECT_EQ(size_text(1024ULL * 1024 - 1), "1.0 MiB");
-  EXPECT_EQ(count_text(0), "0");
-  EXPECT_EQ(count_text(999), "999");
-  EXPECT_EQ(count_text(-1'234'567), "-1,234,567");
-  EXPECT_EQ(count_text(-123), "-123");
-}
-
 TEST(Units, a_host_may_have_a_port) {
   EXPECT_EQ(parse_host_port("broker")->port, 9092);
   EXPECT_EQ(parse_host_port("broker:1")->port, 1);

@@ -52,6 +52,8 @@ struct Answer {
   [[nodiscard]] ByteView body() const;
   // Ends the connection, because its answers cannot be trusted any more, and says why.
   [[nodiscard]] Error not_understood(const protocol::DecodeError& error) const;
+  // The broker wants no further request on this connection for so long (KIP-219).
+  void pause(int32_t duration_ms) const;
 };
 
 // A decoded answer. Records inside `message` are views into `frame`.
@@ -70,6 +72,9 @@ client_result<Reply<Response>> decode_answer(client_result<Answer> answer) {
   protocol::Reader reader(answer->body());
   read(reader, reply->message, answer->version);
   if (reader.failed()) return fail(answer->not_understood(reader.error()));
+  if constexpr (requires { reply->message.throttle_time_ms; }) {
+    if (reply->message.throttle_time_ms > 0) answer->pause(reply->message.throttle_time_ms);
+  }
   reply->version = answer->version;
   reply->frame = std::move(answer->frame);  // its bytes stay where they are
   return reply;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/explain_refusal.h"
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/metadata_request.h"
@@ -25,12 +26,14 @@ int64_t Cluster::retry_deadline_us() const {
 }
 
 task<bool> Cluster::back_off(int64_t deadline_us) {
-  if (runtime::Shard::current().now_us() + options_.retry_backoff_ms * 1000 >= deadline_us) co_return false;
+  if (has_given_up_ || runtime::Shard::current().now_us() + options_.retry_backoff_ms * 1000 >= deadline_us)
+    co_return false;
   co_await runtime::sleep_ms(options_.retry_backoff_ms);
-  co_return true;
+  co_return !has_given_up_;
 }
 
 task<client_result<BrokerPtr>> Cluster::connect(runtime::Address address) {
+  if (has_given_up_) co_return fail(Error{.kind = Error::Kind::disconnected, .message = "the command was stopped"});
   co_return co_await BrokerConnection::open(environment_, readers_, std::move(address), options_.connection);
 }
 
@@ -41,6 +44,10 @@ task<client_result<Answer>> Cluster::exchange_with_any(AnyRequest request, int64
     auto answer = co_await broker->exchange(request, extra_timeout_ms, INT16_MAX);
     // A connection that had died while idle; anything else may have been carried out already.
     if (answer || answer.error().kind != Error::Kind::disconnected) co_return answer;
+    if (!broker->has_served()) {  // perhaps because it asks for a login
+      const Error refused = co_await explain_refusal(environment_, broker->peer(), options_.connection, answer.error());
+      if (refused.kind != Error::Kind::disconnected) co_return fail(refused);
+    }
     if (!co_await back_off(deadline_us)) co_return answer;
   }
 }
@@ -207,6 +214,10 @@ task<client_result<std::vector<TopicMetadata>>> Cluster::all_topics() {
   co_return topics;
 }
 
+void Cluster::remember(const std::vector<TopicMetadata>& topics) {
+  for (const TopicMetadata& topic : topics) topics_[topic.name] = std::make_shared<const TopicMetadata>(topic);
+}
+
 task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_create, bool waits) {
   if (const auto known = topics_.find(name); known != topics_.end()) co_return known->second;
   const int64_t deadline_us = retry_deadline_us();
@@ -237,9 +248,18 @@ task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_c
   }
 }
 
-task<void> Cluster::close() {
+void Cluster::give_up() {
+  has_given_up_ = true;
+  close_connections();
+}
+
+void Cluster::close_connections() {
   if (bootstrap_) bootstrap_->close();
   for (const auto& [id, broker] : brokers_) broker->close();
+}
+
+task<void> Cluster::close() {
+  close_connections();
   co_await readers_.join();
 }
 

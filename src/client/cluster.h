@@ -76,6 +76,8 @@ class Cluster {
   task<client_result<protocol::MetadataResponse>> metadata(std::optional<std::vector<std::string>> topics);
   // All topics as they are now, sorted by name; partitions may lack a leader.
   task<client_result<std::vector<TopicMetadata>>> all_topics();
+  // Has topic() return these as they are, even those that lack a leader, until they are forgotten.
+  void remember(const std::vector<TopicMetadata>& topics);
   void forget_topic(const std::string& name) { topics_.erase(name); }
   void forget_coordinator(const CoordinatorKey& key) { coordinators_.erase(key); }
 
@@ -108,6 +110,9 @@ class Cluster {
   // Waits before another try; false when that would be beyond the deadline.
   task<bool> back_off(int64_t deadline_us);
 
+  // For a caller that was told to stop: ends the connections, opens no more, and tries nothing again, so that every
+  // call ends soon.
+  void give_up();
   // Ends every connection and waits for their readers.
   task<void> close();
 
@@ -118,6 +123,7 @@ class Cluster {
                                                         int16_t max_version, int64_t extra_timeout_ms);
   task<client_result<BrokerPtr>> connect(runtime::Address address);
   void learn(const protocol::MetadataResponse& response);
+  void close_connections();
 
   runtime::Environment& environment_;
   ClusterOptions options_;
@@ -128,6 +134,7 @@ class Cluster {
   std::map<std::string, TopicPtr> topics_;
   std::map<CoordinatorKey, int32_t> coordinators_;
   runtime::Mutex connecting_;
+  bool has_given_up_ = false;
 };
 
 }  // namespace moldau::client

@@ -18,6 +18,7 @@ namespace {
 
 constexpr int8_t topic_type = 2;
 constexpr int8_t broker_type = 4;
+constexpr int8_t group_type = 32;
 
 ConfigEntries entries_of(DescribeConfigsResponse::DescribeConfigsResult& described) {
   ConfigEntries entries;
@@ -28,6 +29,64 @@ ConfigEntries entries_of(DescribeConfigsResponse::DescribeConfigsResult& describ
                             .is_read_only = config.read_only,
                             .is_sensitive = config.is_sensitive};
   return entries;
+}
+
+std::string name_of(std::optional<int32_t> broker_id) { return broker_id ? std::to_string(*broker_id) : ""; }
+std::string described(std::optional<int32_t> broker_id) {
+  return broker_id ? fmt::format("broker {}", *broker_id) : "all brokers";
+}
+protocol::IncrementalAlterConfigsRequest request_for(int8_t type, std::string name, std::vector<ConfigChange> changes,
+                                                     bool is_dry_run) {
+  protocol::IncrementalAlterConfigsRequest request;
+  request.validate_only = is_dry_run;
+  auto& wanted = request.resources.emplace_back();
+  wanted.resource_type = type;
+  wanted.resource_name = std::move(name);
+  for (ConfigChange& change : changes) {
+    auto& config = wanted.configs.emplace_back();
+    config.name = std::move(change.name);
+    config.config_operation = change.value ? 0 : 1;  // set, or back to the default
+    config.value = std::move(change.value);
+  }
+  return request;
+}
+
+client_result<> outcome_of(const protocol::IncrementalAlterConfigsResponse& response, const std::string& what) {
+  for (const auto& altered : response.responses)
+    if (altered.error_code != ErrorCode::none)
+      return fail(
+          server_error(altered.error_code, "cannot change settings of " + what, altered.error_message.value_or("")));
+  return {};
+}
+
+task<client_result<std::map<std::string, ConfigEntries>>> configs_of(Cluster& cluster, int8_t type,
+                                                                     std::vector<std::string> resources,
+                                                                     std::vector<std::string> names,
+                                                                     std::vector<std::string>* refused) {
+  std::map<std::string, ConfigEntries> configs;
+  if (resources.empty()) co_return configs;
+  protocol::DescribeConfigsRequest request;
+  for (std::string& name : resources)
+    request.resources.push_back({.resource_type = type, .resource_name = std::move(name), .configuration_keys = names});
+  MOLDAU_CO_TRY(auto reply, co_await cluster.call_any<DescribeConfigsResponse>(std::move(request)));
+  for (auto& described : reply.message.results) {
+    if (described.error_code == ErrorCode::unknown_topic_or_partition) continue;
+    if (described.error_code != ErrorCode::none && refused != nullptr) {
+      refused->push_back(described.resource_name);
+      continue;
+    }
+    if (described.error_code != ErrorCode::none)
+      co_return fail(server_error(
+          described.error_code,
+          fmt::format("settings of {} {}", type == topic_type ? "topic" : "group", described.resource_name),
+          described.error_message.value_or("")));
+    configs[described.resource_name] = entries_of(described);
+  }
+  co_return configs;
+}
+
+task<client_result<BrokerPtr>> broker_to_ask(Cluster& cluster, std::optional<int32_t> broker_id) {
+  return broker_id ? cluster.broker(*broker_id) : cluster.any_broker();
 }
 
 }  // namespace
@@ -43,60 +102,50 @@ std::optional<int64_t> number_in(const ConfigEntries& entries, const std::string
 
 task<client_result<std::map<std::string, ConfigEntries>>> configs_of_topics(Cluster& cluster,
                                                                             std::vector<std::string> topics,
-                                                                            std::vector<std::string> names) {
-  std::map<std::string, ConfigEntries> configs;
-  if (topics.empty()) co_return configs;
-  protocol::DescribeConfigsRequest request;
-  for (std::string& topic : topics)
-    request.resources.push_back(
-        {.resource_type = topic_type, .resource_name = std::move(topic), .configuration_keys = names});
-  MOLDAU_CO_TRY(auto reply, co_await cluster.call_any<DescribeConfigsResponse>(std::move(request)));
-  for (auto& described : reply.message.results) {
-    if (described.error_code == ErrorCode::unknown_topic_or_partition) continue;
-    if (described.error_code != ErrorCode::none)
-      co_return fail(server_error(described.error_code, fmt::format("settings of topic {}", described.resource_name),
-                                  described.error_message.value_or("")));
-    configs[described.resource_name] = entries_of(described);
-  }
-  co_return configs;
+                                                                            std::vector<std::string> names,
+                                                                            std::vector<std::string>* refused) {
+  return configs_of(cluster, topic_type, std::move(topics), std::move(names), refused);
 }
 
-task<client_result<ConfigEntries>> configs_of_broker(Cluster& cluster, int32_t broker_id,
-                                                     std::vector<std::string> names) {
+task<client_result<std::map<std::string, ConfigEntries>>> configs_of_groups(Cluster& cluster,
+                                                                            std::vector<std::string> groups,
+                                                                            std::vector<std::string> names,
+                                                                            std::vector<std::string>* refused) {
+  return configs_of(cluster, group_type, std::move(groups), std::move(names), refused);
+}
+
+task<client_result<ConfigEntries>> configs_of_broker(Cluster& cluster, std::optional<int32_t> broker_id,
+                                                     std::optional<std::vector<std::string>> names) {
   protocol::DescribeConfigsRequest request;
-  request.resources.push_back({.resource_type = broker_type,
-                               .resource_name = std::to_string(broker_id),
-                               .configuration_keys = std::move(names)});
-  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
+  request.resources.push_back(
+      {.resource_type = broker_type, .resource_name = name_of(broker_id), .configuration_keys = std::move(names)});
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await broker_to_ask(cluster, broker_id));
   MOLDAU_CO_TRY(auto reply, co_await broker->call<DescribeConfigsResponse>(std::move(request)));
   if (reply.message.results.empty())
+    co_return fail(Error{.kind = Error::Kind::malformed, .message = described(broker_id) + " names no settings"});
+  auto& result = reply.message.results.front();
+  if (result.error_code != ErrorCode::none)
     co_return fail(
-        Error{.kind = Error::Kind::malformed, .message = fmt::format("broker {} names no settings", broker_id)});
-  auto& described = reply.message.results.front();
-  if (described.error_code != ErrorCode::none)
-    co_return fail(server_error(described.error_code, fmt::format("settings of broker {}", broker_id),
-                                described.error_message.value_or("")));
-  co_return entries_of(described);
+        server_error(result.error_code, "settings of " + described(broker_id), result.error_message.value_or("")));
+  co_return entries_of(result);
 }
 
-task<client_result<>> alter_broker_configs(Cluster& cluster, int32_t broker_id, std::vector<ConfigChange> changes) {
-  protocol::IncrementalAlterConfigsRequest request;
-  auto& wanted = request.resources.emplace_back();
-  wanted.resource_type = broker_type;
-  wanted.resource_name = std::to_string(broker_id);
-  for (ConfigChange& change : changes) {
-    auto& config = wanted.configs.emplace_back();
-    config.name = std::move(change.name);
-    config.config_operation = change.value ? 0 : 1;  // set, or back to the default
-    config.value = std::move(change.value);
-  }
-  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
-  MOLDAU_CO_TRY(const auto reply, co_await broker->call<protocol::IncrementalAlterConfigsResponse>(std::move(request)));
-  for (const auto& altered : reply.message.responses)
-    if (altered.error_code != ErrorCode::none)
-      co_return fail(server_error(altered.error_code, fmt::format("cannot change settings of broker {}", broker_id),
-                                  altered.error_message.value_or("")));
-  co_return client_result<>{};
+task<client_result<>> alter_broker_configs(Cluster& cluster, std::optional<int32_t> broker_id,
+                                           std::vector<ConfigChange> changes, bool is_dry_run) {
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await broker_to_ask(cluster, broker_id));
+  MOLDAU_CO_TRY(const auto reply, co_await broker->call<protocol::IncrementalAlterConfigsResponse>(
+                                      request_for(broker_type, name_of(broker_id), std::move(changes), is_dry_run)));
+  co_return outcome_of(reply.message, described(broker_id));
+}
+
+task<client_result<>> alter_group_configs(Cluster& cluster, std::string group, std::vector<ConfigChange> changes,
+                                          bool is_dry_run) {
+  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::IncrementalAlterConfigsResponse>(
+                                      request_for(group_type, group, std::move(changes), is_dry_run)));
+  auto outcome = outcome_of(reply.message, "group " + group);
+  if (!outcome && outcome.error().code == ErrorCode::invalid_config)
+    outcome.error().advice = "The manual's page on configuration lists the settings of groups";
+  co_return outcome;
 }
 
 }  // namespace moldau::client

@@ -5,7 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/version.h"
+#include "client/explain_refusal.h"
 #include "protocol/messages/api_versions_request.h"
+#include "tls/context.h"
 
 namespace moldau::client {
 
@@ -56,8 +59,8 @@ Error not_a_broker(const std::string& address, Error error) {
       error.kind = Error::Kind::cannot_connect;
       error.message = fmt::format("{} ended the connection in place of an answer", address);
       error.advice =
-          "Something listens there, but no broker in plain text; with TLS this program cannot speak. Check host and "
-          "port";
+          "Something listens there, but no broker in plain text. If it is one with TLS, name a file with "
+          "security.protocol=SSL: --command-config FILE";
       break;
     case Error::Kind::malformed:
       error.kind = Error::Kind::cannot_connect;
@@ -73,6 +76,40 @@ Error not_a_broker(const std::string& address, Error error) {
   return error;
 }
 
+task<client_result<std::unique_ptr<tls::Connection>>> start_tls(const tls::Context& context,
+                                                                std::unique_ptr<runtime::Connection> connection,
+                                                                const runtime::Address& address,
+                                                                const ConnectionOptions& options) {
+  std::unique_ptr<tls::Connection> encrypted = context.wrap(std::move(connection), address.host);
+  runtime::Shard& shard = runtime::Shard::current();
+  bool is_too_slow = false;
+  const runtime::TimerId timer = shard.call_at(shard.now_us() + options.connect_timeout_ms * 1000, [&] {
+    is_too_slow = true;
+    encrypted->close();
+  });
+  const auto done = co_await encrypted->handshake();
+  shard.cancel(timer);
+  if (done) co_return std::move(encrypted);
+  const std::string& problem = encrypted->problem();
+  co_return fail(Error{.kind = Error::Kind::cannot_connect,
+                       .message = fmt::format("cannot connect to {} with TLS: {}", address.to_string(),
+                                              is_too_slow        ? "it did not answer in time"
+                                              : !problem.empty() ? problem
+                                                                 : done.error().message())});
+}
+
+Error refused_after_tls(const std::string& address, const tls::Connection& connection, Error error) {
+  if (!connection.problem().empty())
+    error.message = fmt::format("cannot connect to {} with TLS: {}", address, connection.problem());
+  else if (error.kind == Error::Kind::disconnected)
+    error.message = fmt::format("{} ended the connection after the TLS handshake", address);
+  else
+    return error;
+  error.kind = Error::Kind::cannot_connect;
+  error.advice = "Does it ask for a certificate (ssl.client.auth)? Then set ssl.keystore.location to yours";
+  return error;
+}
+
 }  // namespace
 
 task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(runtime::Environment& environment,
@@ -81,14 +118,50 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
                                                                               ConnectionOptions options) {
   auto connected = co_await environment.network().connect(address, options.connect_timeout_ms);
   if (!connected) co_return fail(connect_error(address.to_string(), connected.error()));
+  const tls::Connection* encrypted = nullptr;
+  if (options.security != nullptr && options.security->tls != nullptr) {
+    auto wrapped = co_await start_tls(*options.security->tls, std::move(*connected), address, options);
+    if (!wrapped) co_return fail(co_await explain_refusal(environment, address, options, std::move(wrapped).error()));
+    encrypted = wrapped->get();
+    *connected = *std::move(wrapped);
+  }
   auto self = std::make_shared<BrokerConnection>(std::move(*connected), std::move(options));
+  self->peer_ = address;
   self->address_ = address.to_string();
   scope.spawn(self->read_answers());
   if (auto agreed = co_await self->negotiate(); !agreed) {
     self->close();
-    co_return fail(not_a_broker(self->address_, std::move(agreed).error()));
+    // With TLS 1.3, a server looks at the client's certificate when the client has already begun to talk.
+    Error refused = encrypted != nullptr ? refused_after_tls(self->address_, *encrypted, std::move(agreed).error())
+                                         : not_a_broker(self->address_, std::move(agreed).error());
+    co_return fail(co_await explain_refusal(environment, std::move(address), self->options_, std::move(refused)));
+  }
+  if (self->options_.security != nullptr && self->options_.security->credentials != nullptr) {
+    const auto lifetime_ms =
+        co_await log_in(*self, environment, *self->options_.security->credentials, std::move(address.host));
+    if (!lifetime_ms) {
+      self->close();
+      co_return fail(lifetime_ms.error());
+    }
+    if (*lifetime_ms > 0) self->limit_login(*lifetime_ms);
   }
   co_return self;
+}
+
+// Owners replace a connection that has ended, and the new one logs in again. That is simpler than another login on this
+// one (KIP-368), and costs a handshake for each lifetime.
+void BrokerConnection::limit_login(int64_t lifetime_ms) {
+  runtime::Shard& shard = runtime::Shard::current();
+  const int64_t now_us = shard.now_us();
+  const int64_t end_us = now_us + lifetime_ms * 950;  // the last call must be answered before the real end
+  login_timer_ = shard.call_at(now_us + lifetime_ms * 800, [this, end_us] {
+    is_login_ending_ = true;
+    login_timer_ = runtime::Shard::current().call_at(end_us, [this] {
+      login_timer_ = runtime::no_timer;
+      close();
+    });
+    if (in_flight_.empty()) close();
+  });
 }
 
 BrokerConnection::BrokerConnection(std::unique_ptr<runtime::Connection> connection, ConnectionOptions options)
@@ -140,12 +213,18 @@ ByteView Answer::body() const {
   return reader.failed() ? ByteView{} : reader.take(reader.remaining());
 }
 
+void Answer::pause(int32_t duration_ms) const {
+  const int64_t end_us = runtime::Shard::current().now_us() + int64_t{duration_ms} * 1000;
+  from->paused_until_us_ = std::max(from->paused_until_us_, end_us);
+}
+
 Error Answer::not_understood(const protocol::DecodeError& error) const { return from->not_understood(key, error); }
 
 task<client_result<Answer>> BrokerConnection::exchange(AnyRequest request, int64_t extra_timeout_ms,
                                                        int16_t max_version) {
   MOLDAU_CO_TRY(const int16_t version, choose_version(request.key, request.versions, max_version));
   MOLDAU_CO_TRY(Bytes frame, co_await exchange_frame(request_frame(request, version), extra_timeout_ms));
+  has_served_ = true;
   co_return Answer{.key = request.key, .version = version, .frame = std::move(frame), .from = shared_from_this()};
 }
 
@@ -170,7 +249,7 @@ task<client_result<>> BrokerConnection::negotiate() {
   using Response = protocol::ApiVersionsResponse;
   Request request;
   request.client_software_name = "moldau";
-  request.client_software_version = "0.1.0";
+  request.client_software_version = program_version;
   int16_t version = Request::valid_versions.max;
   while (true) {
     const int64_t less_ms = std::min<int64_t>(options_.connect_timeout_ms - options_.request_timeout_ms, 0);
@@ -202,7 +281,8 @@ task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t
   const auto self = shared_from_this();  // a caller may drop the connection while it waits
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t timeout_ms = options_.request_timeout_ms + extra_timeout_ms;
-  const runtime::TimerId timer = shard.call_at(shard.now_us() + timeout_ms * 1000, [this, timeout_ms] {
+  const int64_t begin_us = std::max(shard.now_us(), paused_until_us_);
+  const runtime::TimerId timer = shard.call_at(begin_us + timeout_ms * 1000, [this, timeout_ms] {
     break_off({.kind = Error::Kind::timed_out,
                .message = fmt::format("no answer from {} within {} ms", address_, timeout_ms),
                .advice = "Look at the broker's log, or give it more time with --timeout"});
@@ -211,6 +291,7 @@ task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t
   {
     const auto held = co_await writing_.lock();  // before the wait for a slot, so that calls keep their order
     while (!broken_ && std::cmp_greater_equal(in_flight_.size(), options_.max_in_flight)) co_await slot_free_.wait();
+    while (!broken_ && shard.now_us() < paused_until_us_) co_await slot_free_.wait_until(paused_until_us_);
     if (!broken_) {
       pending.correlation_id = load_be<int32_t>(frame.data() + size_prefix + 4);
       in_flight_.push_back(&pending);
@@ -227,12 +308,15 @@ task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t
   while (!pending.outcome) co_await pending.done.wait();
   shard.cancel(timer);
   slot_free_.notify_one();
+  if (is_login_ending_ && in_flight_.empty()) close();
   co_return std::move(*pending.outcome);
 }
 
 task<client_result<>> BrokerConnection::send(Bytes frame) {
   const auto self = shared_from_this();
   const auto held = co_await writing_.lock();
+  while (!broken_ && runtime::Shard::current().now_us() < paused_until_us_)
+    co_await slot_free_.wait_until(paused_until_us_);
   if (broken_) co_return fail(*broken_);
   const runtime::OutputPart part{.bytes = frame};
   if (auto written = co_await connection_->write(std::span(&part, 1)); !written) {
@@ -309,6 +393,8 @@ void BrokerConnection::close() {
 void BrokerConnection::break_off(Error error) {
   if (broken_) return;
   broken_ = std::move(error);
+  if (login_timer_ != runtime::no_timer)
+    runtime::Shard::current().cancel(std::exchange(login_timer_, runtime::no_timer));
   connection_->close();
   for (Pending* pending : std::exchange(in_flight_, {})) {
     pending->outcome = fail(*broken_);

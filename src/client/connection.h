@@ -1,9 +1,10 @@
 // BrokerConnection: one connection to one broker, as Kafka's protocol uses it.
 //
 // Frames, correlation ids, the ApiVersions handshake (KIP-511), several requests in flight, a deadline for
-// each. Requests go out in the order of their calls and are answered in that order. The first failure of any
-// kind (a timeout too: later answers would queue behind the missing one) ends the connection; every call
-// under way then fails and the owner opens another. It does not retry, know topics or authenticate.
+// each. Requests go out in the order of their calls and are answered in that order. After an answer with a throttle
+// time, the next request waits for so long (KIP-219). The first failure of any kind (a timeout too: later answers would
+// queue behind the missing one) ends the connection; every call under way then fails and the owner opens another. It
+// does not retry, know topics or authenticate.
 //
 // One shard. `open` hands the reading task to the caller's scope; close the connection before joining that
 // scope.
@@ -17,6 +18,7 @@
 
 #include "client/call.h"
 #include "client/error.h"
+#include "client/security.h"
 #include "protocol/api_table.h"
 #include "protocol/messages/api_versions_response.h"
 #include "protocol/writer.h"
@@ -31,6 +33,10 @@ struct ConnectionOptions {
   int64_t request_timeout_ms = 30'000;
   int max_in_flight = 5;  // further calls wait for their turn
   uint32_t response_max_bytes = 256U << 20;
+  SecurityPtr security = nullptr;  // null: plain text, and no authentication
+  // Whether to find out, when a listener refuses this client, which security protocol it expects. Takes another
+  // connection or two.
+  bool examines_refusals = false;
 };
 
 class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
@@ -64,6 +70,11 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   void close();
   [[nodiscard]] bool is_open() const { return !broken_.has_value(); }
   [[nodiscard]] const std::string& address() const { return address_; }
+  // As it was asked for, by name perhaps.
+  [[nodiscard]] const runtime::Address& peer() const { return peer_; }
+  [[nodiscard]] bool uses_tls() const { return options_.security != nullptr && options_.security->tls != nullptr; }
+  // Whether it has answered any request but the first, ApiVersions, which needs no login.
+  [[nodiscard]] bool has_served() const { return has_served_; }
   // What the broker offers, as it said so.
   [[nodiscard]] const protocol::ApiVersionsResponse& api_versions() const { return api_versions_; }
 
@@ -80,10 +91,12 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   task<void> read_answers();
   task<client_result<Bytes>> read_frame();
   void break_off(Error error);
+  void limit_login(int64_t lifetime_ms);
 
   std::unique_ptr<runtime::Connection> connection_;
   ConnectionOptions options_;
-  std::string address_;
+  runtime::Address peer_;
+  std::string address_;  // the same as text
   protocol::ApiVersionsResponse api_versions_;
   std::map<int16_t, protocol::VersionRange> offered_;
   int32_t next_correlation_id_ = 0;
@@ -91,6 +104,10 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   runtime::Signal slot_free_;
   runtime::Mutex writing_;
   std::optional<Error> broken_;  // why the connection is over
+  int64_t paused_until_us_ = 0;
+  bool has_served_ = false;
+  bool is_login_ending_ = false;
+  runtime::TimerId login_timer_ = runtime::no_timer;
 };
 
 }  // namespace moldau::client

@@ -183,6 +183,24 @@ TEST(BrokerConnection, sends_calls_in_order_and_no_more_than_its_limit_at_once) 
   EXPECT_EQ(log, (std::vector<std::string>{"a:1", "b:2", "c:3", "d:4", "e:5", "f:6", "g:7"}));
 }
 
+// KIP-219: the broker has told it to be silent, and may not even read before that.
+TEST(BrokerConnection, waits_after_an_answer_with_a_throttle_time) {
+  constexpr int32_t throttle_ms = 50;
+  std::vector<int64_t> came_us;
+  run(after_handshake([&came_us](ScriptedConnection& connection, const ScriptedRequest& request) {
+        came_us.push_back(runtime::Shard::current().read_clock_us());
+        HeartbeatResponse response;
+        if (came_us.size() == 1) response.throttle_time_ms = throttle_ms;
+        connection.answer(request, response);
+      }),
+      {}, [](std::shared_ptr<BrokerConnection> connection) -> task<void> {
+        for (int i = 0; i < 3; ++i) EXPECT_TRUE(co_await connection->call<HeartbeatResponse>(heartbeat()));
+      });
+  ASSERT_EQ(came_us.size(), 3U);
+  EXPECT_GE(came_us[1] - came_us[0], throttle_ms * 1000);
+  EXPECT_LT(came_us[2] - came_us[1], throttle_ms * 1000);
+}
+
 TEST(BrokerConnection, fails_every_call_when_the_peer_closes) {
   std::vector<std::string> log;
   run(after_handshake([&](ScriptedConnection& connection, const ScriptedRequest& request) {

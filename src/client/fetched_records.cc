@@ -120,7 +120,8 @@ FetchedPartition read_fetched(const protocol::FetchResponse::PartitionData& data
                                                                          .timestamp_ms = record->timestamp_ms,
                                                                          .timestamp_type = header.timestamp_type(),
                                                                          .key = copy_of(record->key),
-                                                                         .value = copy_of(record->value)});
+                                                                         .value = copy_of(record->value),
+                                                                         .has_producer_id = header.has_producer_id()});
         for (const auto& one : record->headers.decode())
           copy.headers.emplace_back(std::string(one.key), copy_of(one.value));
       }

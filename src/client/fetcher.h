@@ -33,6 +33,7 @@ struct FetchedRecord {
   std::optional<Bytes> key;
   std::optional<Bytes> value;
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
+  bool has_producer_id = false;  // written by an idempotent or transactional producer
 };
 
 struct FetchedPartition {

@@ -87,6 +87,7 @@ task<client_result<>> GroupMembership::join_once() {
   }
   member_id_ = joined.member_id;
   generation_ = joined.generation_id;
+  is_leader_ = joined.leader == member_id_;
   assignment_.clear();
   co_return co_await sync(joined);
 }
@@ -161,7 +162,7 @@ task<client_result<bool>> GroupMembership::keep_alive() {
   co_return fail(server_error(code, "cannot stay in group " + options_.group_id));
 }
 
-task<client_result<>> GroupMembership::leave() {
+task<client_result<>> GroupMembership::leave_through(Cluster& cluster) {
   if (member_id_.empty()) co_return client_result<>{};
   protocol::LeaveGroupRequest request;
   request.group_id = options_.group_id;
@@ -170,8 +171,8 @@ task<client_result<>> GroupMembership::leave() {
   self.member_id = member_id_;
   self.group_instance_id = options_.instance_id;
   note(ErrorCode::unknown_member_id);
-  MOLDAU_CO_TRY(auto reply, co_await cluster_.call_coordinator<LeaveGroupResponse>(
-                                options_.group_id, std::move(request), code_of_leaving));
+  MOLDAU_CO_TRY(auto reply, co_await cluster.call_coordinator<LeaveGroupResponse>(options_.group_id, std::move(request),
+                                                                                  code_of_leaving));
   const ErrorCode code = code_of_leaving(reply.message);
   if (code != ErrorCode::none && code != ErrorCode::unknown_member_id)  // who is unknown is out
     co_return fail(server_error(code, "cannot leave group " + options_.group_id));

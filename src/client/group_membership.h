@@ -36,9 +36,13 @@ class GroupMembership {
   // Sends a heartbeat if one is due. False: the generation is over; give the partitions up and join().
   task<client_result<bool>> keep_alive();
   // Gives the membership up; a static member keeps its place until its session ends, unless it leaves like this.
-  task<client_result<>> leave();
+  task<client_result<>> leave() { return leave_through(cluster_); }
+  // The same if this member's cluster has given up.
+  task<client_result<>> leave_through(Cluster& cluster);
 
   [[nodiscard]] bool has_joined() const { return has_joined_; }
+  // Whether this member hands out the partitions. When it joins again, the others must as well.
+  [[nodiscard]] bool is_leader() const { return is_leader_; }
   // Of the last generation that this member knows of, its own or one that is over; -1: none.
   [[nodiscard]] int32_t generation() const { return generation_; }
   // As whom to commit_offsets(). A refusal (illegal_generation, unknown_member_id, rebalance_in_progress) means:
@@ -60,6 +64,7 @@ class GroupMembership {
   std::string member_id_;
   int32_t generation_ = -1;
   bool has_joined_ = false;
+  bool is_leader_ = false;
   std::vector<TopicPartition> assignment_;
   int64_t last_heartbeat_us_ = 0;
 };

@@ -3,10 +3,13 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "client/consumer_protocol.h"
 #include "client/offset_commit_request.h"
+#include "client/share_groups.h"
+#include "client/streams_groups.h"
 #include "protocol/messages/consumer_group_describe_request.h"
 #include "protocol/messages/consumer_group_describe_response.h"
 #include "protocol/messages/delete_groups_request.h"
@@ -41,22 +44,8 @@ std::vector<TopicPartition> partitions_of(const Assignment& assignment) {
   return partitions;
 }
 
-// A group of the new protocol (KIP-848), which DescribeGroups does not know.
-task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, std::string group_id) {
-  using Response = protocol::ConsumerGroupDescribeResponse;
-  protocol::ConsumerGroupDescribeRequest request;
-  request.group_ids = {group_id};
-  MOLDAU_CO_TRY(auto reply,
-                co_await cluster.call_coordinator<Response>(group_id, request, [](const Response& response) {
-                  return response.groups.empty() ? ErrorCode::none : response.groups.front().error_code;
-                }));
-  if (reply.message.groups.empty())
-    co_return fail(server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id));
-  auto& group = reply.message.groups.front();
-  if (group.error_code != ErrorCode::none)
-    co_return fail(
-        server_error(group.error_code, "cannot describe group " + group_id, group.error_message.value_or("")));
-  GroupDescription description{.id = group_id,
+GroupDescription description_of(protocol::ConsumerGroupDescribeResponse::DescribedGroup& group) {
+  GroupDescription description{.id = group.group_id,
                                .state = group.group_state,
                                .type = "consumer",
                                .protocol = group.assignor_name,
@@ -77,7 +66,48 @@ task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, 
                                    .epoch = member.member_epoch,
                                    .has_classic_protocol = member.member_type == classic_member_type});
   }
-  co_return description;
+  return description;
+}
+
+GroupDescription description_of(const protocol::DescribeGroupsResponse::DescribedGroup& group) {
+  GroupDescription description{
+      .id = group.group_id, .state = group.group_state, .type = "classic", .protocol = group.protocol_data};
+  for (const auto& member : group.members) {
+    const std::vector<TopicPartition> assignment = decode_assignment(member.member_assignment);
+    description.members.push_back({.id = member.member_id,
+                                   .instance_id = member.group_instance_id,
+                                   .client_id = member.client_id,
+                                   .host = member.client_host,
+                                   .topics = decode_subscription(member.member_metadata),
+                                   .assignment = assignment,
+                                   .target = assignment});
+  }
+  return description;
+}
+
+// What the coordinator says of a group, which may be an error.
+template <class Response>
+task<client_result<typename Response::DescribedGroup>> ask_coordinator(Cluster& cluster, std::string group_id,
+                                                                       AnyRequest request) {
+  MOLDAU_CO_TRY(auto reply,
+                co_await cluster.call_coordinator<Response>(group_id, std::move(request), [](const Response& response) {
+                  return response.groups.empty() ? ErrorCode::none : response.groups.front().error_code;
+                }));
+  if (reply.message.groups.empty())
+    co_return fail(server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id));
+  co_return std::move(reply.message.groups.front());
+}
+
+// A group of the new protocol (KIP-848), which DescribeGroups does not know.
+task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, std::string group_id) {
+  protocol::ConsumerGroupDescribeRequest request;
+  request.group_ids = {group_id};
+  MOLDAU_CO_TRY(auto group, co_await ask_coordinator<protocol::ConsumerGroupDescribeResponse>(cluster, group_id,
+                                                                                              std::move(request)));
+  if (group.error_code != ErrorCode::none)
+    co_return fail(
+        server_error(group.error_code, "cannot describe group " + group_id, group.error_message.value_or("")));
+  co_return description_of(group);
 }
 
 }  // namespace
@@ -102,43 +132,42 @@ task<client_result<std::vector<ListedGroup>>> list_groups(Cluster& cluster) {
   co_return groups;
 }
 
+namespace {
+
+// A group that DescribeGroups does not know, because it is none of the classic protocol.
+task<client_result<GroupDescription>> describe_newer_group(Cluster& cluster, std::string group_id) {
+  Error not_found = server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id);
+  bool has_reason = false;
+  for (const auto describe : {describe_consumer_group, describe_share_group, describe_streams_group}) {
+    auto described = co_await describe(cluster, group_id);
+    if (described) co_return described;
+    // A broker without a protocol cannot have the group in it.
+    const Error& error = described.error();
+    if (error.kind == Error::Kind::unsupported || error.code == ErrorCode::unsupported_version) continue;
+    if (error.code != ErrorCode::group_id_not_found) co_return described;
+    if (!has_reason) not_found = error;
+    has_reason = true;
+  }
+  co_return fail(std::move(not_found));
+}
+
+}  // namespace
+
 task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::string group_id) {
-  using Response = protocol::DescribeGroupsResponse;
   protocol::DescribeGroupsRequest request;
   request.groups = {group_id};
-  MOLDAU_CO_TRY(auto reply,
-                co_await cluster.call_coordinator<Response>(group_id, request, [](const Response& response) {
-                  return response.groups.empty() ? ErrorCode::none : response.groups.front().error_code;
-                }));
-  if (reply.message.groups.empty())
-    co_return fail(server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id));
-  const auto& group = reply.message.groups.front();
+  MOLDAU_CO_TRY(const auto group,
+                co_await ask_coordinator<protocol::DescribeGroupsResponse>(cluster, group_id, std::move(request)));
   const bool is_not_classic = group.error_code == ErrorCode::group_id_not_found || group.group_state == "Dead";
   GroupDescription description;
   if (is_not_classic) {
-    auto newer = co_await describe_consumer_group(cluster, group_id);
-    // A broker without the consumer protocol (KIP-848) cannot have the group in it.
-    const bool has_no_such_protocol = !newer && (newer.error().kind == Error::Kind::unsupported ||
-                                                 newer.error().code == ErrorCode::unsupported_version);
-    if (!newer && !has_no_such_protocol) co_return fail(std::move(newer).error());
-    if (!newer) co_return fail(server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id));
-    description = std::move(*newer);
+    MOLDAU_CO_TRY(description, co_await describe_newer_group(cluster, group_id));
   } else {
     if (group.error_code != ErrorCode::none) {
       co_return fail(server_error(group.error_code, "cannot describe group " + group_id,
                                   group.error_message ? *group.error_message : std::string_view{}));
     }
-    description = {.id = group_id, .state = group.group_state, .type = "classic", .protocol = group.protocol_data};
-    for (const auto& member : group.members) {
-      const std::vector<TopicPartition> assignment = decode_assignment(member.member_assignment);
-      description.members.push_back({.id = member.member_id,
-                                     .instance_id = member.group_instance_id,
-                                     .client_id = member.client_id,
-                                     .host = member.client_host,
-                                     .topics = decode_subscription(member.member_metadata),
-                                     .assignment = assignment,
-                                     .target = assignment});
-    }
+    description = description_of(group);
   }
   std::ranges::sort(description.members, {}, &GroupMember::id);
   MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster.group_coordinator(group_id));
@@ -147,6 +176,23 @@ task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::stri
 }
 
 namespace {
+
+// Sorted by partition.
+template <class Topics>
+std::vector<CommittedOffset> offsets_in(const Topics& topics) {
+  std::vector<CommittedOffset> offsets;
+  for (const auto& topic : topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != ErrorCode::none || partition.committed_offset < 0) continue;
+      offsets.push_back({.partition = {topic.name, partition.partition_index},
+                         .offset = partition.committed_offset,
+                         .leader_epoch = partition.committed_leader_epoch,
+                         .metadata = partition.metadata.value_or("")});
+    }
+  }
+  std::ranges::sort(offsets, {}, &CommittedOffset::partition);
+  return offsets;
+}
 
 bool has_unstable(const protocol::OffsetFetchResponse& response) {
   const auto is_unstable = [](const auto& topic) {
@@ -184,24 +230,75 @@ task<client_result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clu
     if (code != ErrorCode::unstable_offset_commit || !co_await cluster.back_off(deadline_us))
       co_return fail(server_error(code, "offsets of group " + group_id));
   }
-  std::vector<CommittedOffset> offsets;
-  const auto add = [&offsets](const auto& topics) {
-    for (const auto& topic : topics) {
-      for (const auto& partition : topic.partitions) {
-        if (partition.error_code != ErrorCode::none || partition.committed_offset < 0) continue;
-        offsets.push_back({.partition = {topic.name, partition.partition_index},
-                           .offset = partition.committed_offset,
-                           .leader_epoch = partition.committed_leader_epoch,
-                           .metadata = partition.metadata.value_or("")});
-      }
-    }
+  if (reply.version >= 8 && !reply.message.groups.empty()) co_return offsets_in(reply.message.groups.front().topics);
+  co_return offsets_in(reply.message.topics);
+}
+
+task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id) {
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
+  MOLDAU_CO_TRY(auto listed, co_await broker->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
+  if (listed.message.error_code != ErrorCode::none)
+    co_return fail(server_error(listed.message.error_code, fmt::format("the groups at {}", broker->address())));
+  std::map<std::string, CoordinatedGroup> groups;
+  protocol::DescribeGroupsRequest describe_classic;
+  protocol::ConsumerGroupDescribeRequest describe_consumer;
+  protocol::OffsetFetchRequest fetch_offsets;
+  std::vector<std::string> share_groups;
+  std::vector<std::string> streams_groups;
+  const std::map<std::string, std::vector<std::string>*, std::less<>> by_type = {
+      {"classic", &describe_classic.groups},
+      {"consumer", &describe_consumer.group_ids},
+      {std::string(share_group_type), &share_groups},
+      {std::string(streams_group_type), &streams_groups}};
+  for (const auto& group : listed.message.groups) {
+    const std::string type = group.group_type.empty() ? "classic" : group.group_type;
+    const auto same = by_type.find(type);
+    if (same == by_type.end()) continue;
+    same->second->push_back(group.group_id);
+    if (type == share_group_type) continue;
+    groups[group.group_id].description = {.id = group.group_id, .state = group.group_state, .type = type};
+    auto& wanted = fetch_offsets.groups.emplace_back();
+    wanted.group_id = group.group_id;
+    wanted.topics.reset();
+  }
+  const auto describe = [&groups, &broker](auto& described) {
+    CoordinatedGroup& group = groups[described.group_id];
+    if (described.error_code == ErrorCode::none)
+      group.description = description_of(described);
+    else
+      group.error = server_error(described.error_code, "cannot describe group " + described.group_id);
+    group.description.coordinator = broker->address();
   };
-  if (reply.version >= 8 && !reply.message.groups.empty())
-    add(reply.message.groups.front().topics);
-  else
-    add(reply.message.topics);
-  std::ranges::sort(offsets, {}, &CommittedOffset::partition);
-  co_return offsets;
+  if (!describe_classic.groups.empty()) {
+    MOLDAU_CO_TRY(auto reply, co_await broker->call<protocol::DescribeGroupsResponse>(std::move(describe_classic)));
+    for (auto& described : reply.message.groups) describe(described);
+  }
+  if (!describe_consumer.group_ids.empty()) {
+    MOLDAU_CO_TRY(auto reply,
+                  co_await broker->call<protocol::ConsumerGroupDescribeResponse>(std::move(describe_consumer)));
+    for (auto& described : reply.message.groups) describe(described);
+  }
+  if (!streams_groups.empty()) {
+    MOLDAU_CO_TRY(auto described, co_await streams_groups_coordinated_by(broker, std::move(streams_groups)));
+    for (CoordinatedGroup& group : described) groups[group.description.id] = std::move(group);
+  }
+  if (!fetch_offsets.groups.empty()) {
+    MOLDAU_CO_TRY(auto reply, co_await broker->call<protocol::OffsetFetchResponse>(std::move(fetch_offsets), 0,
+                                                                                   last_version_with_names));
+    for (const auto& answer : reply.message.groups) {
+      CoordinatedGroup& group = groups[answer.group_id];
+      group.offsets = offsets_in(answer.topics);
+      if (answer.error_code != ErrorCode::none)
+        group.error = server_error(answer.error_code, "offsets of group " + answer.group_id);
+    }
+  }
+  if (!share_groups.empty()) {
+    MOLDAU_CO_TRY(auto described, co_await share_groups_coordinated_by(broker, std::move(share_groups)));
+    for (CoordinatedGroup& group : described) groups[group.description.id] = std::move(group);
+  }
+  std::vector<CoordinatedGroup> all;
+  for (auto& [id, group] : groups) all.push_back(std::move(group));
+  co_return all;
 }
 
 task<client_result<>> commit_offsets(Cluster& cluster, std::string group_id, std::vector<CommittedOffset> offsets,

@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/offsets.h"
@@ -14,7 +15,7 @@ struct ListedGroup {
   std::string id;
   std::string protocol_type;  // "consumer" of consumers; empty of groups that only hold offsets
   std::string state;          // Stable, Empty, PreparingRebalance, ...
-  std::string type;           // classic, consumer, share; empty from old brokers
+  std::string type;           // classic, consumer, share, streams; empty from old brokers
 };
 
 // The epoch of a static member of a consumer group that has left for a while, and keeps its partitions.
@@ -34,10 +35,13 @@ struct GroupMember {
   bool has_classic_protocol = true;  // also possible in a group of type consumer, during an upgrade
 };
 
+inline constexpr std::string_view share_group_type = "share";
+inline constexpr std::string_view streams_group_type = "streams";
+
 struct GroupDescription {
   std::string id;
   std::string state;
-  std::string type;           // classic or consumer (KIP-848)
+  std::string type;           // classic, consumer (KIP-848), share (KIP-932) or streams (KIP-1071)
   std::string protocol;       // the assignor
   int32_t epoch = -1;         // raised by each change of members, subscriptions or topics; -1 in classic groups
   int32_t target_epoch = -1;  // the epoch for which the target assignment was computed
@@ -47,14 +51,24 @@ struct GroupDescription {
 
 struct CommittedOffset {
   TopicPartition partition;
-  int64_t offset = -1;
+  int64_t offset = -1;  // in a share group: the first record that is not done
   int32_t leader_epoch = -1;
   std::string metadata;
+  std::optional<int64_t> left;  // only in share groups: number of records that are not done; -1: unknown
+};
+
+struct CoordinatedGroup {
+  GroupDescription description;
+  std::vector<CommittedOffset> offsets;  // sorted by partition
+  std::optional<Error> error;            // why something of it is missing
 };
 
 // Of every broker; sorted by id.
 task<client_result<std::vector<ListedGroup>>> list_groups(Cluster& cluster);
 task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::string group_id);
+// All groups that this broker coordinates, sorted by id. It takes eight requests, however many they are. Needs Apache
+// Kafka 3.0 or later.
+task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id);
 // Every offset that the group has committed, sorted by partition; empty for a group that does not exist. With
 // read_committed, waits for transactions that are about to change them (KIP-447), up to the cluster's retry timeout.
 task<client_result<std::vector<CommittedOffset>>> committed_offsets(Cluster& cluster, std::string group_id,

@@ -6,6 +6,8 @@
 #include "client/scripted_broker_for_test.h"
 #include "protocol/messages/consumer_group_describe_response.h"
 #include "protocol/messages/describe_groups_response.h"
+#include "protocol/messages/share_group_describe_response.h"
+#include "protocol/messages/streams_group_describe_response.h"
 
 namespace moldau::client {
 namespace {
@@ -15,10 +17,13 @@ using protocol::ErrorCode;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-// Coordinates one group, which answers to either DescribeGroups or ConsumerGroupDescribe.
+// Coordinates one group, which answers to the request that describes groups of its type.
 struct GroupKeeper {
   protocol::DescribeGroupsResponse::DescribedGroup classic;
   protocol::ConsumerGroupDescribeResponse::DescribedGroup consumer;
+  protocol::ShareGroupDescribeResponse::DescribedGroup share{.error_code = ErrorCode::group_id_not_found};
+  protocol::StreamsGroupDescribeResponse::DescribedGroup streams{.error_code = ErrorCode::group_id_not_found};
+  std::vector<protocol::MetadataResponse::MetadataResponseTopic> topics{};
 
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) const {
     if (request.key == ApiKey::api_versions) return connection.answer(request, all_api_versions());
@@ -26,7 +31,15 @@ struct GroupKeeper {
       return connection.answer(request, protocol::DescribeGroupsResponse{.groups = {classic}});
     if (request.key == ApiKey::consumer_group_describe)
       return connection.answer(request, protocol::ConsumerGroupDescribeResponse{.groups = {consumer}});
-    if (request.key == ApiKey::metadata) return connection.answer(request, only_broker());
+    if (request.key == ApiKey::share_group_describe)
+      return connection.answer(request, protocol::ShareGroupDescribeResponse{.groups = {share}});
+    if (request.key == ApiKey::streams_group_describe)
+      return connection.answer(request, protocol::StreamsGroupDescribeResponse{.groups = {streams}});
+    if (request.key == ApiKey::metadata) {
+      protocol::MetadataResponse metadata = only_broker();
+      metadata.topics = topics;
+      return connection.answer(request, metadata);
+    }
     ASSERT_EQ(request.key, ApiKey::find_coordinator);
     connection.answer(request, only_coordinator());
   }
@@ -110,6 +123,39 @@ TEST(Groups, say_why_a_group_of_another_type_cannot_be_described) {
   const auto described = describe(keeper);
   ASSERT_FALSE(described);
   EXPECT_THAT(described.error().message, HasSubstr("not a consumer group"));
+}
+
+TEST(Groups, describe_a_share_group) {
+  GroupKeeper keeper;
+  keeper.classic.error_code = keeper.consumer.error_code = ErrorCode::group_id_not_found;
+  keeper.share.error_code = ErrorCode::none;
+  keeper.share.group_state = "Stable";
+  auto& member = keeper.share.members.emplace_back();
+  member.subscribed_topic_names = {"jobs"};
+  member.assignment.topic_partitions = {{.topic_name = "jobs", .partitions = {1, 0}}};
+  const auto described = describe(keeper);
+  ASSERT_TRUE(described) << described.error().message;
+  EXPECT_EQ(described->type, "share");
+  EXPECT_EQ(described->state, "Stable");
+  EXPECT_THAT(described->members.at(0).assignment, ElementsAre(TopicPartition{"jobs", 0}, TopicPartition{"jobs", 1}));
+}
+
+TEST(Groups, describe_a_streams_group_by_the_partitions_that_its_tasks_read) {
+  GroupKeeper keeper;
+  keeper.classic.error_code = keeper.consumer.error_code = ErrorCode::group_id_not_found;
+  keeper.streams.error_code = ErrorCode::none;
+  keeper.streams.group_state = "Stable";
+  keeper.topics = {{.name = "lines", .partitions = {{}, {}}}, {.name = "more", .partitions = {{}}}};
+  auto& topology = keeper.streams.topology.emplace(protocol::StreamsGroupDescribeResponse::Topology{});
+  topology.subtopologies.emplace();
+  topology.subtopologies->push_back({.subtopology_id = "0", .source_topics = {"lines", "more"}});
+  auto& member = keeper.streams.members.emplace_back();
+  member.assignment.active_tasks = {{.subtopology_id = "0", .partitions = {0, 1}}};
+  const auto described = describe(keeper);
+  ASSERT_TRUE(described) << described.error().message;
+  EXPECT_EQ(described->type, "streams");
+  EXPECT_THAT(described->members.at(0).assignment,
+              ElementsAre(TopicPartition{"lines", 0}, TopicPartition{"lines", 1}, TopicPartition{"more", 0}));
 }
 
 }  // namespace

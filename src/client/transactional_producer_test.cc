@@ -26,7 +26,7 @@ using protocol::ErrorCode;
 using ::testing::ElementsAre;
 
 // A broker that coordinates everything and leads the one partition. It notes what it is asked.
-struct FakeBroker {
+struct TransactionalBroker {
   int16_t level = 2;  // of transaction.version
   std::deque<ErrorCode> produce_refusals, end_refusals;
   std::vector<std::string> requests;
@@ -96,7 +96,7 @@ struct FakeBroker {
 
 using Script = task<void> (*)(TransactionalProducer& producer);
 
-void run(FakeBroker& broker, Script script, int16_t max_level = 2) {
+void run(TransactionalBroker& broker, Script script, int16_t max_level = 2) {
   ScriptedEnvironment environment(
       [&broker](ScriptedConnection& connection, const ScriptedRequest& request) { broker(connection, request); });
   const auto main = [&]() -> task<void> {
@@ -128,7 +128,7 @@ task<void> commit_twice(TransactionalProducer& producer) {
 }
 
 TEST(TransactionalProducer, leaves_partitions_to_leaders_and_takes_a_new_epoch_from_each_end) {
-  FakeBroker broker;
+  TransactionalBroker broker;
   run(broker, commit_twice);
   EXPECT_THAT(broker.requests,
               ElementsAre("init -1", "produce 0:0", "offset 5", "commit 0", "produce 1:0", "offset 6", "commit 1"));
@@ -137,16 +137,16 @@ TEST(TransactionalProducer, leaves_partitions_to_leaders_and_takes_a_new_epoch_f
 TEST(TransactionalProducer, adds_partitions_and_groups_itself_in_the_old_protocol) {
   const auto expected = ElementsAre("init -1", "add t", "produce 0:0", "add g", "offset 5", "commit 0", "add t",
                                     "produce 0:1", "add g", "offset 6", "commit 0");
-  FakeBroker old_broker{.level = 0};
+  TransactionalBroker old_broker{.level = 0};
   run(old_broker, commit_twice);
   EXPECT_THAT(old_broker.requests, expected);
-  FakeBroker broker;
+  TransactionalBroker broker;
   run(broker, commit_twice, 0);
   EXPECT_THAT(broker.requests, expected);
 }
 
 TEST(TransactionalProducer, asks_nothing_for_an_empty_transaction) {
-  FakeBroker broker;
+  TransactionalBroker broker;
   run(broker, [](TransactionalProducer& producer) -> task<void> {
     EXPECT_TRUE(co_await producer.init());
     producer.begin();
@@ -172,14 +172,14 @@ task<void> fail_and_abort(TransactionalProducer& producer) {
 }
 
 TEST(TransactionalProducer, never_commits_after_a_record_was_refused) {
-  FakeBroker broker;
+  TransactionalBroker broker;
   broker.produce_refusals = {ErrorCode::message_too_large};
   run(broker, fail_and_abort);
   EXPECT_THAT(broker.requests, ElementsAre("init -1", "produce 0:0", "abort 0", "produce 1:0", "commit 1"));
 }
 
 TEST(TransactionalProducer, raises_its_epoch_after_a_failure_in_the_old_protocol) {
-  FakeBroker broker{.level = 0};
+  TransactionalBroker broker{.level = 0};
   broker.produce_refusals = {ErrorCode::message_too_large};
   run(broker, fail_and_abort);
   EXPECT_THAT(broker.requests,
@@ -187,7 +187,7 @@ TEST(TransactionalProducer, raises_its_epoch_after_a_failure_in_the_old_protocol
 }
 
 TEST(TransactionalProducer, repeats_the_end_while_the_coordinator_is_busy_and_stops_when_fenced) {
-  FakeBroker broker;
+  TransactionalBroker broker;
   broker.end_refusals = {ErrorCode::concurrent_transactions, ErrorCode::producer_fenced};
   run(broker, [](TransactionalProducer& producer) -> task<void> {
     EXPECT_TRUE(co_await producer.init());

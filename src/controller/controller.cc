@@ -21,7 +21,8 @@ Controller::Controller(ControllerOptions options, metadata::MetadataImagePtr sta
     : options_(std::move(options)),
       loader_(std::move(start)),
       broker_topics_(*loader_.image()),
-      sessions_(options_.node_id, options_.broker_session_timeout_ms) {
+      sessions_(options_.node_id, options_.broker_session_timeout_ms),
+      mutation_quotas_(options_.mutation_quota_window) {
   MOLDAU_ASSERT(options_.random_uuid && options_.random && options_.config.fixed != nullptr);
 }
 

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "controller/broker_topics.h"
+#include "controller/mutation_quotas.h"
 #include "controller/sessions.h"
 #include "metadata/config/alter_configs.h"
 #include "metadata/config/describe_configs.h"
@@ -25,12 +26,16 @@
 #include "metadata/metadata_record.h"
 #include "protocol/messages/allocate_producer_ids_request.h"
 #include "protocol/messages/allocate_producer_ids_response.h"
+#include "protocol/messages/alter_client_quotas_request.h"
+#include "protocol/messages/alter_client_quotas_response.h"
 #include "protocol/messages/alter_configs_request.h"
 #include "protocol/messages/alter_configs_response.h"
 #include "protocol/messages/alter_partition_reassignments_request.h"
 #include "protocol/messages/alter_partition_reassignments_response.h"
 #include "protocol/messages/alter_partition_request.h"
 #include "protocol/messages/alter_partition_response.h"
+#include "protocol/messages/alter_user_scram_credentials_request.h"
+#include "protocol/messages/alter_user_scram_credentials_response.h"
 #include "protocol/messages/assign_replicas_to_dirs_request.h"
 #include "protocol/messages/assign_replicas_to_dirs_response.h"
 #include "protocol/messages/broker_heartbeat_request.h"
@@ -39,10 +44,14 @@
 #include "protocol/messages/broker_registration_response.h"
 #include "protocol/messages/controller_registration_request.h"
 #include "protocol/messages/controller_registration_response.h"
+#include "protocol/messages/create_acls_request.h"
+#include "protocol/messages/create_acls_response.h"
 #include "protocol/messages/create_partitions_request.h"
 #include "protocol/messages/create_partitions_response.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
+#include "protocol/messages/delete_acls_request.h"
+#include "protocol/messages/delete_acls_response.h"
 #include "protocol/messages/delete_topics_request.h"
 #include "protocol/messages/delete_topics_response.h"
 #include "protocol/messages/elect_leaders_request.h"
@@ -71,6 +80,7 @@ struct RequestContext {
   Offset next_offset{0};  // the offset of the next record in the metadata log
   // What the shards of this process have applied. If it is a broker too, this counts instead of its heartbeats.
   Offset applied_here{INT64_MAX};
+  const Requester* requester = nullptr;  // the client whose quotas count; null: a node asks
 };
 
 struct ControllerOptions {
@@ -86,6 +96,7 @@ struct ControllerOptions {
   // How often the owner calls elect_preferred_leaders() and elect_unclean_leaders(); 0: never.
   int64_t leader_balance_interval_ms = 300'000;
   int64_t unclean_election_interval_ms = 300'000;
+  quotas::Window mutation_quota_window;                           // controller.quota.window.*
   metadata::ConfigContext config;                                 // `fixed` must outlive the controller
   std::function<Uuid()> random_uuid;                              // never a reserved id
   std::function<uint64_t()> random = [] { return uint64_t{0}; };  // chooses where the placement of replicas starts
@@ -127,14 +138,20 @@ class Controller {
       const protocol::IncrementalAlterConfigsRequest&, const RequestContext&);
   [[nodiscard]] Answer<protocol::UpdateFeaturesResponse> handle(const protocol::UpdateFeaturesRequest&,
                                                                 const RequestContext&);
+  [[nodiscard]] Answer<protocol::AlterClientQuotasResponse> handle(const protocol::AlterClientQuotasRequest&,
+                                                                   const RequestContext&);
   [[nodiscard]] Answer<protocol::ElectLeadersResponse> handle(const protocol::ElectLeadersRequest&,
                                                               const RequestContext&);
   [[nodiscard]] Answer<protocol::AlterPartitionReassignmentsResponse> handle(
       const protocol::AlterPartitionReassignmentsRequest&, const RequestContext&);
+  [[nodiscard]] Answer<protocol::CreateAclsResponse> handle(const protocol::CreateAclsRequest&, const RequestContext&);
+  [[nodiscard]] Answer<protocol::DeleteAclsResponse> handle(const protocol::DeleteAclsRequest&, const RequestContext&);
   [[nodiscard]] Answer<protocol::UnregisterBrokerResponse> handle(const protocol::UnregisterBrokerRequest&,
                                                                   const RequestContext&);
   [[nodiscard]] Answer<protocol::UnregisterControllerResponse> handle(const protocol::UnregisterControllerRequest&,
                                                                       const RequestContext&);
+  [[nodiscard]] Answer<protocol::AlterUserScramCredentialsResponse> handle(
+      const protocol::AlterUserScramCredentialsRequest&, const RequestContext&);
 
   // Requests from brokers. A combined node also sends them to its own controller: it registers at startup, sends
   // heartbeats until it is unfenced, and on shutdown sends heartbeats with want_shut_down until it may stop.
@@ -169,11 +186,17 @@ class Controller {
   void add_offline_directories(const metadata::Broker& broker, const std::vector<Uuid>& offline,
                                metadata::MetadataRecords& records) const;
   [[nodiscard]] bool may_stop(const metadata::Broker& broker, const RequestContext& context);
+  // `strict_since`: the first version of the API whose clients know THROTTLING_QUOTA_EXCEEDED.
+  [[nodiscard]] MutationQuota mutation_quota(const RequestContext& context, int16_t strict_since) {
+    return mutation_quotas_.of(context.requester, image()->client_quotas, context.now_ms,
+                               context.version >= strict_since);
+  }
 
   ControllerOptions options_;
   metadata::MetadataLoader loader_;
   BrokerTopics broker_topics_;
   Sessions sessions_;
+  MutationQuotas mutation_quotas_;
   std::map<int32_t, Offset> fenced_at_;  // the record that fenced a broker last, if this controller has replayed it
 };
 

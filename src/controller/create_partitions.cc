@@ -41,6 +41,7 @@ result<std::vector<metadata::Partition>, ApiError> assigned_partitions(const Met
 
 result<std::vector<metadata::Partition>, ApiError> new_partitions(const MetadataImage& image,
                                                                   const PartitionsTopic& request, size_t room,
+                                                                  MutationQuota& quota,
                                                                   const std::function<uint64_t()>& random) {
   const metadata::Topic* topic = image.find_topic(request.name);
   if (topic == nullptr) return fail(metadata::plain_error(ErrorCode::unknown_topic_or_partition));
@@ -63,6 +64,7 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
                  fmt::format("Unable to perform excessively large batch operation: at most {} partitions can be "
                              "added by one request.",
                              max_records_per_request)});
+  if (auto error = quota.charge(static_cast<size_t>(additional))) return fail(std::move(*error));
   const size_t replication_factor = topic->partitions.empty() ? 1 : topic->partitions.front().replicas.size();
   if (request.assignments) return assigned_partitions(image, request, present, replication_factor);
   return placed_partitions(image, present, additional, static_cast<int16_t>(replication_factor), random);
@@ -70,7 +72,8 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
 
 }  // namespace
 
-Answer<CreatePartitionsResponse> Controller::handle(const CreatePartitionsRequest& request, const RequestContext&) {
+Answer<CreatePartitionsResponse> Controller::handle(const CreatePartitionsRequest& request,
+                                                    const RequestContext& context) {
   Answer<CreatePartitionsResponse> answer;
   const MetadataImage& now = *image();
   const auto respond = [&](const std::string& name, const ApiError& error) {
@@ -81,6 +84,7 @@ Answer<CreatePartitionsResponse> Controller::handle(const CreatePartitionsReques
     answer.response.results.push_back(std::move(result));
   };
 
+  MutationQuota quota = mutation_quota(context, 3);
   std::map<std::string_view, int> times_named;
   for (const PartitionsTopic& topic : request.topics) ++times_named[topic.name];
   for (const auto& [name, times] : times_named)
@@ -88,7 +92,8 @@ Answer<CreatePartitionsResponse> Controller::handle(const CreatePartitionsReques
 
   for (const PartitionsTopic& topic : request.topics) {
     if (times_named[topic.name] > 1) continue;
-    auto partitions = new_partitions(now, topic, max_records_per_request - answer.records.size(), options_.random);
+    auto partitions =
+        new_partitions(now, topic, max_records_per_request - answer.records.size(), quota, options_.random);
     if (!partitions) {
       respond(topic.name, partitions.error());
       continue;
@@ -98,6 +103,7 @@ Answer<CreatePartitionsResponse> Controller::handle(const CreatePartitionsReques
       answer.records.push_back(metadata::partition_record(id, partition, now.metadata_version()));
     respond(topic.name, {});
   }
+  answer.response.throttle_time_ms = quota.throttle_time_ms();
   if (request.validate_only) answer.records.clear();
   return answer;
 }

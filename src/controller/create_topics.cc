@@ -152,7 +152,7 @@ MetadataRecords records_of(const MetadataImage& image, const std::string& name, 
 
 }  // namespace
 
-Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& request, const RequestContext&) {
+Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& request, const RequestContext& context) {
   Answer<CreateTopicsResponse> answer;
   auto& results = answer.response.topics;
   const MetadataImage& now = *image();
@@ -167,11 +167,13 @@ Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& reque
   std::map<std::string_view, int> times_named;
   for (const CreatableTopic& topic : request.topics) ++times_named[topic.name];
 
+  MutationQuota quota = mutation_quota(context, 6);
   const auto create = [&](const CreatableTopic& topic) -> result<TopicResult, ApiError> {
     if (auto error = check_name(now, topic.name)) return fail(std::move(*error));
     MOLDAU_TRY(const metadata::ConfigMap configs, wanted_configs(topic));
     if (auto error = metadata::check_new_topic(configs, options_.config, now)) return fail(std::move(*error));
     MOLDAU_TRY(const auto partitions, partitions_of(now, topic, options_));
+    if (auto error = quota.charge(partitions.size())) return fail(std::move(*error));
 
     TopicResult created;
     created.name = topic.name;
@@ -199,6 +201,7 @@ Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& reque
                                                    fmt::format("Creation of internal topic {} is prohibited.", name)}));
     }
   }
+  answer.response.throttle_time_ms = quota.throttle_time_ms();
   if (request.validate_only) answer.records.clear();
   return answer;
 }

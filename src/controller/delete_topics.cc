@@ -98,9 +98,14 @@ Answer<DeleteTopicsResponse> Controller::handle(const DeleteTopicsRequest& reque
       to_delete[topic->id] = name;
     }
   }
+  MutationQuota quota = mutation_quota(context, 5);
   for (const auto& [id, name] : to_delete) {
     if (answer.records.size() == max_records_per_request) {
       respond(name, id, {ErrorCode::policy_violation, "Unable to perform excessively large batch operation."});
+      continue;
+    }
+    if (const auto error = quota.charge(now.find_topic(id)->partitions.size())) {
+      respond(name, id, *error);
       continue;
     }
     protocol::RemoveTopicRecord record;
@@ -108,6 +113,7 @@ Answer<DeleteTopicsResponse> Controller::handle(const DeleteTopicsRequest& reque
     answer.records.push_back({std::move(record), 0});
     respond(name, id, {});
   }
+  answer.response.throttle_time_ms = quota.throttle_time_ms();
   return answer;
 }
 

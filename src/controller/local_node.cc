@@ -15,10 +15,8 @@ protocol::BrokerRegistrationRequest broker_registration(const LocalNode& node, i
   request.incarnation_id = node.incarnation_id;
   for (const metadata::Endpoint& one : node.endpoints)
     request.listeners.push_back({one.name, one.host, one.port, one.security_protocol, {}});
-  for (const metadata::Feature& feature : metadata::supported_features()) {
-    const protocol::VersionRange& levels = node.is_in_cluster ? feature.in_cluster : feature.supported;
-    request.features.push_back({std::string(feature.name), levels.min, levels.max, {}});
-  }
+  for (const metadata::Feature& feature : metadata::supported_features())
+    request.features.push_back({std::string(feature.name), feature.supported.min, feature.supported.max, {}});
   request.rack = node.rack;
   request.log_dirs = node.log_dirs;
   std::ranges::sort(request.log_dirs);

@@ -22,7 +22,6 @@ struct LocalNode {
   std::vector<metadata::Endpoint> endpoints;  // advertised listeners of the broker or the controller
   std::optional<std::string> rack;
   std::vector<Uuid> log_dirs;
-  bool is_in_cluster = false;  // a broker among others, which offers only the feature levels that it serves there
 };
 
 // `previous_broker_epoch` comes from .kafka_cleanshutdown; -1 after an unclean shutdown.

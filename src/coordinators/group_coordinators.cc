@@ -1,8 +1,10 @@
 #include "coordinators/group_coordinators.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
+#include "base/log.h"
 #include "protocol/batch_builder.h"
 #include "protocol/topic_name.h"
 #include "replicas/partition.h"
@@ -25,6 +27,8 @@ static groups::GroupConfig group_config(const metadata::GroupsConfig& from) {
   to.offsets_retention_ms = from.offsets_retention_ms;
   to.offsets_retention_check_interval_ms = from.offsets_retention_check_interval_ms;
   to.consumer = from.consumer;
+  to.share = from.share;
+  to.streams = from.streams;
   return to;
 }
 
@@ -48,8 +52,14 @@ static EpochAppends::Batch encode(const groups::Append& append, int64_t now_ms) 
   return {append.id, builder.finish(), {.verification_guard = verification_guard}};
 }
 
-GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier)
-    : replicas_(replicas), verifier_(verifier), hosts_(replicas, protocol::offsets_topic) {}
+GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier,
+                                     ShareCoordinators& shares)
+    : replicas_(replicas),
+      verifier_(verifier),
+      shares_(shares),
+      hosts_(replicas, protocol::offsets_topic),
+      working_(replicas.environment.shards(),
+               [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
 
 // --- changes of partitions ---
 
@@ -60,8 +70,15 @@ task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition)
         group_config(replicas_.config.groups), [this] { return replicas_.environment.random(); },
         [this] { return replicas_.shards.of(runtime::Shard::current()).image; });
   };
+  const auto perform = [this, index = partition.index(),
+                        epoch = LeaderEpoch(partition.leader_epoch())](groups::Output& output) {
+    runtime::Scope& working = working_.of(runtime::Shard::current());
+    for (groups::InitializeShareState& asked : output.initialize)
+      working.spawn(initialize(index, epoch, std::move(asked)));
+    for (groups::DeleteShareState& asked : output.erase) working.spawn(erase(std::move(asked)));
+  };
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
-                                             replicas_.config.groups.offsets_commit_timeout_ms, encode, make));
+                                             replicas_.config.groups.offsets_commit_timeout_ms, encode, make, perform));
   return runtime::ready();
 }
 
@@ -80,7 +97,49 @@ void GroupCoordinators::topics_deleted(ReplicaShard& shard, std::span<const meta
 
 task<void> GroupCoordinators::stop() {
   is_stopped_ = true;  // metadata may still make this node a leader
-  return hosts_.stop_all();
+  co_await hosts_.stop_all();
+  co_await working_.on_all([](runtime::Scope& working) { return working.join(); });
+}
+
+// --- share groups ---
+
+// Calls `work(key)` for all these partitions at once.
+template <class Work>
+static task<void> for_each_share(const std::string& group, const groups::Partitions& partitions, Work work) {
+  runtime::Scope asking;
+  for (const auto& [topic_id, indexes] : partitions)
+    for (const int32_t index : indexes) asking.spawn(work(share::StateKey{group, topic_id, index}));
+  co_await asking.join();
+}
+
+task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked) {
+  groups::Partitions initialized;
+  const auto initialize_one = [&](share::StateKey key) -> task<void> {
+    const share::InitializeState request{key, 0, share::no_start_offset};
+    share::StateAnswer answer = co_await shares_.ask(request);
+    if (answer.error == ErrorCode::fenced_state_epoch) {  // left over from a deleted group of this name
+      (void)co_await shares_.ask(share::DeleteState{key});
+      answer = co_await shares_.ask(request);
+    }
+    if (answer.error == ErrorCode::none)
+      initialized[key.topic_id].push_back(key.partition);
+    else
+      log_warning("share group {}: cannot create its state: {} {}", key.group, protocol::error_name(answer.error),
+                  answer.message);
+  };
+  co_await for_each_share(asked.group, asked.partitions, initialize_one);
+  Hosts::Host* const host = hosts_.find(partition);
+  if (host == nullptr || host->partition().leader_epoch() != epoch.value()) co_return;
+  for (auto& [topic_id, indexes] : initialized) std::ranges::sort(indexes);
+  host->handle([group = asked.group, initialized](groups::CoordinatorShard& coordinator, int64_t now_ms) {
+    return coordinator.on_initialized(group, initialized, now_ms);
+  });
+}
+
+task<void> GroupCoordinators::erase(groups::DeleteShareState asked) {
+  co_await for_each_share(asked.group, asked.partitions, [this](share::StateKey key) -> task<void> {
+    (void)co_await shares_.ask(share::DeleteState{std::move(key)});
+  });
 }
 
 // --- requests ---

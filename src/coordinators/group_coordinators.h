@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "coordinators/coordinator_hosts.h"
+#include "coordinators/share_coordinators.h"
 #include "coordinators/transaction_verifier.h"
 #include "groups/coordinator_shard.h"
 #include "replicas/replicas.h"
@@ -18,8 +19,8 @@ namespace moldau::coordinators {
 
 class GroupCoordinators final : public replicas::Subscriber {
  public:
-  // Both must outlive the coordinators.
-  GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier);
+  // All must outlive the coordinators.
+  GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier, ShareCoordinators& shares);
 
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
@@ -61,9 +62,15 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<Hosts::Answer> verify_and_ask(int32_t partition, groups::Call call,
                                                             groups::TransactionalCommit commit);
 
+  // Has the share coordinators create a group's state, and tells the coordinator of __consumer_offsets-`partition`.
+  runtime::task<void> initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked);
+  runtime::task<void> erase(groups::DeleteShareState asked);
+
   replicas::Replicas& replicas_;
   TransactionVerifier& verifier_;
+  ShareCoordinators& shares_;
   Hosts hosts_;
+  runtime::PerShard<runtime::Scope> working_;  // on the state of share groups
   std::atomic<bool> is_stopped_{false};
 };
 

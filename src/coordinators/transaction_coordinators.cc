@@ -1,6 +1,6 @@
 #include "coordinators/transaction_coordinators.h"
 
-#include <fmt/format.h>
+#include <map>
 
 #include "base/log.h"
 #include "protocol/batch_builder.h"
@@ -41,9 +41,10 @@ TransactionCoordinators::TransactionCoordinators(replicas::Replicas& replicas, T
     : replicas_(replicas),
       elsewhere_(elsewhere),
       services_(std::move(services)),
-      options_(std::move(options)),
       hosts_(replicas, protocol::transaction_state_topic),
-      sending_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<Sending>(); }) {}
+      peers_(replicas, std::move(options)),
+      sending_(replicas.environment.shards(),
+               [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
 TransactionCoordinators::~TransactionCoordinators() = default;
 
 // --- changes of partitions ---
@@ -57,7 +58,7 @@ task<void> TransactionCoordinators::became_leader(ReplicaShard& shard, Partition
   const auto perform = [this, index = partition.index(),
                         epoch = LeaderEpoch(partition.leader_epoch())](transactions::Output& output) {
     for (Markers& markers : output.markers)
-      sending_.of(runtime::Shard::current()).tasks.spawn(write_all(index, epoch, std::move(markers)));
+      sending_.of(runtime::Shard::current()).spawn(write_all(index, epoch, std::move(markers)));
   };
   hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition,
                                              replicas_.config.network.request_timeout_ms, encode_transactions, make,
@@ -72,10 +73,8 @@ task<void> TransactionCoordinators::resigned(ReplicaShard&, Partition& partition
 task<void> TransactionCoordinators::stop() {
   is_stopped_ = true;  // metadata may still make this node a leader
   co_await hosts_.stop_all();
-  co_await sending_.on_all([](Sending& sending) -> task<void> {
-    for (const auto& [address, connection] : sending.connections) connection->close();
-    co_await sending.tasks.join();
-  });
+  co_await peers_.stop();
+  co_await sending_.on_all([](runtime::Scope& sending) { return sending.join(); });
 }
 
 // --- requests ---
@@ -201,25 +200,7 @@ task<void> TransactionCoordinators::write_at(int32_t leader, WriteTxnMarkersRequ
 task<result<WriteTxnMarkersResponse, std::string>> TransactionCoordinators::send(int32_t leader,
                                                                                  WriteTxnMarkersRequest request) {
   if (leader == replicas_.config.node_id.value()) co_return co_await services_.write_markers(std::move(request));
-  const std::optional<runtime::Address> address = inter_broker_address(replicas_, leader);
-  if (!address) co_return fail(fmt::format("broker {} has no address", leader));
-  Sending& sending = sending_.of(runtime::Shard::current());
-  std::shared_ptr<client::BrokerConnection> connection;
-  {
-    const runtime::Mutex::Held turn = co_await sending.connecting.lock();
-    const auto known = sending.connections.find(address->to_string());
-    if (known != sending.connections.end() && known->second->is_open()) {
-      connection = known->second;
-    } else {
-      auto opened = co_await client::BrokerConnection::open(replicas_.environment, sending.tasks, *address, options_);
-      if (!opened) co_return fail(opened.error().message);
-      connection = sending.connections[address->to_string()] = *opened;
-      if (is_stopped_) connection->close();
-    }
-  }
-  auto reply = co_await connection->call<WriteTxnMarkersResponse>(std::move(request));
-  if (!reply) co_return fail(reply.error().message);
-  co_return std::move(reply->message);
+  co_return co_await peers_.ask<WriteTxnMarkersResponse>(leader, std::move(request));
 }
 
 }  // namespace moldau::coordinators

@@ -8,12 +8,10 @@
 
 #include <atomic>
 #include <functional>
-#include <map>
-#include <memory>
 #include <string>
 
-#include "client/connection.h"
 #include "coordinators/coordinator_hosts.h"
+#include "coordinators/peer_connections.h"
 #include "coordinators/transaction_verifier.h"
 #include "protocol/messages/write_txn_markers_request.h"
 #include "protocol/messages/write_txn_markers_response.h"
@@ -54,12 +52,6 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
-  // The markers that one shard has others write.
-  struct Sending {
-    std::map<std::string, std::shared_ptr<client::BrokerConnection>> connections;  // by address
-    runtime::Mutex connecting;
-    runtime::Scope tasks;
-  };
   using Written = transactions::Partitions;
 
   [[nodiscard]] runtime::task<Hosts::Answer> ask_for(std::string transactional_id, transactions::Request request);
@@ -71,9 +63,9 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   replicas::Replicas& replicas_;
   TransactionVerifier& elsewhere_;
   Services services_;
-  client::ConnectionOptions options_;
   Hosts hosts_;
-  runtime::PerShard<Sending> sending_;
+  PeerConnections peers_;
+  runtime::PerShard<runtime::Scope> sending_;  // the markers that each shard has others write
   std::atomic<bool> is_stopped_{false};
 };
 

@@ -112,19 +112,19 @@ void apply_consumer(ShardState& shard, const RecordOfConsumerGroup& record, InFl
     remove_group(shard, record.group, append);
 }
 
-void apply_foreign(ShardState& shard, ByteView key, const ForeignRecord& record, InFlight* append) {
+// A share or streams group.
+template <class Kind, class Record>
+void apply_newer(ShardState& shard, const Record& record, int16_t last_record, InFlight* append) {
   Group* group = find_group(shard, record.group);
-  auto* foreign = group == nullptr ? nullptr : std::get_if<ForeignGroup>(&group->kind);
-  if (foreign == nullptr || foreign->type != record.type) {
-    if (!record.value) return;
-    Group& made = put_group(shard, record.group, append);
-    foreign = &made.kind.emplace<ForeignGroup>();
-    foreign->type = record.type;
+  Kind* kind = group == nullptr ? nullptr : std::get_if<Kind>(&group->kind);
+  if (kind == nullptr) {
+    if (!record.record.value) return;
+    kind = &put_group(shard, record.group, append).kind.template emplace<Kind>();
   } else if (append != nullptr) {
     save(append, std::make_unique<Group>(*group));
   }
-  apply(*foreign, key, record);
-  if (foreign->keys.empty()) remove_group(shard, record.group, append);
+  apply(*kind, record.record);
+  if (!record.record.value && record.record.type == last_record) remove_group(shard, record.group, append);
 }
 
 }  // namespace
@@ -159,8 +159,10 @@ bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value
     apply_classic(shard, std::move(*classic), of_group);
   } else if (const auto* consumer = std::get_if<RecordOfConsumerGroup>(&*parsed)) {
     apply_consumer(shard, *consumer, of_group);
-  } else if (const auto* foreign = std::get_if<ForeignRecord>(&*parsed)) {
-    apply_foreign(shard, key, *foreign, of_group);
+  } else if (const auto* share = std::get_if<RecordOfShareGroup>(&*parsed)) {
+    apply_newer<ShareGroup>(shard, *share, share_group_epoch_record, of_group);
+  } else if (const auto* streams = std::get_if<RecordOfStreamsGroup>(&*parsed)) {
+    apply_newer<StreamsGroup>(shard, *streams, streams_group_epoch_record, of_group);
   } else {
     ++shard.unknown_records;
   }

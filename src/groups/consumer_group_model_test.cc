@@ -7,6 +7,7 @@
 #include <map>
 #include <random>
 
+#include "base/rounds_for_test.h"
 #include "groups/consumer_client_for_test.h"
 
 namespace moldau::groups {
@@ -197,7 +198,8 @@ TEST_P(ConsumerGroupModel, gives_each_partition_one_owner) {
   ConsumerStory(GetParam()).run(500);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ConsumerGroupModel, ::testing::Range(1u, 201u));
+INSTANTIATE_TEST_SUITE_P(Seeds, ConsumerGroupModel,
+                         ::testing::Range(1u, 1 + static_cast<uint32_t>(rounds_for_test(200))));
 
 }  // namespace
 }  // namespace moldau::groups

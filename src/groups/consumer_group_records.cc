@@ -3,30 +3,12 @@
 #include <algorithm>
 #include <iterator>
 
-#include "groups/record_codec.h"
+#include "groups/typed_records.h"
 
 namespace moldau::groups {
 namespace {
 
 using namespace protocol;
-
-template <class Value>
-constexpr bool is_of_group =
-    std::is_same_v<Value, ConsumerGroupMetadataValue> || std::is_same_v<Value, ConsumerGroupPartitionMetadataValue> ||
-    std::is_same_v<Value, ConsumerGroupTargetAssignmentMetadataValue>;
-
-// Calls `visit.operator()<Value>()` with the value of this record type. Returns false if there is none.
-template <std::size_t at = 0, class Visit>
-bool with_value_of(int16_t type, const Visit& visit) {
-  if constexpr (at < std::variant_size_v<ConsumerGroupRecord::Value>) {
-    using Value = std::variant_alternative_t<at, ConsumerGroupRecord::Value>;
-    if (Value::record_type != type) return with_value_of<at + 1>(type, visit);
-    visit.template operator()<Value>();
-    return true;
-  } else {
-    return false;
-  }
-}
 
 using Owned = std::vector<ConsumerGroupCurrentMemberAssignmentValue::TopicPartitions>;
 
@@ -147,40 +129,6 @@ void apply_tombstone(ConsumerGroup& group, const ConsumerGroupRecord& record) {
 
 }  // namespace
 
-bool is_consumer_group_record(int16_t type) {
-  return with_value_of(type, []<class Value> {});
-}
-
-result<ConsumerGroupRecord, std::string> parse_consumer_group_record(int16_t type, Reader& key,
-                                                                     std::optional<ByteView> value) {
-  ConsumerGroupRecord record{.type = type};
-  std::optional<std::string> problem;
-  with_value_of(type, [&]<class Value> {
-    if constexpr (!is_of_group<Value>) record.part = key.string(false);
-    if (!value) return;
-    if (auto decoded = decode_value<Value>(*value))
-      record.value = std::move(*decoded);
-    else
-      problem = std::move(decoded).error();
-  });
-  if (key.failed()) return fail(fmt::format("key of record type {}: {}", type, key.error().to_string()));
-  if (problem) return fail(std::move(*problem));
-  return record;
-}
-
-CoordinatorRecord encode(const std::string& group_id, const ConsumerGroupRecord& record) {
-  Writer key;
-  key.int16(record.type);
-  key.string(group_id, false);
-  with_value_of(record.type, [&]<class Value> {
-    if constexpr (!is_of_group<Value>) key.string(record.part, false);
-  });
-  CoordinatorRecord encoded{key.take(), std::nullopt};
-  if (record.value)
-    encoded.value = std::visit([](const auto& value) { return with_prefix(0, value, 0); }, *record.value);
-  return encoded;
-}
-
 void apply(ConsumerGroup& group, const ConsumerGroupRecord& record) {
   if (record.value)
     std::visit(Change{group, record.part}, *record.value);
@@ -190,7 +138,7 @@ void apply(ConsumerGroup& group, const ConsumerGroupRecord& record) {
 
 void GroupChange::write(ConsumerGroupRecord record) {
   apply(group_, record);
-  records_.push_back(encode(id_, record));
+  records_.push_back(encode_typed_record(id_, record));
 }
 
 void GroupChange::write_first(std::vector<CoordinatorRecord> records) {

@@ -1,6 +1,7 @@
 // The records of consumer groups (KIP-848) in __consumer_offsets, and what they do to a group.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -32,16 +33,14 @@ struct ConsumerGroupRecord {
                    protocol::ConsumerGroupMemberMetadataValue, protocol::ConsumerGroupTargetAssignmentMetadataValue,
                    protocol::ConsumerGroupTargetAssignmentMemberValue,
                    protocol::ConsumerGroupCurrentMemberAssignmentValue, protocol::ConsumerGroupRegularExpressionValue>;
+  static constexpr std::array types_with_part = {protocol::ConsumerGroupMemberMetadataValue::record_type,
+                                                 protocol::ConsumerGroupTargetAssignmentMemberValue::record_type,
+                                                 protocol::ConsumerGroupCurrentMemberAssignmentValue::record_type,
+                                                 protocol::ConsumerGroupRegularExpressionValue::record_type};
   int16_t type = 0;
   std::string part;            // the member id or regular expression; empty if the record is about the whole group
   std::optional<Value> value;  // null: tombstone
 };
-
-[[nodiscard]] bool is_consumer_group_record(int16_t type);
-// Reads what follows the group id in the key, and the value.
-[[nodiscard]] result<ConsumerGroupRecord, std::string> parse_consumer_group_record(int16_t type, protocol::Reader& key,
-                                                                                   std::optional<ByteView> value);
-[[nodiscard]] CoordinatorRecord encode(const std::string& group_id, const ConsumerGroupRecord& record);
 
 // The only function that changes a group, both while loading and while running.
 void apply(ConsumerGroup& group, const ConsumerGroupRecord& record);

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "groups/consumer_topics.h"
 #include "groups/group_migration.h"
+#include "groups/operations.h"
 #include "groups/rebalance.h"
 #include "groups/reconciliation.h"
 
@@ -213,6 +214,8 @@ void restart_consumer_session(Turn& turn, const std::string& group_id, const std
 void restart_sessions(Turn& turn, Group& group) {
   if (ClassicGroup* classic = as_classic(&group))
     for (const auto& [id, member] : classic->members) restart_session(turn, {group.id, *classic}, member);
+  if (const auto* share = std::get_if<ShareGroup>(&group.kind)) restart_share_sessions(turn, group.id, *share);
+  if (const auto* streams = std::get_if<StreamsGroup>(&group.kind)) restart_streams_sessions(turn, group.id, *streams);
   const ConsumerGroup* consumer = as_consumer(&group);
   if (consumer == nullptr) return;
   const ConsumerSettings settings = refresh_view(turn, group.id);

@@ -9,6 +9,7 @@
 #include <sstream>
 #include <tuple>
 
+#include "base/rounds_for_test.h"
 #include "groups/test_clients.h"
 
 namespace moldau::groups {
@@ -281,7 +282,8 @@ TEST_P(CoordinatorModel, keeps_acknowledged_offsets_and_restores_them_after_a_re
   Story(GetParam()).run(600);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, CoordinatorModel, ::testing::Range(1u, 101u));
+INSTANTIATE_TEST_SUITE_P(Seeds, CoordinatorModel,
+                         ::testing::Range(1u, 1 + static_cast<uint32_t>(rounds_for_test(100))));
 
 }  // namespace
 }  // namespace moldau::groups

@@ -37,6 +37,13 @@ void dispatch(Turn& turn, const Call& call, const Request& request) {
     void operator()(const protocol::ConsumerGroupDescribeRequest& one) const {
       describe_consumer_groups(turn, call, one);
     }
+    void operator()(const protocol::ShareGroupHeartbeatRequest& one) const { share_heartbeat(turn, call, one); }
+    void operator()(const protocol::ShareGroupDescribeRequest& one) const { describe_share_groups(turn, call, one); }
+    void operator()(const SharedTopicsRequest& one) const { shared_topics(turn, call, one); }
+    void operator()(const protocol::StreamsGroupHeartbeatRequest& one) const { streams_heartbeat(turn, call, one); }
+    void operator()(const protocol::StreamsGroupDescribeRequest& one) const {
+      describe_streams_groups(turn, call, one);
+    }
   } handler{turn, call};
   std::visit(handler, request);
 }
@@ -44,9 +51,15 @@ void dispatch(Turn& turn, const Call& call, const Request& request) {
 void on_deadline(Turn& turn, const DeadlineKey& key) {
   switch (key.kind) {
     case DeadlineKind::session:
+      if (const Group* group = find_group(turn.shard, key.group);
+          group != nullptr && type_of(*group) == GroupType::share)
+        return share_session_expired(turn, key.group, key.member);
+      if (find_streams(turn.shard, key.group) != nullptr) return streams_deadline_passed(turn, key);
       if (find_consumer(turn.shard, key.group) != nullptr) return consumer_deadline_passed(turn, key);
       return session_expired(turn, key.group, key.member);
     case DeadlineKind::revocation:
+      if (find_streams(turn.shard, key.group) != nullptr) return streams_deadline_passed(turn, key);
+      return consumer_deadline_passed(turn, key);
     case DeadlineKind::rejoin:
     case DeadlineKind::resync:
       return consumer_deadline_passed(turn, key);
@@ -171,6 +184,12 @@ Output CoordinatorShard::on_commit_timed_out(AppendId id, int64_t now_ms) {
   return std::move(turn.output);
 }
 
+Output CoordinatorShard::on_initialized(const std::string& group, const Partitions& partitions, int64_t now_ms) {
+  Turn turn{*state_, now_ms};
+  if (state_->phase == Phase::running) note_initialized(turn, group, partitions);
+  return std::move(turn.output);
+}
+
 Output CoordinatorShard::on_topics_deleted(std::span<const DeletedTopic> topics, int64_t now_ms) {
   Turn turn{*state_, now_ms};
   if (state_->phase == Phase::running) delete_topics(turn, topics);
@@ -185,12 +204,19 @@ Output CoordinatorShard::tick(int64_t now_ms) {
   return std::move(turn.output);
 }
 
+static size_t members_of(Group& group) {
+  if (const auto* streams = std::get_if<StreamsGroup>(&group.kind)) return streams->members.size();
+  if (const auto* share = std::get_if<ShareGroup>(&group.kind)) return share->members.size();
+  if (const ClassicGroup* classic = as_classic(&group)) return classic->members.size();
+  if (const ConsumerGroup* consumer = as_consumer(&group)) return consumer->members().size();
+  return 0;
+}
+
 GroupStats CoordinatorShard::stats() const {
   GroupStats stats;
   for (const auto& [id, group] : state_->groups) {
     ++stats.groups[{type_name(type_of(*group)), state_name(*group)}];
-    if (const ClassicGroup* classic = as_classic(group.get())) stats.members += classic->members.size();
-    if (const ConsumerGroup* consumer = as_consumer(group.get())) stats.members += consumer->members().size();
+    stats.members += members_of(*group);
   }
   stats.offsets = state_->offsets.size();
   stats.rebalances = state_->rebalances;
@@ -198,6 +224,10 @@ GroupStats CoordinatorShard::stats() const {
   stats.expired_offsets = state_->expired_offsets;
   stats.unknown_records = state_->unknown_records;
   return stats;
+}
+
+void CoordinatorShard::for_each_group(const std::function<void(const std::string&, size_t)>& visit) const {
+  for (const auto& [id, group] : state_->groups) visit(id, members_of(*group));
 }
 
 void CoordinatorShard::for_each_offset(

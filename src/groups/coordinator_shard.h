@@ -1,5 +1,5 @@
-// The group coordinator for one partition of __consumer_offsets. It serves classic groups, consumer groups (KIP-848)
-// and their offsets. It keeps share and streams groups, but does not serve them.
+// The group coordinator for one partition of __consumer_offsets. It serves classic groups, consumer groups (KIP-848),
+// share groups (KIP-932), streams groups (KIP-1071), and the offsets of all but share groups.
 //
 // The broker owns one for each such partition that this node leads, on the partition's home shard. The coordinator does
 // no I/O and reads no clock: the caller passes the current time and gets back records to append and replies to send.
@@ -73,11 +73,16 @@ class CoordinatorShard {
   // Returns tombstones for the offsets of deleted topics.
   Output on_topics_deleted(std::span<const DeletedTopic> topics, int64_t now_ms);
 
+  // The share coordinator knows the group in these partitions now; see Output::initialize. If there are none, it could
+  // not be asked, and the next heartbeat tries again.
+  Output on_initialized(const std::string& group, const Partitions& partitions, int64_t now_ms);
+
   // When to call tick() next, on the caller's clock; null if there is no deadline.
   [[nodiscard]] std::optional<int64_t> next_deadline() const;
   Output tick(int64_t now_ms);
 
   [[nodiscard]] GroupStats stats() const;
+  void for_each_group(const std::function<void(const std::string& group, size_t members)>& visit) const;
   // Visits every committed offset.
   void for_each_offset(const std::function<void(const std::string& group, const std::string& topic, int32_t partition,
                                                 const CommittedOffset& offset)>& visit) const;

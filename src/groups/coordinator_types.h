@@ -15,13 +15,18 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/persistent_map.h"
 #include "base/uuid.h"
+#include "groups/assignor.h"
 #include "metadata/config/consumer_groups_config.h"
+#include "metadata/config/share_groups_config.h"
+#include "metadata/config/streams_groups_config.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/consumer_group_describe_request.h"
 #include "protocol/messages/consumer_group_describe_response.h"
 #include "protocol/messages/consumer_group_heartbeat_request.h"
 #include "protocol/messages/consumer_group_heartbeat_response.h"
+#include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/delete_groups_request.h"
 #include "protocol/messages/delete_groups_response.h"
 #include "protocol/messages/describe_groups_request.h"
@@ -40,6 +45,14 @@
 #include "protocol/messages/offset_delete_response.h"
 #include "protocol/messages/offset_fetch_request.h"
 #include "protocol/messages/offset_fetch_response.h"
+#include "protocol/messages/share_group_describe_request.h"
+#include "protocol/messages/share_group_describe_response.h"
+#include "protocol/messages/share_group_heartbeat_request.h"
+#include "protocol/messages/share_group_heartbeat_response.h"
+#include "protocol/messages/streams_group_describe_request.h"
+#include "protocol/messages/streams_group_describe_response.h"
+#include "protocol/messages/streams_group_heartbeat_request.h"
+#include "protocol/messages/streams_group_heartbeat_response.h"
 #include "protocol/messages/sync_group_request.h"
 #include "protocol/messages/sync_group_response.h"
 #include "protocol/messages/txn_offset_commit_request.h"
@@ -64,6 +77,8 @@ struct GroupConfig {
   int64_t offsets_retention_ms = 10'080LL * 60'000;       // offsets.retention.minutes
   int64_t offsets_retention_check_interval_ms = 600'000;  // offsets.retention.check.interval.ms
   metadata::ConsumerGroupsConfig consumer;
+  metadata::ShareGroupsConfig share;
+  metadata::StreamsGroupsConfig streams;
 };
 
 // The sender of a request. `client_host` has Java's format: "/127.0.0.1".
@@ -94,16 +109,44 @@ struct ConsumerHeartbeat {
   std::function<bool(const std::string& topic)> may_know;
 };
 
+// The partitions that a share group reads or has read, of one topic.
+struct SharedTopic {
+  std::string name;
+  std::vector<int32_t> partitions;  // ascending
+  friend bool operator==(const SharedTopic&, const SharedTopic&) = default;
+};
+using SharedTopicMap = PersistentMap<Uuid, SharedTopic>;
+
+// Asks for the partitions of which the share coordinator keeps a group's state, after adding and removing some. Changes
+// are refused with NON_EMPTY_GROUP while the group has members. Additions create the group if it does not exist.
+struct SharedTopicsRequest {
+  std::string group;
+  std::map<Uuid, SharedTopic> add;
+  std::vector<Uuid> remove;
+};
+struct SharedTopics {
+  ErrorCode error_code = ErrorCode::none;  // GROUP_ID_NOT_FOUND if it is no share group
+  SharedTopicMap topics;
+};
+
 // The broker passes only valid requests and answers the rest itself: DescribeGroups and DeleteGroups contain only
 // groups of this partition; OffsetCommit (with topic names and, if known, ids), TransactionalCommit and OffsetDelete
 // only existing partitions. A TransactionMarker ends a transaction in this partition.
-using Request = std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest,
-                             protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, protocol::ListGroupsRequest,
-                             protocol::DeleteGroupsRequest, protocol::OffsetCommitRequest, OffsetFetchGroup,
-                             protocol::OffsetDeleteRequest, TransactionalCommit, protocol::TransactionMarker,
-                             ConsumerHeartbeat, protocol::ConsumerGroupDescribeRequest>;
+using Request =
+    std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest,
+                 protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, protocol::ListGroupsRequest,
+                 protocol::DeleteGroupsRequest, protocol::OffsetCommitRequest, OffsetFetchGroup,
+                 protocol::OffsetDeleteRequest, TransactionalCommit, protocol::TransactionMarker, ConsumerHeartbeat,
+                 protocol::ConsumerGroupDescribeRequest, protocol::ShareGroupHeartbeatRequest,
+                 protocol::ShareGroupDescribeRequest, SharedTopicsRequest, protocol::StreamsGroupHeartbeatRequest,
+                 protocol::StreamsGroupDescribeRequest>;
 struct MarkerWritten {
   ErrorCode error_code = ErrorCode::none;
+};
+// The topics that a streams application keeps for itself, and that do not exist. The broker creates them.
+struct StreamsHeartbeatAnswer {
+  protocol::StreamsGroupHeartbeatResponse response;
+  std::vector<protocol::CreateTopicsRequest::CreatableTopic> missing_topics;
 };
 // In the same order as Request.
 using Response = std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse,
@@ -111,7 +154,9 @@ using Response = std::variant<protocol::JoinGroupResponse, protocol::SyncGroupRe
                               protocol::ListGroupsResponse, protocol::DeleteGroupsResponse,
                               protocol::OffsetCommitResponse, protocol::OffsetFetchResponse::OffsetFetchResponseGroup,
                               protocol::OffsetDeleteResponse, protocol::TxnOffsetCommitResponse, MarkerWritten,
-                              protocol::ConsumerGroupHeartbeatResponse, protocol::ConsumerGroupDescribeResponse>;
+                              protocol::ConsumerGroupHeartbeatResponse, protocol::ConsumerGroupDescribeResponse,
+                              protocol::ShareGroupHeartbeatResponse, protocol::ShareGroupDescribeResponse, SharedTopics,
+                              StreamsHeartbeatAnswer, protocol::StreamsGroupDescribeResponse>;
 
 struct Reply {
   ReplyToken token = 0;
@@ -140,11 +185,25 @@ struct Append {
   std::optional<protocol::TransactionMarker> marker;  // to be written instead of records
 };
 
+// Partitions that a share group is about to read first. Have the share coordinator create the group's state in each,
+// then call CoordinatorShard::on_initialized().
+struct InitializeShareState {
+  std::string group;
+  Partitions partitions;
+};
+// A share group was deleted: its state in these partitions is superfluous.
+struct DeleteShareState {
+  std::string group;
+  Partitions partitions;
+};
+
 // The result of a call: batches to append, in this order, and replies to send now. Replies that depend on an append are
 // returned by on_committed(), on_append_failed() or on_commit_timed_out().
 struct Output {
   std::vector<Append> appends;
   std::vector<Reply> replies;
+  std::vector<InitializeShareState> initialize;
+  std::vector<DeleteShareState> erase;
 };
 
 struct DeletedTopic {

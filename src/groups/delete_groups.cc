@@ -42,6 +42,10 @@ void delete_groups(Turn& turn, const Call& call, const protocol::DeleteGroupsReq
     result.group_id = id;
     result.error_code = error;
     if (error != ErrorCode::none) continue;
+    if (const auto* share = std::get_if<ShareGroup>(&group->kind); share != nullptr && !share->initialized.empty()) {
+      DeleteShareState& erased = turn.output.erase.emplace_back(id, Partitions{});
+      for (const auto& [topic_id, topic] : share->initialized) erased.partitions.emplace(topic_id, topic.partitions);
+    }
     add_offset_tombstones(turn.shard, id, records);
     add_group_tombstones(*group, records);
     log_info("group {}: deleted on request", id);

@@ -9,7 +9,7 @@ namespace moldau::groups {
 namespace {
 
 using protocol::ConsumerGroupDescribeResponse;
-using Described = ConsumerGroupDescribeResponse::DescribedGroup;
+using DescribedConsumerGroup = ConsumerGroupDescribeResponse::DescribedGroup;
 
 constexpr int8_t classic_member = 0;
 constexpr int8_t consumer_member = 1;
@@ -35,9 +35,9 @@ Partitions held(const ConsumerMember& member) {
   return without_epochs(all);
 }
 
-Described describe(const std::string& id, const ConsumerGroup& group, const ShardState& shard) {
+DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& group, const ShardState& shard) {
   const metadata::MetadataImage& image = shard.topics.image();
-  Described described;
+  DescribedConsumerGroup described;
   described.group_id = id;
   described.group_state = state_name(group);
   described.group_epoch = group.epoch;
@@ -60,8 +60,8 @@ Described describe(const std::string& id, const ConsumerGroup& group, const Shar
   return described;
 }
 
-Described not_found(const std::string& id, bool exists) {
-  Described described;
+DescribedConsumerGroup missing_consumer_group(const std::string& id, bool exists) {
+  DescribedConsumerGroup described;
   described.group_id = id;
   described.error_code = ErrorCode::group_id_not_found;
   described.error_message =
@@ -78,7 +78,8 @@ void describe_consumer_groups(Turn& turn, const Call& call, const protocol::Cons
     Group* group = find_group(turn.shard, id);
     const bool exists = group != nullptr && is_visible(*group);
     const ConsumerGroup* consumer = exists ? as_consumer(group) : nullptr;
-    response.groups.push_back(consumer == nullptr ? not_found(id, exists) : describe(id, *consumer, turn.shard));
+    response.groups.push_back(consumer == nullptr ? missing_consumer_group(id, exists)
+                                                  : describe(id, *consumer, turn.shard));
   }
   // The group may have changed by records that are not committed yet.
   reply_when_settled(turn, call, std::move(response));

@@ -58,6 +58,52 @@ std::string lines_of(const std::string& id, const ConsumerGroup& group) {
   return lines;
 }
 
+std::string lines_of(const std::string& id, const ShareGroup& group) {
+  const auto text = [](const Partitions& partitions) {
+    std::string all;
+    for (const auto& [topic_id, indexes] : partitions) all += fmt::format(" {}-{}", topic_id, fmt::join(indexes, ","));
+    return all;
+  };
+  std::string lines = fmt::format("group {} share epoch {} hash {:x} target epoch {}\n", id, group.epoch,
+                                  group.metadata_hash, group.target_epoch);
+  for (const auto& [member_id, member] : group.members)
+    lines += fmt::format("group {} member {} topics {} epoch {} has{}\n", id, member_id, fmt::join(member->topics, ","),
+                         member->epoch, text(*member->assigned));
+  for (const auto& [member_id, target] : group.target)
+    lines += fmt::format("group {} target {}{}\n", id, member_id, text(*target));
+  for (const auto& [topic_id, topic] : group.initialized)
+    lines += fmt::format("group {} reads {} {}\n", id, topic.name, fmt::join(topic.partitions, ","));
+  return lines;
+}
+
+std::string lines_of(const std::string& id, const StreamsGroup& group) {
+  const auto text = [](const auto& tasks) {
+    std::string all;
+    for (const auto& [task, epoch] : tasks.active)
+      all += fmt::format(" {}_{}@{}", task.subtopology, task.partition, epoch);
+    for (const TaskId& task : tasks.standby) all += fmt::format(" standby {}_{}", task.subtopology, task.partition);
+    for (const TaskId& task : tasks.warmup) all += fmt::format(" warm-up {}_{}", task.subtopology, task.partition);
+    return all;
+  };
+  std::string lines = fmt::format("group {} streams epoch {} hash {:x} topology {} target epoch {}\n", id, group.epoch,
+                                  group.metadata_hash, group.validated_topology_epoch, group.target_epoch);
+  for (const auto& [key, value] : group.assignment_configs) lines += fmt::format("group {} {}={}\n", id, key, value);
+  for (const auto& [member_id, member] : group.members)
+    lines += fmt::format("group {} member {} process {} epoch {} state {} has{} revokes{}\n", id, member_id,
+                         member->process_id, member->epoch, static_cast<int>(member->state), text(member->assigned),
+                         text(member->revoking));
+  for (const auto& [member_id, target] : group.target) {
+    HeldTasks tasks{{}, target->standby, target->warmup};
+    for (const TaskId& task : target->active) tasks.active.emplace(task, 0);
+    lines += fmt::format("group {} target {}{}\n", id, member_id, text(tasks));
+  }
+  if (group.topology != nullptr)
+    for (const auto& one : group.topology->subtopologies)
+      lines +=
+          fmt::format("group {} subtopology {} reads {}\n", id, one.subtopology_id, fmt::join(one.source_topics, ","));
+  return lines;
+}
+
 std::string line_of(const std::string& group, const std::string& topic, int32_t partition,
                     const CommittedOffset& offset, std::string_view kind) {
   return fmt::format("offset {} {} {} {} {} epoch {} '{}' at {} until {} topic {}\n", kind, group, topic, partition,
@@ -75,10 +121,10 @@ std::string CoordinatorShard::durable_state() const {
       text += line_of(id, *classic);
     } else if (const auto* consumer = std::get_if<ConsumerGroup>(&group->kind)) {
       text += lines_of(id, *consumer);
+    } else if (const auto* share = std::get_if<ShareGroup>(&group->kind)) {
+      text += lines_of(id, *share);
     } else {
-      const auto& foreign = std::get<ForeignGroup>(group->kind);
-      text += fmt::format("group {} {} {} records {}\n", id, type_name(foreign.type), state_name(foreign),
-                          foreign.keys.size());
+      text += lines_of(id, std::get<StreamsGroup>(group->kind));
     }
   }
   for_each_offset(

@@ -7,6 +7,17 @@ namespace {
 
 using namespace protocol;
 
+template <class Described>
+Response refuse_each(const std::vector<std::string>& ids, ErrorCode code) {
+  Described response;
+  for (const std::string& id : ids) {
+    auto& group = response.groups.emplace_back();
+    group.group_id = id;
+    group.error_code = code;
+  }
+  return response;
+}
+
 Response refusal(const JoinGroupRequest&, int16_t version, ErrorCode code) {
   JoinGroupResponse response;
   response.error_code = code;
@@ -30,13 +41,7 @@ Response refusal(const LeaveGroupRequest&, int16_t, ErrorCode code) {
   return response;
 }
 Response refusal(const DescribeGroupsRequest& request, int16_t, ErrorCode code) {
-  DescribeGroupsResponse response;
-  for (const std::string& id : request.groups) {
-    auto& group = response.groups.emplace_back();
-    group.group_id = id;
-    group.error_code = code;
-  }
-  return response;
+  return refuse_each<DescribeGroupsResponse>(request.groups, code);
 }
 Response refusal(const ListGroupsRequest&, int16_t, ErrorCode code) {
   ListGroupsResponse response;
@@ -94,13 +99,26 @@ Response refusal(const ConsumerHeartbeat&, int16_t, ErrorCode code) {
   return response;
 }
 Response refusal(const ConsumerGroupDescribeRequest& request, int16_t, ErrorCode code) {
-  ConsumerGroupDescribeResponse response;
-  for (const std::string& id : request.group_ids) {
-    auto& group = response.groups.emplace_back();
-    group.group_id = id;
-    group.error_code = code;
-  }
+  return refuse_each<ConsumerGroupDescribeResponse>(request.group_ids, code);
+}
+Response refusal(const ShareGroupHeartbeatRequest&, int16_t, ErrorCode code) {
+  ShareGroupHeartbeatResponse response;
+  response.error_code = code;
   return response;
+}
+Response refusal(const ShareGroupDescribeRequest& request, int16_t, ErrorCode code) {
+  return refuse_each<ShareGroupDescribeResponse>(request.group_ids, code);
+}
+Response refusal(const StreamsGroupHeartbeatRequest&, int16_t, ErrorCode code) {
+  StreamsHeartbeatAnswer answer;
+  answer.response.error_code = code;
+  return answer;
+}
+Response refusal(const StreamsGroupDescribeRequest& request, int16_t, ErrorCode code) {
+  return refuse_each<StreamsGroupDescribeResponse>(request.group_ids, code);
+}
+Response refusal(const SharedTopicsRequest&, int16_t, ErrorCode code) {
+  return SharedTopics{.error_code = code, .topics = {}};
 }
 Response refusal(const TransactionMarker&, int16_t, ErrorCode code) { return MarkerWritten{.error_code = code}; }
 
@@ -121,6 +139,9 @@ Response refuse(Response response, int16_t version, ErrorCode error) {
     for (auto& topic : in_transaction->topics) {
       for (auto& partition : topic.partitions) partition.error_code = error;
     }
+  } else if (auto* streams = std::get_if<StreamsHeartbeatAnswer>(&response)) {
+    *streams = {};
+    streams->response.error_code = error;
   } else if (auto* fetched = std::get_if<OffsetFetchResponse::OffsetFetchResponseGroup>(&response)) {
     if (version >= 2) {
       fetched->topics.clear();

@@ -16,14 +16,9 @@ constexpr std::size_t tombstones_per_batch = 1'000;
 
 // Since when the offset has been unused; null if it is in use.
 std::optional<int64_t> unused_since_ms(const Group& group, const std::string& topic, const CommittedOffset& offset) {
-  if (const auto* foreign = std::get_if<ForeignGroup>(&group.kind)) {
-    // Share groups keep no offsets here. The subscriptions of streams groups are unknown, so their offsets count as
-    // used while the group has members.
-    if (foreign->type == GroupType::share || !is_empty(*foreign)) return std::nullopt;
-    return offset.commit_timestamp_ms;
-  }
-  if (const auto* consumer = std::get_if<ConsumerGroup>(&group.kind))
-    return consumer->is_subscribed(topic) ? std::nullopt : std::optional(offset.commit_timestamp_ms);
+  if (std::holds_alternative<ShareGroup>(group.kind)) return std::nullopt;  // it keeps no offsets here
+  if (!std::holds_alternative<ClassicGroup>(group.kind))
+    return is_subscribed(group, topic) ? std::nullopt : std::optional(offset.commit_timestamp_ms);
   const auto& classic = std::get<ClassicGroup>(group.kind);
   if (is_subscribed(classic, topic)) return std::nullopt;
   if (!classic.protocol_type) return offset.commit_timestamp_ms;

@@ -1,7 +1,6 @@
 #include "groups/group_kinds.h"
 
-#include <iterator>
-
+#include "base/assert.h"
 #include "groups/consumer_group_records.h"
 #include "groups/group_records.h"
 
@@ -17,43 +16,64 @@ struct Cases : Functions... {
 }  // namespace
 
 GroupType type_of(const Group& group) {
-  return std::visit(Cases{[](const ClassicGroup&) { return GroupType::classic; },
-                          [](const ConsumerGroup&) { return GroupType::consumer; },
-                          [](const ForeignGroup& foreign) { return foreign.type; }},
-                    group.kind);
+  return std::visit(
+      Cases{[](const ClassicGroup&) { return GroupType::classic; },
+            [](const ConsumerGroup&) { return GroupType::consumer; },
+            [](const ShareGroup&) { return GroupType::share; }, [](const StreamsGroup&) { return GroupType::streams; }},
+      group.kind);
+}
+
+std::string_view type_name(GroupType type) {
+  switch (type) {
+    case GroupType::classic:
+      return "classic";
+    case GroupType::consumer:
+      return "consumer";
+    case GroupType::share:
+      return "share";
+    case GroupType::streams:
+      return "streams";
+  }
+  MOLDAU_UNREACHABLE("invalid group type");
 }
 
 std::string_view state_name(const Group& group) {
   return std::visit(Cases{[](const ClassicGroup& classic) { return state_name(classic.state); },
                           [](const ConsumerGroup& consumer) { return state_name(consumer); },
-                          [](const ForeignGroup& foreign) { return state_name(foreign); }},
+                          [](const ShareGroup& share) { return state_name(share); },
+                          [](const StreamsGroup& streams) { return state_name(streams); }},
                     group.kind);
 }
 
 bool is_empty(const Group& group) {
   return std::visit(Cases{[](const ClassicGroup& classic) { return classic.state == ClassicState::empty; },
                           [](const ConsumerGroup& consumer) { return consumer.members().empty(); },
-                          [](const ForeignGroup& foreign) { return is_empty(foreign); }},
+                          [](const ShareGroup& share) { return share.members.empty(); },
+                          [](const StreamsGroup& streams) { return streams.members.empty(); }},
                     group.kind);
 }
 
 bool is_subscribed(const Group& group, std::string_view topic) {
   return std::visit(Cases{[&](const ClassicGroup& classic) { return is_subscribed(classic, topic); },
                           [&](const ConsumerGroup& consumer) { return consumer.is_subscribed(topic); },
-                          [](const ForeignGroup& foreign) { return !is_empty(foreign); }},
+                          [](const ShareGroup&) { return false; },  // it has no offsets here
+                          [&](const StreamsGroup& streams) { return is_subscribed(streams, topic); }},
                     group.kind);
 }
 
+template <class Change, class Kind>
+static void add_tombstones(const Group& group, const Kind& kind, std::vector<CoordinatorRecord>& records) {
+  Change change(group.id, kind);
+  change.delete_group();
+  for (CoordinatorRecord& record : change.take_records()) records.push_back(std::move(record));
+}
+
 void add_group_tombstones(const Group& group, std::vector<CoordinatorRecord>& records) {
-  if (const auto* foreign = std::get_if<ForeignGroup>(&group.kind)) {
-    for (const Bytes& key : foreign->keys) records.push_back({key, std::nullopt});
-  } else if (const auto* consumer = std::get_if<ConsumerGroup>(&group.kind)) {
-    GroupChange change(group.id, *consumer);
-    change.delete_group();
-    for (CoordinatorRecord& record : change.take_records()) records.push_back(std::move(record));
-  } else {
-    records.push_back(group_tombstone(group.id));
-  }
+  std::visit(Cases{[&](const ClassicGroup&) { records.push_back(group_tombstone(group.id)); },
+                   [&](const ConsumerGroup& consumer) { add_tombstones<GroupChange>(group, consumer, records); },
+                   [&](const ShareGroup& share) { add_tombstones<ShareGroupChange>(group, share, records); },
+                   [&](const StreamsGroup& streams) { add_tombstones<StreamsGroupChange>(group, streams, records); }},
+             group.kind);
 }
 
 }  // namespace moldau::groups

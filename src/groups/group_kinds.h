@@ -10,6 +10,7 @@
 namespace moldau::groups {
 
 [[nodiscard]] GroupType type_of(const Group& group);
+[[nodiscard]] std::string_view type_name(GroupType type);
 // As Kafka names the state in ListGroups.
 [[nodiscard]] std::string_view state_name(const Group& group);
 // Whether it has no members, so that it may be deleted or become a group of another type.

@@ -92,6 +92,18 @@ TEST_F(GroupMigrationTest, a_classic_member_joins_a_consumer_group_and_inherits_
   EXPECT_EQ(type(), "classic Stable") << "the group is stored with its last assignment";
 }
 
+// Its members would begin at auto.offset.reset.
+TEST_F(GroupMigrationTest, offsets_stay_visible_while_an_empty_group_is_created_anew) {
+  consumer.beat();
+  consumer.leave();
+  classic.commit("t", 0, 7);
+  world.hold();
+  classic.join();
+  EXPECT_EQ(type(), "none") << "the classic group is not stored yet";
+  EXPECT_EQ(committed(world, "g", "t", 0), 7);
+  world.release();
+}
+
 TEST_F(GroupMigrationTest, a_protocol_that_is_named_twice_counts_once) {
   consumer.beat();
   world.advance(1'000);

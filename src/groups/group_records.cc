@@ -2,10 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "groups/record_codec.h"
+#include "groups/typed_records.h"
 #include "protocol/messages/group_metadata_key.h"
 #include "protocol/messages/offset_commit_key.h"
 #include "protocol/messages/offset_commit_value.h"
+#include "protocol/record_codec.h"
 
 namespace moldau::groups {
 namespace {
@@ -28,19 +29,13 @@ Bytes group_key_bytes(const std::string& group_id) {
   return with_prefix(protocol::GroupMetadataKey::record_type, message, 0);
 }
 
-std::optional<GroupType> foreign_type(int16_t record_type) {
-  if (record_type >= 9 && record_type <= 15) return GroupType::share;
-  if (record_type >= 17 && record_type <= 23) return GroupType::streams;
-  return std::nullopt;
-}
-
 result<ParsedRecord, std::string> parse_offset(protocol::Reader& key, std::optional<ByteView> value) {
   OffsetRecord record;
   auto decoded_key = protocol::decode<protocol::OffsetCommitKey>(key, 0);
   if (!decoded_key) return fail("offset key: " + decoded_key.error().to_string());
   record.key = {std::move(decoded_key->group), std::move(decoded_key->topic), decoded_key->partition};
   if (value) {
-    MOLDAU_TRY(auto decoded, decode_value<protocol::OffsetCommitValue>(*value));
+    MOLDAU_TRY(auto decoded, protocol::decode_value<protocol::OffsetCommitValue>(*value));
     record.offset = CommittedOffset{
         .offset = decoded.offset,
         .leader_epoch = decoded.leader_epoch,
@@ -59,7 +54,7 @@ result<ParsedRecord, std::string> parse_group(protocol::Reader& key, std::option
   if (!decoded_key) return fail("group key: " + decoded_key.error().to_string());
   record.group = std::move(decoded_key->group);
   if (value) {
-    MOLDAU_TRY(record.value, decode_value<protocol::GroupMetadataValue>(*value));
+    MOLDAU_TRY(record.value, protocol::decode_value<protocol::GroupMetadataValue>(*value));
   }
   return record;
 }
@@ -120,19 +115,22 @@ result<ParsedRecord, std::string> parse_record(ByteView key, std::optional<ByteV
   protocol::Reader rest(key.subspan(2));
   if (record_type == 0 || record_type == 1) return parse_offset(rest, value);
   if (record_type == 2) return parse_group(rest, value);
-  if (is_consumer_group_record(record_type)) {
+  if (is_record_of<ConsumerGroupRecord>(record_type)) {
     RecordOfConsumerGroup of_group{.group = rest.string(false), .record = {}};
-    MOLDAU_TRY(of_group.record, parse_consumer_group_record(record_type, rest, value));
+    MOLDAU_TRY(of_group.record, parse_typed_record<ConsumerGroupRecord>(record_type, rest, value));
     return of_group;
   }
-  const auto type = foreign_type(record_type);
-  if (!type) return UnknownRecord{record_type};
-  ForeignRecord record{.type = *type, .record_type = record_type};
-  record.group = rest.string(false);
-  if (rest.remaining() > 0) record.member = rest.string(false);
-  if (rest.failed()) return fail(fmt::format("key of record type {}: {}", record_type, rest.error().to_string()));
-  if (value) record.value = to_bytes(*value);
-  return record;
+  if (is_record_of<ShareGroupRecord>(record_type)) {
+    RecordOfShareGroup of_group{.group = rest.string(false), .record = {}};
+    MOLDAU_TRY(of_group.record, parse_typed_record<ShareGroupRecord>(record_type, rest, value));
+    return of_group;
+  }
+  if (is_record_of<StreamsGroupRecord>(record_type)) {
+    RecordOfStreamsGroup of_group{.group = rest.string(false), .record = {}};
+    MOLDAU_TRY(of_group.record, parse_typed_record<StreamsGroupRecord>(record_type, rest, value));
+    return of_group;
+  }
+  return UnknownRecord{record_type};
 }
 
 }  // namespace moldau::groups

@@ -1,4 +1,4 @@
-// Encodes and decodes the records of __consumer_offsets, like Kafka 4.3. A key starts with the record type, a value
+// Encodes and decodes the records of __consumer_offsets, like Kafka 4.4. A key starts with the record type, a value
 // with its version, both int16. docs/internals/groups.md lists the types.
 #pragma once
 
@@ -12,6 +12,8 @@
 #include "groups/consumer_group_records.h"
 #include "groups/coordinator_types.h"
 #include "groups/offset_store.h"
+#include "groups/share_group.h"
+#include "groups/streams_group.h"
 #include "protocol/messages/group_metadata_value.h"
 
 namespace moldau::groups {
@@ -40,20 +42,20 @@ struct RecordOfConsumerGroup {
   std::string group;
   ConsumerGroupRecord record;
 };
-// A record of a share or streams group, reduced to the information that the coordinator needs.
-struct ForeignRecord {
-  GroupType type = GroupType::share;
-  int16_t record_type = 0;
+struct RecordOfShareGroup {
   std::string group;
-  std::string member;  // or another second field of the key
-  std::optional<Bytes> value;
+  ShareGroupRecord record;
 };
-// A record type that Kafka 4.3 does not define.
+struct RecordOfStreamsGroup {
+  std::string group;
+  StreamsGroupRecord record;
+};
+// A record type that Kafka 4.4 does not define.
 struct UnknownRecord {
   int16_t record_type = 0;
 };
-using ParsedRecord =
-    std::variant<OffsetRecord, ClassicGroupRecord, RecordOfConsumerGroup, ForeignRecord, UnknownRecord>;
+using ParsedRecord = std::variant<OffsetRecord, ClassicGroupRecord, RecordOfConsumerGroup, RecordOfShareGroup,
+                                  RecordOfStreamsGroup, UnknownRecord>;
 
 // The error describes why the bytes are not a valid record, for the log.
 [[nodiscard]] result<ParsedRecord, std::string> parse_record(ByteView key, std::optional<ByteView> value);

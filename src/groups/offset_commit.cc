@@ -6,6 +6,7 @@
 #include "groups/error_replies.h"
 #include "groups/operations.h"
 #include "groups/rebalance.h"
+#include "groups/streams_commits.h"
 
 namespace moldau::groups {
 namespace {
@@ -33,6 +34,7 @@ ErrorCode validate(Turn& turn, const Group* group, const OffsetCommitRequest& re
     if (request.generation_id_or_member_epoch < 0) return ErrorCode::none;
     return version >= 9 ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
   }
+  if (std::holds_alternative<ShareGroup>(group->kind)) return ErrorCode::group_id_not_found;
   if (const auto* classic = std::get_if<ClassicGroup>(&group->kind)) return validate_classic(*classic, request);
   constexpr int16_t first_version_with_epochs = 9;
   if (const auto* consumer = std::get_if<ConsumerGroup>(&group->kind))
@@ -41,8 +43,12 @@ ErrorCode validate(Turn& turn, const Group* group, const OffsetCommitRequest& re
                                        .epoch = request.generation_id_or_member_epoch,
                                        .partitions = [&] { return partitions_of(request, *turn.shard.image()); },
                                        .knows_epochs = version >= first_version_with_epochs});
-  return validate_commit(std::get<ForeignGroup>(group->kind), request.member_id, request.generation_id_or_member_epoch,
-                         version);
+  return validate_commit(std::get<StreamsGroup>(group->kind),
+                         {.member_id = request.member_id,
+                          .instance_id = request.group_instance_id,
+                          .epoch = request.generation_id_or_member_epoch,
+                          .partitions = [&] { return topic_partitions_of(request); },
+                          .knows_epochs = version >= first_version_with_epochs});
 }
 
 // The expiry time requested by the client; -1 if none. Overflow wraps around, as in Java.

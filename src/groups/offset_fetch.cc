@@ -1,6 +1,7 @@
 // OffsetFetch, versions 1 to 10, for one group. A missing offset is reported as -1 without an error, even if the group
 // does not exist.
 
+#include "base/mutant.h"
 #include "groups/consumer_commits.h"
 #include "groups/error_replies.h"
 #include "groups/operations.h"
@@ -32,13 +33,17 @@ AnsweredPartition answered(int32_t partition, const CommittedOffset& offset) {
 }
 
 // Reads with require_stable see the latest offset, and wait until it is committed. Others see the committed one. But a
-// new leader does not know at first which that is, and must not take back what its predecessor has acknowledged.
+// new leader does not know at first which that is, and must not take back what its predecessor has acknowledged. If its
+// followers are away for long, it shows the latest without waiting: who committed that has processed the records.
+bool sees_latest(const ShardState& shard, const OffsetFetchGroup& request) {
+  return request.require_stable || (shard.unconfirmed != 0 && !MOLDAU_MUTANT("unconfirmed-offsets-taken-back"));
+}
 bool waits_for_latest(const ShardState& shard, const OffsetFetchGroup& request) {
-  return request.require_stable || shard.unconfirmed != 0;
+  return request.require_stable || (shard.unconfirmed != 0 && !shard.is_confirmation_late);
 }
 const std::optional<CommittedOffset>& seen(const ShardState& shard, const OffsetFetchGroup& request,
                                            const OffsetEntry& entry) {
-  return waits_for_latest(shard, request) ? entry.latest : entry.committed();
+  return sees_latest(shard, request) ? entry.latest : entry.committed();
 }
 
 bool is_of_topic(const CommittedOffset& offset, const Uuid& topic_id) {
@@ -89,18 +94,20 @@ ErrorCode validate(const Group& group, const OffsetFetchGroup& request) {
   const auto& [member_id, member_epoch] = std::tie(request.group.member_id, request.group.member_epoch);
   if (const auto* consumer = std::get_if<ConsumerGroup>(&group.kind))
     return validate_fetch(*consumer, member_id, member_epoch);
-  if (const auto* foreign = std::get_if<ForeignGroup>(&group.kind))
-    return validate_fetch(*foreign, member_id, member_epoch);
+  if (std::holds_alternative<ShareGroup>(group.kind)) return ErrorCode::group_id_not_found;
+  if (const auto* streams = std::get_if<StreamsGroup>(&group.kind))
+    return validate_fetch(*streams, member_id, member_epoch);
   return ErrorCode::none;
 }
 
 }  // namespace
 
 void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request) {
-  const bool waits = waits_for_latest(turn.shard, request);
   const Group* group = find_group(turn.shard, request.group.group_id);
-  bool exists = group != nullptr && (waits || is_visible(*group));
-  const ErrorCode error = exists ? validate(*group, request) : ErrorCode::none;
+  // Offsets outlive their group's kind: it may just be created anew, for members of the other protocol.
+  bool exists = group != nullptr;
+  const bool is_known = exists && (sees_latest(turn.shard, request) || is_visible(*group));
+  const ErrorCode error = is_known ? validate(*group, request) : ErrorCode::none;
   if (error == ErrorCode::group_id_not_found)
     exists = false;
   else if (error != ErrorCode::none)
@@ -112,7 +119,7 @@ void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request)
   } else {
     fetch_all(turn.shard, request, exists, response);
   }
-  if (waits) {
+  if (waits_for_latest(turn.shard, request)) {
     reply_when_settled(turn, call, std::move(response));
   } else {
     reply(turn, call.token, std::move(response));

@@ -21,7 +21,19 @@ void offset_delete(Turn& turn, const Call& call, const protocol::OffsetDeleteReq
 void txn_offset_commit(Turn& turn, const Call& call, const TransactionalCommit& commit);
 void consumer_heartbeat(Turn& turn, const Call& call, const ConsumerHeartbeat& heartbeat);
 void describe_consumer_groups(Turn& turn, const Call& call, const protocol::ConsumerGroupDescribeRequest& request);
+void share_heartbeat(Turn& turn, const Call& call, const protocol::ShareGroupHeartbeatRequest& request);
+void describe_share_groups(Turn& turn, const Call& call, const protocol::ShareGroupDescribeRequest& request);
+void streams_heartbeat(Turn& turn, const Call& call, const protocol::StreamsGroupHeartbeatRequest& request);
+void describe_streams_groups(Turn& turn, const Call& call, const protocol::StreamsGroupDescribeRequest& request);
+void shared_topics(Turn& turn, const Call& call, const SharedTopicsRequest& request);
 void end_transaction(Turn& turn, const Call& call, const protocol::TransactionMarker& marker);
+
+void restart_share_sessions(Turn& turn, const std::string& group_id, const ShareGroup& group);
+void share_session_expired(Turn& turn, const std::string& group_id, const std::string& member_id);
+void restart_streams_sessions(Turn& turn, const std::string& group_id, const StreamsGroup& group);
+// A member has missed its session timeout, or has not given up its tasks in time.
+void streams_deadline_passed(Turn& turn, const DeadlineKey& key);
+void note_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions);
 
 // Deletes expired offsets, and groups that have none left (KIP-211).
 void expire_offsets(Turn& turn);

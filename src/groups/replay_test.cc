@@ -238,7 +238,8 @@ TEST(Replay, reads_wait_until_offsets_above_the_high_watermark_are_committed) {
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
-TEST(Replay, reads_do_not_wait_for_followers_that_are_away) {
+// The leader before may have acknowledged the second commit.
+TEST(Replay, reads_do_not_wait_for_followers_that_are_away_but_take_nothing_back) {
   TestWorld world;
   Member simple{world};
   simple.commit("t", 0, 1);
@@ -247,7 +248,7 @@ TEST(Replay, reads_do_not_wait_for_followers_that_are_away) {
   const auto waiting = world.send(fetch_request("g", "t", {0}), 8);
   world.time_out_loaded();
   EXPECT_EQ(world.answer<FetchedGroup>(waiting).error_code, ErrorCode::coordinator_not_available);
-  EXPECT_EQ(committed(world, "g", "t", 0), 1);
+  EXPECT_EQ(committed(world, "g", "t", 0), 2);
   world.commit_loaded();
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
@@ -261,42 +262,65 @@ TEST(Replay, a_group_above_the_high_watermark_is_served_at_once) {
   EXPECT_EQ(world.ask<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}, 5).groups.size(), 1u);
 }
 
-// A streams group (KIP-1071) with one member "m" at epoch 5.
-void load_streams_group(TestWorld& world, bool with_member) {
-  load(world, "0011000167",
-       "0000"
-       "00000005"
-       "00");
-  load(world, "0014000167",
-       "0000"
-       "00000005"
-       "00");
-  if (!with_member) return;
-  load(world,
-       "00130001670001"
-       "6d",
-       "0000"
-       "00");
-  load(world,
-       "00160001670001"
-       "6d",
-       "0000"
-       "00000005"
-       "00000004"
-       "00"
-       "01"
-       "01"
-       "00");
+TEST(Replay, an_assignment_above_the_high_watermark_waits_until_it_is_committed) {
+  TestWorld world;
+  Member a{world};
+  settle(world, {&a});
+  world.restart(0);
+  const auto waiting = world.send(a.sync_request(), 5);
+  EXPECT_FALSE(world.answered(waiting));
+  world.commit_loaded();
+  EXPECT_EQ(world.answer<SyncGroupResponse>(waiting).error_code, ErrorCode::none);
+  world.restart(0);
+  world.time_out_loaded();
+  EXPECT_EQ(world.ask<SyncGroupResponse>(a.sync_request(), 5).error_code, ErrorCode::coordinator_not_available);
 }
 
-TEST(ForeignGroup, is_listed_and_protected_but_not_served) {
+// A streams group (KIP-1071) as Apache Kafka 4.4 wrote it: its member "a" is to give up the tasks 0_2, 1_1 and 1_2.
+void load_streams_group(TestWorld& world, bool with_member) {
+  load(
+      world, "0017000167",
+      "00000000000003023002066c696e65730101020777632d72657001010002310101020777632d6c6f67000000000000020f636c65616e7570"
+      "2e70"
+      "6f6c69637908636f6d70616374000001020777632d726570000000000000020f636c65616e75702e706f6c6963790764656c657465000001"
+      "0000");
+  load(world, "0011000167",
+       "0000000000049c580425bb7db6b702000400000000011902156e756d2e7374616e6462792e7265706c69636173023000");
+  load(world, "0014000167", "000000000004010008000001a2a96fa072");
+  if (!with_member) return;
+  load(world, "0013000167000161", "000000000862792d68616e640b2f3132372e302e302e310000ea600000000004702d61ff0100");
+  load(world, "0015000167000161", "0000030230030000000000000001000231020000000000010100");
+  load(
+      world, "0016000167000161",
+      "0000000000030000000302030230030000000000000001010009030000000300000003023102000000000100050200000003010103023002"
+      "0000000201000502000000030231030000000100000002010009030000000300000003010100");
+}
+
+TEST(LoadedStreamsGroup, continues_where_kafka_left_it) {
+  TestWorld world;
+  for (const char* topic : {"lines", "wc-rep", "wc-log"}) world.put_topic(topic, 3);
+  load_streams_group(world, true);
+  world.restart();
+  EXPECT_TRUE(world.shard().stats().groups.contains({"streams", "Reconciling"}));
+  protocol::StreamsGroupHeartbeatRequest request;
+  request.group_id = "g";
+  request.member_id = "a";
+  request.member_epoch = 3;
+  EXPECT_EQ(world.ask<StreamsHeartbeatAnswer>(request, 1).response.member_epoch, 3) << "it has not given them up yet";
+  put_tasks(request.active_tasks.emplace(), TaskSet{{"0", 0}, {"0", 1}, {"1", 0}});
+  request.standby_tasks.emplace();
+  request.warmup_tasks.emplace();
+  EXPECT_GT(world.ask<StreamsHeartbeatAnswer>(request, 1).response.member_epoch, 3);
+}
+
+TEST(LoadedStreamsGroup, is_listed_and_keeps_its_offsets_from_strangers) {
   TestWorld world;
   load_streams_group(world, true);
   world.restart();
   const auto listed = world.ask<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}, 5).groups;
   ASSERT_EQ(listed.size(), 1u);
   EXPECT_EQ(listed[0].group_type, "streams");
-  EXPECT_EQ(listed[0].group_state, "Stable");
+  EXPECT_EQ(listed[0].group_state, "Reconciling");
   EXPECT_EQ(listed[0].protocol_type, "streams");
   protocol::DescribeGroupsRequest describe;
   describe.groups = {"g"};
@@ -309,24 +333,24 @@ TEST(ForeignGroup, is_listed_and_protected_but_not_served) {
   EXPECT_EQ(a.take_join().error_code, ErrorCode::inconsistent_group_protocol);
   EXPECT_EQ(a.heartbeat(), ErrorCode::unknown_member_id);
   EXPECT_EQ(a.commit("t", 0, 1), ErrorCode::unknown_member_id);
-  a.id = "m";
-  a.generation = 5;
+  a.id = "a";
+  a.generation = 3;
   EXPECT_EQ(a.commit("t", 0, 1, 8), ErrorCode::unsupported_version);
   EXPECT_EQ(a.commit("t", 0, 1, 9), ErrorCode::none);
-  a.generation = 4;
+  a.generation = 2;
   EXPECT_EQ(a.commit("t", 0, 2), ErrorCode::stale_member_epoch);
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
   auto fetch = fetch_request("g", "t", {0});
-  fetch.group.member_id = "m";
-  fetch.group.member_epoch = 4;
+  fetch.group.member_id = "a";
+  fetch.group.member_epoch = 2;
   EXPECT_EQ(world.ask<FetchedGroup>(fetch, 9).error_code, ErrorCode::stale_member_epoch);
   protocol::DeleteGroupsRequest remove;
   remove.groups_names = {"g"};
   EXPECT_EQ(world.ask<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code, ErrorCode::non_empty_group);
-  EXPECT_EQ(world.log.size(), 5u);  // its own records and one commit; no tombstones
+  EXPECT_EQ(world.log.size(), 7u);  // its own records and one commit; no tombstones
 }
 
-TEST(ForeignGroup, an_empty_one_becomes_classic_when_a_classic_member_joins) {
+TEST(LoadedStreamsGroup, an_empty_one_becomes_classic_when_a_classic_member_joins) {
   TestWorld world;
   load_streams_group(world, false);
   world.restart();
@@ -338,7 +362,7 @@ TEST(ForeignGroup, an_empty_one_becomes_classic_when_a_classic_member_joins) {
   EXPECT_EQ(world.shard().durable_state(), before);
 }
 
-TEST(ForeignGroup, an_empty_one_can_be_deleted_and_is_restored_if_that_fails) {
+TEST(LoadedStreamsGroup, an_empty_one_can_be_deleted_and_is_restored_if_that_fails) {
   TestWorld world;
   load_streams_group(world, false);
   world.restart();
@@ -356,7 +380,7 @@ TEST(ForeignGroup, an_empty_one_can_be_deleted_and_is_restored_if_that_fails) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
-TEST(ForeignGroup, replaces_the_simple_group_created_by_its_offsets) {
+TEST(LoadedStreamsGroup, replaces_the_simple_group_created_by_its_offsets) {
   TestWorld world;
   load(world,
        "00010001670001740000"
@@ -369,7 +393,7 @@ TEST(ForeignGroup, replaces_the_simple_group_created_by_its_offsets) {
        "0000000000000009");
   load_streams_group(world, true);
   world.restart();
-  EXPECT_TRUE(world.shard().stats().groups.contains({"streams", "Stable"}));
+  EXPECT_TRUE(world.shard().stats().groups.contains({"streams", "Reconciling"}));
   EXPECT_EQ(committed(world, "g", "t", 3), 4);
 }
 

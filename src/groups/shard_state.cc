@@ -21,6 +21,11 @@ ConsumerGroup* as_consumer(Group* group) {
 
 ConsumerGroup* find_consumer(ShardState& shard, std::string_view id) { return as_consumer(find_group(shard, id)); }
 
+StreamsGroup* find_streams(ShardState& shard, std::string_view id) {
+  Group* group = find_group(shard, id);
+  return group == nullptr ? nullptr : std::get_if<StreamsGroup>(&group->kind);
+}
+
 ClassicGroup* find_classic(ShardState& shard, std::string_view id) { return as_classic(find_group(shard, id)); }
 
 Group& create_classic(ShardState& shard, const std::string& id, std::optional<int64_t> now_ms) {

@@ -18,14 +18,15 @@
 #include "groups/consumer_topics.h"
 #include "groups/coordinator_types.h"
 #include "groups/deadlines.h"
-#include "groups/foreign_group.h"
 #include "groups/offset_store.h"
+#include "groups/share_group.h"
+#include "groups/streams_group.h"
 
 namespace moldau::groups {
 
 struct Group {
   std::string id;
-  using Kind = std::variant<ClassicGroup, ConsumerGroup, ForeignGroup>;
+  using Kind = std::variant<ClassicGroup, ConsumerGroup, ShareGroup, StreamsGroup>;
   Kind kind;
   AppendId created_by = 0;  // the group is hidden from readers until this append is committed; 0: committed
 };
@@ -77,9 +78,10 @@ struct ShardState {
   Deadlines deadlines;
   std::deque<InFlight> in_flight;
   AppendId last_append = 0;
-  // Records that were loaded above the high watermark, while it is expected to pass them soon; 0: none. Clients may
-  // have been told by the leader before that they are committed.
+  // Records that were loaded above the high watermark, until it passes them; 0: none. Clients may have been told by the
+  // leader before that they are committed.
   AppendId unconfirmed = 0;
+  bool is_confirmation_late = false;
   uint64_t replayed = 0;    // number of records replayed so far; determines their order
   uint64_t rebalances = 0;  // see GroupStats
   uint64_t committed_offsets = 0;
@@ -99,6 +101,7 @@ struct Turn {
 [[nodiscard]] ClassicGroup* as_classic(Group* group);
 [[nodiscard]] ConsumerGroup* as_consumer(Group* group);
 [[nodiscard]] ConsumerGroup* find_consumer(ShardState& shard, std::string_view id);
+[[nodiscard]] StreamsGroup* find_streams(ShardState& shard, std::string_view id);
 // Creates an empty classic group. The id must be unused.
 Group& create_classic(ShardState& shard, const std::string& id, std::optional<int64_t> now_ms);
 

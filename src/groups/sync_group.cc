@@ -64,7 +64,10 @@ void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& 
     response.protocol_type = group->protocol_type;
     response.protocol_name = group->protocol_name;
     response.assignment = member.assignment;
-    return reply_sync(turn, parked, std::move(response));
+    // A new leader may be the only one that has this generation. If it is lost, its number is given to another.
+    if (turn.shard.unconfirmed == 0) return reply_sync(turn, parked, std::move(response));
+    if (turn.shard.is_confirmation_late) return refuse_sync(ErrorCode::coordinator_not_available);
+    return reply_when_settled(turn, call, std::move(response));
   }
   // If the member already has a parked request from another connection, that one gets REBALANCE_IN_PROGRESS.
   answer_sync(turn, member, {.error_code = ErrorCode::rebalance_in_progress});

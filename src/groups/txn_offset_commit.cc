@@ -4,6 +4,7 @@
 #include "groups/consumer_commits.h"
 #include "groups/error_replies.h"
 #include "groups/operations.h"
+#include "groups/streams_commits.h"
 
 namespace moldau::groups {
 namespace {
@@ -27,12 +28,13 @@ ErrorCode validate(Turn& turn, const Group* group, const TxnOffsetCommitRequest&
   }
   // Versions below 3 do not name the member.
   const bool claims_membership = generation >= 0 || !request.member_id.empty() || request.group_instance_id;
-  if (const auto* foreign = std::get_if<ForeignGroup>(&group->kind)) {
-    if (!claims_membership && foreign->type != GroupType::share) return ErrorCode::none;
-    constexpr int16_t version_with_epochs = 9;  // of OffsetCommit
-    const ErrorCode error = validate_commit(*foreign, request.member_id, generation, version_with_epochs);
-    return for_version(error);
-  }
+  if (std::holds_alternative<ShareGroup>(group->kind)) return for_version(ErrorCode::group_id_not_found);
+  if (const auto* streams = std::get_if<StreamsGroup>(&group->kind))
+    return for_version(validate_commit(*streams, {.member_id = request.member_id,
+                                                  .instance_id = request.group_instance_id,
+                                                  .epoch = generation,
+                                                  .partitions = [&] { return topic_partitions_of(request); },
+                                                  .is_transactional = true}));
   if (const auto* consumer = std::get_if<ConsumerGroup>(&group->kind)) {
     const ErrorCode error =
         validate_commit(*consumer, {.member_id = request.member_id,

@@ -9,19 +9,9 @@ namespace moldau::metadata {
 
 namespace {
 
-// What operators must know before they lower a feature to 0.
-struct Warning {
-  std::string_view feature;
-  std::string_view text;
-};
-constexpr Warning warnings[] = {
-    {"share.version", " Share groups stop working."},
-    {"streams.version", " First restart applications that have group.protocol=streams with group.protocol=classic."},
-};
-
 protocol::VersionRange served_levels(std::string_view feature) {
   const Feature* known = find_feature(feature);
-  return known == nullptr ? protocol::VersionRange{0, 0} : known->in_cluster;
+  return known == nullptr ? protocol::VersionRange{0, 0} : known->supported;
 }
 
 }  // namespace
@@ -29,7 +19,6 @@ protocol::VersionRange served_levels(std::string_view feature) {
 std::optional<std::string> obstacle_to_joining(const FeatureLevels& finalized, std::string_view bootstrap_server) {
   std::vector<std::string> too_high;
   std::vector<std::string> options;
-  std::string warned;
   for (const auto& [name, level] : finalized) {
     const protocol::VersionRange served = served_levels(name);
     if (served.contains(level)) continue;
@@ -40,14 +29,12 @@ std::optional<std::string> obstacle_to_joining(const FeatureLevels& finalized, s
           name, level, served.min, served.max);
     too_high.push_back(fmt::format("{} {}", name, level));
     options.push_back(fmt::format("--feature {}={}", name, served.max));
-    for (const Warning& warning : warnings)
-      if (warning.feature == name) warned += warning.text;
   }
   if (too_high.empty()) return std::nullopt;
   return fmt::format(
       "This broker cannot join the cluster yet, because it does not serve these features: {}. It joins as soon as they "
-      "are lowered.{} To lower them, run: kafka-features --bootstrap-server {} downgrade {}",
-      fmt::join(too_high, ", "), warned, bootstrap_server, fmt::join(options, " "));
+      "are lowered. To lower them, run: kafka-features --bootstrap-server {} downgrade {}",
+      fmt::join(too_high, ", "), bootstrap_server, fmt::join(options, " "));
 }
 
 }  // namespace moldau::metadata

@@ -1,7 +1,6 @@
 // Whether this broker can join a cluster that other brokers share.
 //
-// It may become the coordinator of any group or transaction there, so it offers only the feature levels that it serves
-// in full (Feature::in_cluster). The controllers refuse a broker where a higher level is finalized, but operators can
+// The controllers refuse a broker where a higher level of a feature is finalized than it supports, but operators can
 // lower most features.
 #pragma once
 

@@ -12,13 +12,13 @@ namespace {
 constexpr protocol::VersionRange metadata_versions{minimum_metadata_version, latest_metadata_version};
 
 constexpr std::array<Feature, 7> features{{
-    {metadata_version_feature, metadata_versions, metadata_versions, {}},
-    {eligible_leader_replicas_feature, {0, 1}, {0, 1}, {26}},
-    {"group.version", {0, 1}, {0, 1}, {22}},
-    {"share.version", {0, 2}, {0, 0}, {28, 31}},
-    {"streams.version", {0, 1}, {0, 0}, {29}},
-    {"transaction.version", {0, 2}, {0, 2}, {24, 24}},
-    {kraft_version_feature, {0, 1}, {0, 1}, {21}},
+    {metadata_version_feature, metadata_versions, {}},
+    {eligible_leader_replicas_feature, {0, 1}, {26}},
+    {"group.version", {0, 1}, {22}},
+    {"share.version", {0, 2}, {28, 31}},
+    {"streams.version", {0, 1}, {29}},
+    {"transaction.version", {0, 2}, {24, 24}},
+    {kraft_version_feature, {0, 1}, {21}},
 }};
 
 constexpr std::array<MetadataVersion, 27> versions{{

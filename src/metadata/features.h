@@ -23,8 +23,7 @@ using FeatureLevels = PersistentMap<std::string, int16_t>;
 
 struct Feature {
   std::string_view name;
-  protocol::VersionRange supported;   // by a node that is a cluster of its own
-  protocol::VersionRange in_cluster;  // by a broker among others: cluster_features.h
+  protocol::VersionRange supported;
   // The metadata.version from which a new cluster starts with level 1, and with level 2. 0: there is no such level.
   std::array<int16_t, 2> default_since;
 };
@@ -48,6 +47,7 @@ struct MetadataVersion {
   [[nodiscard]] bool has_controller_registration() const { return level >= 15; }
   [[nodiscard]] bool has_directory_assignment() const { return level >= 17; }
   [[nodiscard]] bool has_cordoned_log_dirs() const { return level >= 30; }
+  [[nodiscard]] bool has_subnets_in_acls() const { return level >= 32; }
   [[nodiscard]] bool has_controller_unregistration() const { return level >= 33; }
   // Kafka before 4.4 looks for the first records of a new cluster in bootstrap.checkpoint, not in the first snapshot.
   [[nodiscard]] bool has_bootstrap_file() const { return level <= 30; }

@@ -2,7 +2,7 @@
 // Created by replaying records (delta.h) and immutable, so any thread may read it.
 //
 // All sections are persistent maps, so a new image costs little more than its changes. It also keeps data that Moldau
-// does not use yet (tokens, quotas), because snapshots must contain it.
+// does not use yet (tokens), because snapshots must contain it.
 #pragma once
 
 #include <cstdint>

@@ -39,7 +39,6 @@ result<FeatureLevels, std::string> levels_of_new_cluster(const NewClusterFeature
   for (const Feature& feature : supported_features()) {
     const auto chosen = features.chosen.find(feature.name);
     int16_t level = default_level(feature, metadata_version);
-    if (features.has_several_brokers) level = std::min(level, feature.in_cluster.max);
     if (chosen != features.chosen.end()) level = chosen->second;
     if (feature.name == kraft_version_feature) level = features.has_dynamic_quorum ? 1 : 0;
     if (level > 0) levels.insert_or_assign(std::string(feature.name), level);

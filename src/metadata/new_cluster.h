@@ -18,7 +18,6 @@ struct NewClusterFeatures {
   std::optional<std::string> release;                  // 4.4 or 4.4-IV2; null: that of default_metadata_version
   std::map<std::string, int16_t, std::less<>> chosen;  // levels by name; the others follow from the release
   bool has_dynamic_quorum = true;                      // the metadata names the voters (KIP-853), not a setting
-  bool has_several_brokers = false;                    // no level may keep one of them out (Feature::in_cluster)
 };
 
 // Includes kraft.version. The error names the choice that is wrong, and says what to do.

@@ -39,15 +39,6 @@ TEST(NewCluster, a_chosen_level_replaces_the_default) {
             "group.version=1 metadata.version=22 ");
 }
 
-TEST(NewCluster, several_brokers_start_with_what_each_of_them_serves) {
-  EXPECT_EQ(
-      text_of(levels_of_new_cluster({.has_several_brokers = true})),
-      "eligible.leader.replicas.version=1 group.version=1 kraft.version=1 metadata.version=33 transaction.version=2 ");
-  EXPECT_EQ(text_of(levels_of_new_cluster({.chosen = {{"share.version", 1}}, .has_several_brokers = true})),
-            "eligible.leader.replicas.version=1 group.version=1 kraft.version=1 metadata.version=33 share.version=1 "
-            "transaction.version=2 ");
-}
-
 TEST(NewCluster, refuses_choices_that_no_node_could_open) {
   const auto error_of = [](NewClusterFeatures features) { return text_of(levels_of_new_cluster(features)); };
   EXPECT_THAT(error_of({.release = "3.0"}), HasSubstr("release 3.0 is unknown"));

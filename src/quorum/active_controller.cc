@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "controller/delegation_tokens.h"
 #include "metadata/metadata_record.h"
 
 namespace moldau::quorum {
@@ -43,10 +44,13 @@ task<Done> ActiveController::lead() {
   if (begun != ErrorCode::none) co_return Done{};
   controller::Controller& controller = state_.controller();
   controller.set_kraft_version(quorum_.kraft_version());
-  metadata::MetadataRecords records =
+  const metadata::MetadataRecords records =
       controller.activate(bootstrap_, runtime::Shard::current().now_ms(), quorum_.voters().size());
-  if (!records.empty() && co_await commit(std::move(records)) == ErrorCode::kafka_storage_error)
-    co_return fail(std::string("the metadata log cannot be written"));
+  if (!records.empty()) {
+    if (co_await append(epoch, records) == ErrorCode::kafka_storage_error)
+      co_return fail(std::string("the metadata log cannot be written"));
+    (void)co_await await_commit(epoch, quorum_.history().end());
+  }
   if (!leads(epoch)) co_return Done{};
   is_active_ = true;
   take_lost_brokers();
@@ -67,10 +71,10 @@ task<void> ActiveController::step_down() {
 task<ErrorCode> ActiveController::write(const MakeBatch& make) {
   const LeaderEpoch epoch = quorum_.epoch();
   const ErrorCode error = co_await append(epoch, make);
-  co_return error == ErrorCode::none ? co_await await_commit(epoch) : error;
+  co_return error == ErrorCode::none ? co_await await_commit(epoch, quorum_.history().end()) : error;
 }
 
-task<ErrorCode> ActiveController::append(LeaderEpoch epoch, const MakeBatch& make) {
+task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make) {
   {
     const runtime::Mutex::Held held = co_await state_.changing().lock();
     if (has_failed_) co_return ErrorCode::kafka_storage_error;
@@ -90,22 +94,25 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, const MakeBatch& mak
       if (!has_failed_) quorum_.forget_unflushed();
       co_return ErrorCode::kafka_storage_error;
     }
+    const Done replayed = state_.replay_all();
+    MOLDAU_ASSERT_MSG(replayed.has_value(), "the controller made a record that it cannot replay");
     if (leads(epoch)) quorum_.flushed(end);
   }
   followers_.wake();
   co_return ErrorCode::none;
 }
 
-task<ErrorCode> ActiveController::await_commit(LeaderEpoch epoch) {
-  const Offset end = quorum_.history().end();
+task<ErrorCode> ActiveController::await_commit(LeaderEpoch epoch, Offset end) {
+  ++awaiting_commit_;
   while (leads(epoch) && quorum_.high_watermark() < end) co_await progress_.wait();
+  if (--awaiting_commit_ == 0 && has_failed_) progress_.notify_all();  // for stop()
   if (!leads(epoch)) co_return ErrorCode::not_controller;
   const Done committed = state_.commit(quorum_.high_watermark());
-  MOLDAU_ASSERT_MSG(committed.has_value(), "the controller made a record that it cannot replay");
+  MOLDAU_ASSERT_MSG(committed.has_value(), "the controller has replayed a record that it cannot replay");
   co_return ErrorCode::none;
 }
 
-task<void> ActiveController::commit_later(LeaderEpoch epoch) { (void)co_await await_commit(epoch); }
+task<void> ActiveController::commit_later(LeaderEpoch epoch, Offset end) { (void)co_await await_commit(epoch, end); }
 
 // Tells operators of elections, above all of those that lose records.
 static void log_elections(const metadata::MetadataRecords& records) {
@@ -129,13 +136,11 @@ static void log_elections(const metadata::MetadataRecords& records) {
         unclean);
 }
 
-task<ErrorCode> ActiveController::commit(metadata::MetadataRecords records) {
+task<ErrorCode> ActiveController::append(LeaderEpoch epoch, const metadata::MetadataRecords& records) {
   std::vector<Bytes> values;
   values.reserve(records.size());
   for (const metadata::MetadataRecord& record : records) values.push_back(metadata::encode_record(record));
-  const ErrorCode error = co_await write([&] { return quorum_.append(values, wall_clock_ms()); });
-  if (error == ErrorCode::none) log_elections(records);
-  co_return error;
+  return append(epoch, MakeBatch([this, made = std::move(values)] { return quorum_.append(made, wall_clock_ms()); }));
 }
 
 // The controller asks for a level of kraft.version with a FeatureLevelRecord; the log has control records for it, which
@@ -158,17 +163,25 @@ task<ErrorCode> ActiveController::upgrade_kraft_version(metadata::MetadataRecord
 task<ErrorCode> ActiveController::change(int16_t version, Until until, const Decide& decide) {
   assert_on_own_shard();
   ErrorCode error = ErrorCode::none;
+  metadata::MetadataRecords records;
+  LeaderEpoch epoch{0};
+  Offset rests_on{0};
   {
     const runtime::Mutex::Held held = co_await changing_.lock();
-    metadata::MetadataRecords records = decide(state_.controller(), {.version = version,
-                                                                     .now_ms = runtime::Shard::current().now_ms(),
-                                                                     .next_offset = quorum_.history().end(),
-                                                                     .applied_here = state_.feed().applied_offset()});
+    records = decide(state_.controller(), {.version = version,
+                                           .now_ms = runtime::Shard::current().now_ms(),
+                                           .next_offset = quorum_.history().end(),
+                                           .applied_here = state_.feed().applied_offset()});
     // The decision has shaped the response, which now says so in each of its parts.
     if (!is_active_) co_return ErrorCode::not_controller;
+    epoch = quorum_.epoch();
     error = co_await upgrade_kraft_version(records);
-    if (error == ErrorCode::none && !records.empty()) error = co_await commit(std::move(records));
+    if (error == ErrorCode::none && !records.empty()) error = co_await append(epoch, records);
+    rests_on = quorum_.history().end();
   }
+  // The next change is decided meanwhile.
+  if (error == ErrorCode::none) error = co_await await_commit(epoch, rests_on);
+  if (error == ErrorCode::none) log_elections(records);
   if (until == Until::shown_here) co_await state_.feed().all_shown();
   if (until == Until::applied_here) co_await state_.feed().all_applied();
   co_return error;
@@ -186,10 +199,11 @@ task<result<void, raft::VoterRefusal>> ActiveController::change_voters(DecideVot
                                       "changed any more. Start them first, or remove those that are lost."});
   const LeaderEpoch epoch = quorum_.epoch();
   ErrorCode error = co_await append(epoch, [&] { return quorum_.change_voters(next, wall_clock_ms()); });
+  const Offset end = quorum_.history().end();
   if (error == ErrorCode::none && until_committed)
-    error = co_await await_commit(epoch);
+    error = co_await await_commit(epoch, end);
   else if (error == ErrorCode::none)
-    background_.spawn(commit_later(epoch));
+    background_.spawn(commit_later(epoch, end));
   if (error == ErrorCode::none) co_return result<void, raft::VoterRefusal>{};
   if (error == ErrorCode::not_controller)
     co_return fail(raft::VoterRefusal{
@@ -214,6 +228,14 @@ task<void> ActiveController::take_lost_brokers_and_fence() {
   return fence_silent_brokers();
 }
 
+static task<void> remove_expired_tokens(ActiveController& active, int64_t now_ms) {
+  const ActiveController::Decide decide = [now_ms](const controller::Controller& controller,
+                                                   const controller::RequestContext&) {
+    return controller::remove_expired_tokens(*controller.image(), now_ms);
+  };
+  (void)co_await active.change(0, Until::committed, decide);
+}
+
 void ActiveController::begin_work() {
   work_ = std::make_unique<runtime::PeriodicWork>();
   work_->every(std::clamp<int64_t>(options_.broker_session_timeout_ms / 8, 1, 1000),
@@ -222,6 +244,8 @@ void ActiveController::begin_work() {
                [this] { return elect(&controller::Controller::elect_preferred_leaders); });
   work_->every(options_.unclean_election_interval_ms,
                [this] { return elect(&controller::Controller::elect_unclean_leaders); });
+  work_->every(metadata::node_integer(*options_.config.fixed, "delegation.token.expiry.check.interval.ms"),
+               [this] { return remove_expired_tokens(*this, wall_clock_ms()); });
 }
 
 task<void> ActiveController::fence_silent_brokers() {
@@ -251,6 +275,7 @@ task<void> ActiveController::stop() {
   progress_.notify_all();
   co_await background_.join();
   const runtime::Mutex::Held held = co_await changing_.lock();
+  while (awaiting_commit_ > 0) co_await progress_.wait();
 }
 
 }  // namespace moldau::quorum

@@ -1,10 +1,10 @@
 // ActiveController: the controller of the node that leads the metadata quorum.
 //
 // Lives on the quorum's shard; other shards reach it through the ControllerChannel. Every change goes the same way: the
-// controller turns a request into records, they become one batch of __cluster_metadata-0, a majority of the voters has
-// it on disk, the controller replays it, the feed hands the new image to every shard, and only then does a client of
-// this node get its answer. Other nodes get theirs once the batch is committed, because they follow the log by
-// themselves.
+// controller turns a request into records, they become one batch of __cluster_metadata-0 on this node's disk, and the
+// controller replays it. It takes the next request at once, while the other voters write the batch. Once a majority
+// has it, the feed hands the new image to every shard, and only then does a client of this node get its answer. Other
+// nodes get theirs once the batch is committed, because they follow the log by themselves.
 #pragma once
 
 #include <atomic>
@@ -67,15 +67,15 @@ class ActiveController {
   void assert_on_own_shard() const;
   [[nodiscard]] int64_t wall_clock_ms() const { return environment_.wall_clock_ms(); }
   [[nodiscard]] bool leads(LeaderEpoch epoch) const;
-  // Appends the batch that `make` returns, and waits until it is committed.
+  // Appends the batch that `make` returns, and returns once it is committed.
   using MakeBatch = std::function<result<Bytes, std::string>()>;
   [[nodiscard]] runtime::task<protocol::ErrorCode> write(const MakeBatch& make);
-  // Only the first half of that.
-  [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, const MakeBatch& make);
-  // The second half, for everything that was appended in this epoch.
-  [[nodiscard]] runtime::task<protocol::ErrorCode> await_commit(LeaderEpoch epoch);
-  runtime::task<void> commit_later(LeaderEpoch epoch);
-  [[nodiscard]] runtime::task<protocol::ErrorCode> commit(metadata::MetadataRecords records);
+  // Only the first half of that: the batch is on this node's disk, and the next decision rests on it.
+  [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, MakeBatch make);
+  [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, const metadata::MetadataRecords& records);
+  // The second half, for everything before `end` that was appended in this epoch.
+  [[nodiscard]] runtime::task<protocol::ErrorCode> await_commit(LeaderEpoch epoch, Offset end);
+  runtime::task<void> commit_later(LeaderEpoch epoch, Offset end);
   [[nodiscard]] runtime::task<protocol::ErrorCode> upgrade_kraft_version(metadata::MetadataRecords& records);
   void begin_work();
   void take_lost_brokers();
@@ -93,8 +93,9 @@ class ActiveController {
   BrokerWatch broker_watch_;
   std::unique_ptr<runtime::PeriodicWork> work_;  // while it is active
   runtime::Scope background_;
-  runtime::Mutex changing_;   // one change after the other
+  runtime::Mutex changing_;   // one decision after the other
   runtime::Signal progress_;  // of the high watermark, or the epoch is over
+  int awaiting_commit_ = 0;   // number of changes
   std::atomic<bool> is_active_ = false;
   bool has_failed_ = false;
 };

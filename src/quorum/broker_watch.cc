@@ -11,10 +11,12 @@ using runtime::task;
 static constexpr int64_t connect_timeout_ms = 2000;
 static constexpr int64_t shortest_pause_ms = 10;
 static constexpr int64_t longest_pause_ms = 1000;
+static constexpr int64_t renewal_ms = 12'000;
 
 void BrokerWatch::end(Watched& broker) {
   broker.is_over = true;
-  if (broker.connection != nullptr) broker.connection->close();
+  for (const auto* connection : {&broker.connection, &broker.next})
+    if (*connection != nullptr) (*connection)->close();
 }
 
 void BrokerWatch::update(const metadata::MetadataImage& image) {
@@ -28,10 +30,11 @@ void BrokerWatch::update(const metadata::MetadataImage& image) {
   for (const auto& [id, broker] : image.brokers) {
     if (id == self_ || broker->fenced || broker->endpoints.empty() || brokers_.contains(id)) continue;
     const metadata::Endpoint& endpoint = broker->endpoints.front();
-    const auto watched = std::make_shared<Watched>(
-        Watched{.epoch = broker->epoch, .address = {endpoint.host, endpoint.port}, .connection = nullptr});
+    const auto watched = std::make_shared<Watched>(Watched{
+        .epoch = broker->epoch, .address = {endpoint.host, endpoint.port}, .connection = nullptr, .next = nullptr});
     brokers_.emplace(id, watched);
     background_.spawn(watch(id, watched));
+    background_.spawn(renew(watched));
   }
 }
 
@@ -56,8 +59,10 @@ task<void> BrokerWatch::watch(int32_t id, std::shared_ptr<Watched> broker) {
       reached_.insert_or_assign(id, broker->address);
       // It says nothing, because nobody asks it anything: the read ends with the connection.
       std::array<std::byte, 1> nothing{};
-      (void)co_await broker->connection->read(nothing);
-      broker->connection.reset();
+      while (broker->connection != nullptr) {
+        (void)co_await broker->connection->read(nothing);
+        broker->connection = std::exchange(broker->next, nullptr);
+      }
       if (broker->is_over) break;
       if (runtime::Shard::current().now_ms() - since_ms > longest_pause_ms) pause_ms = shortest_pause_ms;
       enter(*broker, State::lost);
@@ -69,6 +74,22 @@ task<void> BrokerWatch::watch(int32_t id, std::shared_ptr<Watched> broker) {
     while (!broker->is_over && runtime::Shard::current().now_us() < until_us)
       (void)co_await stop_asked_.wait_until(until_us);
     pause_ms = std::min(2 * pause_ms, longest_pause_ms);
+  }
+}
+
+// A listener with TLS or SASL closes a connection that says nothing, after 30 seconds or less. As long as one
+// connection is opened before the last one ends, they lead to the same process.
+task<void> BrokerWatch::renew(std::shared_ptr<Watched> broker) {
+  while (!broker->is_over) {
+    const int64_t until_us = runtime::Shard::current().now_us() + renewal_ms * 1000;
+    while (!broker->is_over && runtime::Shard::current().now_us() < until_us)
+      (void)co_await stop_asked_.wait_until(until_us);
+    if (broker->is_over || broker->connection == nullptr) continue;
+    auto opened = co_await environment_.network().connect(broker->address, connect_timeout_ms);
+    co_await runtime::yield();  // the end of the last one may have arrived at the same time
+    if (!opened || broker->is_over || broker->connection == nullptr) continue;
+    broker->next = std::move(*opened);
+    broker->connection->close();
   }
 }
 

@@ -39,9 +39,11 @@ class BrokerWatch {
     runtime::Address address;
     State state = State::unknown;
     std::unique_ptr<runtime::Connection> connection;
+    std::unique_ptr<runtime::Connection> next;  // opened before `connection` is closed
     bool is_over = false;
   };
   runtime::task<void> watch(int32_t id, std::shared_ptr<Watched> broker);
+  runtime::task<void> renew(std::shared_ptr<Watched> broker);
   void enter(Watched& broker, State state);
   static void end(Watched& broker);
 

@@ -67,5 +67,36 @@ TEST(BrokerWatch, tells_a_closed_connection_from_a_dead_process) {
   EXPECT_TRUE(world.run_until([&] { return done; }, 60 * second_us));
 }
 
+// As a listener does on which clients must log in.
+task<void> accept_for_thirty_seconds(Environment& environment) {
+  std::deque<std::shared_ptr<runtime::Connection>> kept;
+  runtime::Shard& shard = runtime::Shard::current();
+  const auto listener =
+      environment.network().listen({"broker", 9092}, [&](std::unique_ptr<runtime::Connection> connection) {
+        kept.push_back(std::move(connection));
+        shard.call_at(shard.now_us() + 30 * second_us, [silent = kept.back()] { silent->close(); });
+      });
+  EXPECT_TRUE(listener);
+  co_await runtime::sleep_ms(3'600'000);
+}
+
+TEST(BrokerWatch, a_listener_that_closes_silent_connections_loses_no_broker) {
+  runtime::simulated::World world(1);
+  world.wire().faults.off = 0;
+  world.boot(world.add_node("broker"), accept_for_thirty_seconds);
+  bool done = false;
+  world.boot(world.add_node("controller"), [&](Environment& environment) -> task<void> {
+    int changes = 0;
+    BrokerWatch watch(environment, 1, [&] { ++changes; });
+    watch.update(image_with(5));
+    co_await runtime::sleep_ms(300'000);
+    EXPECT_EQ(changes, 0);
+    EXPECT_EQ(watch.state_of(7, 5), State::connected);
+    co_await watch.stop();
+    done = true;
+  });
+  EXPECT_TRUE(world.run_until([&] { return done; }, 600 * second_us));
+}
+
 }  // namespace
 }  // namespace moldau::quorum

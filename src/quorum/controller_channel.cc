@@ -16,6 +16,11 @@ task<ErrorCode> ControllerChannel::change(int16_t version, Until until, const Ac
                           [this, version, until, &decide] { return controller_->change(version, until, decide); });
 }
 
+task<ErrorCode> ControllerChannel::decide_here(int16_t version, ActiveController::Decide decide) {
+  if (controller_ == nullptr) co_return ErrorCode::not_controller;
+  co_return co_await change(version, Until::applied_here, decide);
+}
+
 task<client::client_result<client::Answer>> ControllerChannel::exchange(client::AnyRequest request, int16_t max_version,
                                                                         RemoteController::IsFromLeader is_from_leader) {
   return runtime::call_on(shard_, [this, max_version, asked = std::move(request), judge = std::move(is_from_leader)] {
@@ -64,6 +69,7 @@ static Bytes encode_principal(const security::Principal& principal) {
   protocol::DefaultPrincipalData data;
   data.type = principal.type;
   data.name = principal.name;
+  data.token_authenticated = principal.is_by_token;
   protocol::Writer writer;
   writer.int16(0);
   protocol::encode(writer, data, 0);

@@ -51,22 +51,38 @@ class ControllerChannel {
   // topics are set aside later, because there may be thousands: clients only have to see that the topics are gone. If
   // the metadata log cannot be written the response says KAFKA_STORAGE_ERROR, and nothing was changed. A remote
   // controller answers once the change is committed; if none answers, the response says REQUEST_TIMED_OUT, and the
-  // change may take effect later.
+  // change may take effect later. `requester`, if it is a client that asks, must live until then.
   template <class Request>
   [[nodiscard]] runtime::task<Response<Request>> ask([[maybe_unused]] security::Authorized access, Request request,
-                                                     int16_t version) {
+                                                     int16_t version,
+                                                     const controller::Requester* requester = nullptr) {
     constexpr Until until =
         std::is_same_v<Request, protocol::DeleteTopicsRequest> ? Until::shown_here : Until::applied_here;
     if (is_remote()) return ask_remote<Response<Request>>(std::move(request), version);
-    if (remote_ == nullptr) return change_by(std::move(request), version, until);
-    return ask_either(std::move(request), version, until);
+    if (remote_ == nullptr) return change_by(std::move(request), version, until, requester);
+    return ask_either(std::move(request), version, until, requester);
   }
   // For other nodes, which ask on the controller's listener. Returns once the change is durable: they follow the
   // metadata by themselves. The response says NOT_CONTROLLER if this node does not lead the metadata quorum.
   template <class Request>
   [[nodiscard]] runtime::task<Response<Request>> serve([[maybe_unused]] security::Authorized access, Request request,
-                                                       int16_t version) {
-    return change_by(std::move(request), version, Until::committed);
+                                                       int16_t version,
+                                                       const controller::Requester* requester = nullptr) {
+    return change_by(std::move(request), version, Until::committed, requester);
+  }
+
+  // Lets a controller of this node decide on a request whose answer depends on who asks: `decide` checks that. Returns
+  // as ask() does, and `not_controller` if this node does not lead the metadata quorum.
+  [[nodiscard]] runtime::task<protocol::ErrorCode> decide_here(int16_t version, ActiveController::Decide decide);
+
+  // Whether a part of the response says NOT_CONTROLLER.
+  template <class Response>
+  [[nodiscard]] static bool is_from_follower(const Response& response) {
+    bool is_refused = false;
+    each_part(response, [&](const auto& part) {
+      is_refused = is_refused || part.error_code == protocol::ErrorCode::not_controller;
+    });
+    return is_refused;
   }
 
   [[nodiscard]] runtime::task<protocol::DescribeQuorumResponse> ask(security::Authorized access,
@@ -100,10 +116,12 @@ class ControllerChannel {
 
  private:
   template <class Request>
-  [[nodiscard]] runtime::task<Response<Request>> change_by(Request request, int16_t version, Until until) {
+  [[nodiscard]] runtime::task<Response<Request>> change_by(Request request, int16_t version, Until until,
+                                                           const controller::Requester* requester) {
     Response<Request> response;
     const ActiveController::Decide decide = [&](controller::Controller& controller,
-                                                const controller::RequestContext& context) {
+                                                controller::RequestContext context) {
+      context.requester = requester;
       auto answer = controller.handle(request, context);
       if constexpr (requires { answer.log_level; })
         if (answer.log_level) set_log_level_(*answer.log_level);
@@ -120,13 +138,10 @@ class ControllerChannel {
   }
   // This node is the active controller, unless another one is elected meanwhile.
   template <class Request>
-  [[nodiscard]] runtime::task<Response<Request>> ask_either(Request request, int16_t version, Until until) {
-    Response<Request> response = co_await change_by(request, version, until);
-    bool was_replaced = false;
-    each_part(response, [&](const auto& part) {
-      was_replaced = was_replaced || part.error_code == protocol::ErrorCode::not_controller;
-    });
-    if (was_replaced) response = co_await ask_remote<Response<Request>>(std::move(request), version);
+  [[nodiscard]] runtime::task<Response<Request>> ask_either(Request request, int16_t version, Until until,
+                                                            const controller::Requester* requester) {
+    Response<Request> response = co_await change_by(request, version, until, requester);
+    if (is_from_follower(response)) response = co_await ask_remote<Response<Request>>(std::move(request), version);
     co_return response;
   }
   [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, Until until,
@@ -138,11 +153,7 @@ class ControllerChannel {
   runtime::task<Response> ask_remote(client::AnyRequest request, int16_t version) {
     auto answer = co_await exchange(std::move(request), version, [](const client::Answer& received) {
       const auto decoded = protocol::decode<Response>(received.body(), received.version);
-      bool is_from_leader = true;
-      if (decoded)
-        each_part(*decoded,
-                  [&](const auto& part) { is_from_leader &= part.error_code != protocol::ErrorCode::not_controller; });
-      return is_from_leader;
+      return !decoded || !is_from_follower(*decoded);
     });
     Response response;
     auto reply = client::decode_answer<Response>(std::move(answer));
@@ -164,6 +175,8 @@ class ControllerChannel {
       for (auto& part : response.responses) visit(part);
     else if constexpr (requires { response.results; })
       for (auto& part : response.results) visit(part);
+    else if constexpr (requires { response.filter_results; })
+      for (auto& part : response.filter_results) visit(part);
     else
       for (auto& part : response.entries) visit(part);
   }

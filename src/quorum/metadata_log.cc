@@ -150,12 +150,12 @@ task<Done> MetadataLog::write_state(std::string text) {
   co_return Done{};
 }
 
-task<bool> MetadataLog::is_blank() const {
-  co_return (co_await files_.status(directory() + "/" + std::string(raft::blank_log_file_name))).has_value();
+task<bool> MetadataLog::has_mark(std::string_view file_name) const {
+  co_return (co_await files_.status(fmt::format("{}/{}", directory(), file_name))).has_value();
 }
 
-task<Done> MetadataLog::forget_blank() {
-  const auto removed = co_await files_.remove(directory() + "/" + std::string(raft::blank_log_file_name));
+task<Done> MetadataLog::remove_mark(std::string_view file_name) {
+  const auto removed = co_await files_.remove(fmt::format("{}/{}", directory(), file_name));
   if (!removed && removed.error().error_number != ENOENT) co_return fail(removed.error().message());
   co_return Done{};
 }

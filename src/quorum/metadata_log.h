@@ -66,8 +66,9 @@ class MetadataLog {
   [[nodiscard]] runtime::task<result<void, std::string>> write_state(std::string text);
 
   // Whether this log may lack what its node has acknowledged, because the disk was replaced (see raft::Elections).
-  [[nodiscard]] runtime::task<bool> is_blank() const;
-  [[nodiscard]] runtime::task<result<void, std::string>> forget_blank();
+  // Files without content, which say something of the log: raft::blank_log_file_name, raft::sole_voter_file_name.
+  [[nodiscard]] runtime::task<bool> has_mark(std::string_view file_name) const;
+  [[nodiscard]] runtime::task<result<void, std::string>> remove_mark(std::string_view file_name);
 
   // Appends batches and flushes them.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch);

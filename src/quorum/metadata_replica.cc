@@ -24,7 +24,8 @@ MetadataReplica::MetadataReplica(runtime::Environment& environment, MetadataStat
       observer_(options_.observer, first_epoch(state)),
       connection_(environment, {.client_id = fmt::format("raft-client-{}", options_.observer.node_id),
                                 .connect_timeout_ms = options_.fetch_timeout_ms,
-                                .request_timeout_ms = options_.fetch_timeout_ms}) {}
+                                .request_timeout_ms = options_.fetch_timeout_ms,
+                                .security = options_.security}) {}
 
 task<bool> MetadataReplica::caught_up(int64_t deadline_us) {
   while (!is_caught_up_ && !stopping_)

@@ -21,6 +21,7 @@ namespace moldau::quorum {
 struct MetadataReplicaOptions {
   raft::ObserverOptions observer;
   std::string controller_listener;  // the first of controller.listener.names
+  client::SecurityPtr security;     // of connections to it
   int64_t fetch_timeout_ms = 2000;  // controller.quorum.fetch.timeout.ms
   int64_t retry_backoff_ms = 100;
   // Called when the shards know all that the leader had committed at `asked_us`. Its answer may have waited long, if

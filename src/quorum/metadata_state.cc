@@ -23,7 +23,8 @@ MetadataState::MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOpti
       options_(std::move(options)),
       history_(std::move(history)),
       controller_(make_controller(options_.controller, start)),
-      loader_(std::move(start)),
+      loader_(start),
+      image_(std::move(start)),
       feed_(options_.steps),
       committed_end_(history_.end()) {}
 
@@ -50,7 +51,7 @@ task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(Me
 
 Done MetadataState::take(const raft::MetadataBatch& batch) {
   MOLDAU_CHECK(history_.append(batch));
-  uncommitted_.push_back(batch);
+  pending_.push_back({batch});
   return {};
 }
 
@@ -75,30 +76,58 @@ task<result<void, AppendFailure>> MetadataState::append(ByteView batches, Leader
     // A leader's history has its own batches already.
     if (batch.base_offset >= history_.end())
       if (const Done taken = history_.append(batch); !taken) co_return fail(AppendFailure{taken.error()});
-    uncommitted_.push_back(batch);
+    pending_.push_back({batch});
   }
   log_->serve_until(history_.end());
   co_return result<void, AppendFailure>{};
 }
 
-Done MetadataState::commit(Offset high_watermark) {
-  const bool takes_all = MOLDAU_MUTANT("uncommitted-metadata-applied");
-  while (!uncommitted_.empty() && (uncommitted_.front().next_offset() <= high_watermark || takes_all)) {
-    const raft::MetadataBatch batch = std::move(uncommitted_.front());
-    uncommitted_.pop_front();
-    committed_end_ = batch.next_offset();
-    if (batch.is_control) {
-      loader().set_kraft_version(history_.quorum().kraft_version);
-      continue;
-    }
+Done MetadataState::replay(Pending& next) {
+  const raft::MetadataBatch& batch = next.batch;
+  ++replayed_;
+  if (batch.is_control) {
+    loader().set_kraft_version(history_.quorum().kraft_version);
+  } else {
     MOLDAU_TRY(const metadata::MetadataRecords records, decode_records(batch.data));
-    MOLDAU_TRY(auto published, controller_
+    MOLDAU_TRY(next.published, controller_
                                    ? controller_->replay(records, batch.base_offset, batch.epoch, batch.timestamp_ms)
                                    : loader_.load(records, batch.base_offset, batch.epoch, batch.timestamp_ms));
-    if (published) feed_.publish(std::move(*published));
   }
+  next.is_whole = !loader().is_in_transaction();
+  return {};
+}
+
+Done MetadataState::replay_all() {
+  while (replayed_ < pending_.size()) MOLDAU_CHECK(replay(pending_[replayed_]));
+  return {};
+}
+
+Done MetadataState::commit(Offset high_watermark) {
+  const bool takes_all = MOLDAU_MUTANT("uncommitted-metadata-applied");
+  size_t in_image = 0;
+  for (size_t i = 0; i < pending_.size(); ++i) {
+    Pending& next = pending_[i];
+    if (next.batch.next_offset() > high_watermark && !takes_all) break;
+    if (i == replayed_) MOLDAU_CHECK(replay(next));
+    committed_end_ = std::max(committed_end_, next.batch.next_offset());
+    if (next.is_whole) in_image = i + 1;
+    if (!next.published) continue;
+    image_ = next.published->image;
+    feed_.publish(std::move(*next.published));
+  }
+  pending_.erase(pending_.begin(), pending_.begin() + static_cast<ptrdiff_t>(in_image));
+  replayed_ -= in_image;
   advanced_.notify_all();
   return {};
+}
+
+// What was replayed behind the image is forgotten, and replayed again when its time comes.
+void MetadataState::start_loading_from_image() {
+  for (Pending& pending : pending_) pending.published.reset();
+  replayed_ = 0;
+  if (controller_) controller_ = make_controller(options_.controller, image_);
+  loader_ = metadata::MetadataLoader(image_);
+  loader().set_kraft_version(history_.quorum().kraft_version);
 }
 
 task<Done> MetadataState::truncate(raft::Observer::Truncate leader) {
@@ -109,7 +138,8 @@ task<Done> MetadataState::truncate(raft::Observer::Truncate leader) {
                     "controllers have lost committed metadata. Restart this node to take their state",
                     end, committed_end_));
   history_.truncate(end);
-  while (!uncommitted_.empty() && uncommitted_.back().base_offset >= end) uncommitted_.pop_back();
+  while (!pending_.empty() && pending_.back().batch.base_offset >= end) pending_.pop_back();
+  if (replayed_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) start_loading_from_image();
   co_return Done{};
 }
 
@@ -124,12 +154,11 @@ task<Done> MetadataState::start_from(raft::SnapshotId id, Bytes snapshot) {
   MOLDAU_CO_CHECK(co_await log_->begin_behind(id));
   history_ = std::move(history);
   history_.start_clock(wall_clock_ms());
-  uncommitted_.clear();
+  pending_.clear();
   committed_end_ = id.end_offset;
-  metadata::PublishedMetadata published{image, metadata::changes_between(*this->image(), *image)};
-  if (controller_) controller_ = make_controller(options_.controller, image);
-  loader_ = metadata::MetadataLoader(std::move(image));
-  loader().set_kraft_version(history_.quorum().kraft_version);
+  metadata::PublishedMetadata published{image, metadata::changes_between(*image_, *image)};
+  image_ = std::move(image);
+  start_loading_from_image();
   feed_.publish(std::move(published));
   advanced_.notify_all();
   co_return Done{};
@@ -146,7 +175,8 @@ task<bool> MetadataState::reached(Offset offset, int64_t deadline_us) {
 task<void> MetadataState::maintain() {
   const runtime::Mutex::Held held = co_await changing_.lock();
   // A snapshot cannot hold half of a metadata transaction.
-  if (!is_open_ || stopping_ || loader().is_in_transaction()) co_return;
+  const bool is_in_transaction = !pending_.empty() && pending_.front().batch.base_offset < committed_end_;
+  if (!is_open_ || stopping_ || is_in_transaction) co_return;
   co_await maintain_snapshots(*log_, history_, image(), committed_end_, options_.retention, wall_clock_ms());
 }
 

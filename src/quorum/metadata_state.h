@@ -47,16 +47,19 @@ class MetadataState {
   [[nodiscard]] raft::LogHistory& history() { return history_; }
   [[nodiscard]] Feed& feed() { return feed_; }
   [[nodiscard]] runtime::Mutex& changing() { return changing_; }
-  // Of a node that may lead; it follows the committed records all the time.
+  // Of a node that may lead. It knows what is committed; after replay_all(), everything in the log.
   [[nodiscard]] controller::Controller& controller() { return *controller_; }
   // All that is known to be committed.
-  [[nodiscard]] const metadata::MetadataImagePtr& image() const { return loader().image(); }
+  [[nodiscard]] const metadata::MetadataImagePtr& image() const { return image_; }
   [[nodiscard]] Offset committed_end() const { return committed_end_; }
 
   // Appends batches of this epoch. `flushes`: a voter must have on disk what it acknowledges.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch, bool flushes);
   // Everything below the high watermark is committed. The error means that this node cannot follow any more.
   [[nodiscard]] Done commit(Offset high_watermark);
+  // As leader: has the controller know everything in the log, committed or not, for its next decision. The error is
+  // that of commit().
+  [[nodiscard]] Done replay_all();
   // Takes back what the leader's log does not have. Fails if it was committed.
   [[nodiscard]] runtime::task<Done> truncate(raft::Observer::Truncate leader);
   // Replaces the log by a snapshot of the leader.
@@ -71,7 +74,17 @@ class MetadataState {
  private:
   MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOptions options, raft::LogHistory history,
                 metadata::MetadataImagePtr start);
+  // A batch that the image does not have yet.
+  struct Pending {
+    raft::MetadataBatch batch;
+    // What it makes of the metadata; null if it was not replayed yet, or only continues a metadata transaction.
+    std::optional<metadata::PublishedMetadata> published;
+    bool is_whole = false;  // replayed, and no metadata transaction is open behind it
+  };
+
   [[nodiscard]] Done take(const raft::MetadataBatch& batch);
+  [[nodiscard]] Done replay(Pending& next);
+  void start_loading_from_image();
   [[nodiscard]] metadata::MetadataLoader& loader() { return controller_ ? controller_->loader() : loader_; }
   [[nodiscard]] const metadata::MetadataLoader& loader() const { return controller_ ? controller_->loader() : loader_; }
   [[nodiscard]] int64_t wall_clock_ms() const { return options_.log.environment->wall_clock_ms(); }
@@ -81,11 +94,13 @@ class MetadataState {
   raft::LogHistory history_;
   std::unique_ptr<controller::Controller> controller_;  // null: the next one is used
   metadata::MetadataLoader loader_;
+  metadata::MetadataImagePtr image_;  // committed
   Feed feed_;
   metadata::MetadataRecords first_records_;
   std::optional<raft::QuorumState> quorum_state_;
-  std::deque<raft::MetadataBatch> uncommitted_;  // in the log, but not in the image
-  Offset committed_end_{0};                      // of the batches in the image
+  std::deque<Pending> pending_;
+  size_t replayed_ = 0;      // how many of them the loader has seen
+  Offset committed_end_{0};  // all before it is committed, and in the image unless a metadata transaction is open
   runtime::Mutex changing_;
   runtime::Signal advanced_;  // the image is newer, or the node stops
   bool is_open_ = false;

@@ -22,6 +22,7 @@ struct RemoteControllerOptions {
   int64_t request_timeout_ms = 4500;  // for one try; below the broker's session timeout
   int64_t retry_timeout_ms = 30'000;  // request.timeout.ms: for all tries
   int64_t retry_backoff_ms = 50;
+  client::SecurityPtr security;
 };
 
 class RemoteController {
@@ -29,7 +30,7 @@ class RemoteController {
   // `leader` returns the active controller, or null while it is unknown.
   RemoteController(runtime::Environment& environment, RemoteControllerOptions options,
                    std::function<std::optional<raft::Server>()> leader)
-      : options_(options),
+      : options_(std::move(options)),
         leader_(std::move(leader)),
         lanes_{lane(environment), lane(environment), lane(environment)} {}
 
@@ -49,7 +50,8 @@ class RemoteController {
     return {environment,
             {.client_id = std::to_string(options_.node_id),
              .connect_timeout_ms = options_.connect_timeout_ms,
-             .request_timeout_ms = options_.request_timeout_ms}};
+             .request_timeout_ms = options_.request_timeout_ms,
+             .security = options_.security}};
   }
   [[nodiscard]] ControllerConnection& lane_of(protocol::ApiKey key);
   [[nodiscard]] runtime::task<ControllerConnection::Opened> connect(ControllerConnection& lane);

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "protocol/topic_name.h"
+#include "raft/format.h"
 
 namespace moldau::quorum {
 
@@ -26,7 +27,7 @@ Voter::Voter(runtime::Environment& environment, MetadataState& state, raft::Quor
       quorum_(quorum),
       controller_(controller),
       options_(std::move(options)),
-      peers_(environment, quorum.node_id(), options_.request_timeout_ms),
+      peers_(environment, quorum.node_id(), options_.request_timeout_ms, options_.security),
       changes_(quorum, controller, peers_, options_.cluster_id, options_.listener_name),
       membership_(quorum, peers_,
                   {.cluster_id = options_.cluster_id,
@@ -105,7 +106,8 @@ task<bool> Voter::write_state() {
     written_ = now;
   }
   if (is_blank_on_disk_ && !elections().is_blank()) {
-    if (const Done removed = co_await state_.log().forget_blank(); !removed) log_warning("{}", removed.error());
+    if (const Done removed = co_await state_.log().remove_mark(raft::blank_log_file_name); !removed)
+      log_warning("{}", removed.error());
     is_blank_on_disk_ = false;
   }
   co_return true;

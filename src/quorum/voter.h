@@ -32,6 +32,7 @@ struct VoterOptions {
   int64_t fetch_timeout_ms = 2000;
   int64_t request_timeout_ms = 2000;
   int64_t retry_backoff_ms = 20;
+  client::SecurityPtr security;       // of connections to other controllers
   bool joins = false;                 // controller.quorum.auto.join.enable
   std::vector<raft::Server> servers;  // other controllers that the configuration names
   // Called while this node leads and a majority of the voters hears it; the argument is when they last did.

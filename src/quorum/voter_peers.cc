@@ -13,7 +13,8 @@ task<std::shared_ptr<client::BrokerConnection>> VoterPeers::connect(raft::Server
           .try_emplace(server.id, environment_,
                        client::ConnectionOptions{.client_id = fmt::format("raft-voter-{}", self_),
                                                  .connect_timeout_ms = request_timeout_ms_,
-                                                 .request_timeout_ms = request_timeout_ms_})
+                                                 .request_timeout_ms = request_timeout_ms_,
+                                                 .security = security_})
           .first->second;
   const auto opened = co_await peer.to(std::move(server));
   co_return opened ? *opened : nullptr;

@@ -14,8 +14,11 @@ namespace moldau::quorum {
 
 class VoterPeers {
  public:
-  VoterPeers(runtime::Environment& environment, int32_t self, int64_t request_timeout_ms)
-      : environment_(environment), self_(self), request_timeout_ms_(request_timeout_ms) {}
+  VoterPeers(runtime::Environment& environment, int32_t self, int64_t request_timeout_ms, client::SecurityPtr security)
+      : environment_(environment),
+        self_(self),
+        request_timeout_ms_(request_timeout_ms),
+        security_(std::move(security)) {}
 
   // Null: it cannot be reached.
   [[nodiscard]] runtime::task<std::shared_ptr<client::BrokerConnection>> connect(raft::Server server);
@@ -34,6 +37,7 @@ class VoterPeers {
   runtime::Environment& environment_;
   int32_t self_;
   int64_t request_timeout_ms_;
+  client::SecurityPtr security_;
   std::map<int32_t, ControllerConnection> peers_;
   bool stopping_ = false;
 };

@@ -53,6 +53,10 @@ bool is_of_format(std::string_view entry) {
 
 }  // namespace
 
+bool may_hold_secrets(std::string_view path) {
+  return path.contains(metadata_partition_directory) || path.contains(bootstrap_file_name);
+}
+
 std::string write_meta_properties(const MetaProperties& properties, std::string_view date) {
   std::string text = "#\n";
   if (!date.empty()) text += fmt::format("#{}\n", date);

@@ -24,8 +24,13 @@ namespace moldau::raft {
 inline constexpr std::string_view meta_properties_file_name = "meta.properties";
 inline constexpr std::string_view bootstrap_file_name = "bootstrap.checkpoint";
 inline constexpr std::string_view metadata_partition_directory = "__cluster_metadata-0";
+
+// Whether the file has metadata, with the keys of users and the passwords of dynamic configurations.
+[[nodiscard]] bool may_hold_secrets(std::string_view path);
 // In that directory: the log is blank (see Elections).
 inline constexpr std::string_view blank_log_file_name = "moldau.blank";
+// In that directory: its node is to be the only voter (see Quorum::take_over).
+inline constexpr std::string_view sole_voter_file_name = "moldau.sole-voter";
 
 struct MetaProperties {
   int32_t version = 1;

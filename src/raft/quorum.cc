@@ -103,6 +103,16 @@ void Quorum::voters_changed(int64_t now_ms) {
     elections_.set_voters(std::move(keys), now_ms);
 }
 
+// Other survivors may have records of this node's epoch that it lacks, and have seen a few later epochs. They must not
+// take this batch for one of those.
+Bytes Quorum::take_over(int64_t now_ms, int64_t wall_ms) {
+  constexpr int32_t more_than_any_survivor_has_seen = 1000;
+  MOLDAU_ASSERT(kraft_version() >= 1);
+  (void)elections_.learn(LeaderEpoch(epoch().value() + more_than_any_survivor_has_seen), -1, now_ms);
+  const std::vector<ControlRecord> records{voters_record({{node_id(), elections_.self().directory_id, endpoints()}})};
+  return appended(write_control_batch(history_.end(), epoch(), wall_ms, records));
+}
+
 // --- as leader ---
 
 Bytes Quorum::begin_epoch(int64_t wall_ms) {
@@ -176,8 +186,7 @@ std::optional<VoterRefusal> Quorum::obstacle_to_voter_change() const {
   if (kraft_version() == 0)
     return VoterRefusal{protocol::ErrorCode::unsupported_version,
                         "The voters are those of controller.quorum.voters, because kraft.version is 0. To change them, "
-                        "raise it first: kafka-features --bootstrap-server HOST:PORT upgrade --feature "
-                        "kraft.version=1"};
+                        "raise it first: moldau cluster features --set kraft.version=1"};
   // Two changes at once could leave two majorities without a common voter.
   const bool is_settled = high_watermark_ > history_.quorum_since() || MOLDAU_MUTANT("two-voter-changes-at-once");
   if (high_watermark_ < Offset(0) || !is_settled)

@@ -61,6 +61,10 @@ class Quorum {
   // To be called when the log has new voters, or has lost them by a truncation.
   void voters_changed(int64_t now_ms);
 
+  // An operator has decided that most voters are lost for good. Returns the batch that leaves this node as the only
+  // one, for its log as it is.
+  [[nodiscard]] Bytes take_over(int64_t now_ms, int64_t wall_ms);
+
   // --- as leader ---
 
   // The first batch of this node's epoch, with what the log lacks of kraft.version and the voters. Only once it is

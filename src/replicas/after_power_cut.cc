@@ -49,7 +49,10 @@ bool are_durable_and_here(const Replicas& replicas, const metadata::MetadataImag
     for (const metadata::Partition& partition : topic->partitions) {
       const std::vector<int32_t> eligible = eligible_brokers(partition);
       if (std::ranges::find(eligible, id) == eligible.end()) continue;
-      if (!config.durable_acks || !has_log_directory(replicas, *topic, partition.index)) return false;
+      if (config.durable_acks && has_log_directory(replicas, *topic, partition.index)) continue;
+      log_warning("after a power cut, this broker cannot say that it has kept all records: {}-{} {}", topic->name,
+                  partition.index, config.durable_acks ? "has no log here" : "does not have moldau.durable.acks=true");
+      return false;
     }
   }
   return true;

@@ -21,6 +21,7 @@ const std::vector<Subscriber*>& subscribers_of(const ReplicaShard& shard) { retu
 void set_replication(const ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   const int32_t broker = shard.replicas.config.node_id.value();
   partition.set_min_insync_replicas(config.min_insync_replicas);
+  partition.set_delivery({.delay_ms = config.delivery_delay_ms, .priorities = config.priorities});
   partition.set_throttled(names_replica(config.leader_replication_throttled_replicas, partition.index(), broker),
                           names_replica(config.follower_replication_throttled_replicas, partition.index(), broker));
 }
@@ -163,7 +164,10 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
 
 task<void> apply_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   partition.log().update_config(log_config(config));
+  const Partition::Delivery old_delivery = partition.delivery();
   set_replication(shard, partition, config);
+  if (partition.delivery() != old_delivery && partition.is_leader())
+    for (Subscriber* subscriber : subscribers_of(shard)) subscriber->delivery_changed(shard, partition);
   const bool has_changed = set_durability(shard, partition, config);
   partition.check_isr();
   if (has_changed && !partition.is_leader())
@@ -214,8 +218,10 @@ task<void> apply_on(ReplicaShard& shard, const metadata::PublishedMetadata& publ
                                        });
   shard.image = published.image;
   if (broker_settings_changed) shard.topic_defaults = metadata::topic_defaults(shard.replicas.effective_config(image));
-  if ((broker_settings_changed || changes.features) && &shard == &shard.replicas.first_shard())
+  if ((broker_settings_changed || changes.features || changes.client_quotas) && &shard == &shard.replicas.first_shard())
     for (Subscriber* subscriber : shard.replicas.subscribers()) co_await subscriber->broker_settings_changed(image);
+  if ((changes.acls || is_first) && &shard == &shard.replicas.first_shard())
+    for (Subscriber* subscriber : shard.replicas.subscribers()) co_await subscriber->acls_changed(image);
   {
     const auto turn = co_await shard.opening.lock();
     co_await apply_topics(shard, image, changes, is_first);

@@ -82,7 +82,7 @@ void ClockWatch::tell() {
   log_warning(
       "the clock is {} s ahead of the time that has passed. Until the system reports it as synchronized, nothing is "
       "deleted because of that time. If the clock is wrong, correct it; if it is right, confirm it: "
-      "kafka-configs --entity-type brokers --entity-default --alter --add-config moldau.retention.clock.jump.max.ms={}",
+      "moldau cluster config --set moldau.retention.clock.jump.max.ms={}",
       ahead_ms / 1000, ahead_ms + believed_downtime_ms);
 }
 

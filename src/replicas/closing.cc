@@ -1,5 +1,6 @@
 #include "replicas/closing.h"
 
+#include "base/assert.h"
 #include "base/log.h"
 #include "replicas/directory_set.h"
 #include "replicas/partition.h"
@@ -11,6 +12,7 @@ using runtime::task;
 static task<void> flush_all(ReplicaShard& shard) {
   for (auto& [directory, commits] : shard.commits) co_await commits.stop();
   for (const auto& [key, partition] : shard.partitions) {
+    MOLDAU_ASSERT_MSG(!shard.opening.is_locked(), "the metadata changes while the logs are closed");
     storage::Log& log = partition->log();
     if (log.is_offline()) {
       co_await log.abandon();

@@ -156,7 +156,8 @@ task<log_result<LogPtr>> DirectorySet::make_log(ReplicaShard& shard, const Wante
     if (!wanted.directory.is_reserved_directory() && find(wanted.directory) == nullptr)
       co_return refused(
           fmt::format("it is in the log directory with id {}, which is offline or missing from log.dirs. Restore that "
-                      "directory and restart the node, or delete the topic",
+                      "directory and restart the node. If it is lost, other replicas may have the records: see moldau "
+                      "cluster status",
                       wanted.directory));
     const LogDir* assigned = find(wanted.directory);
     if (assigned != nullptr ? assigned->is_offline() : any_offline())

@@ -29,16 +29,16 @@ task<client::client_result<OtherReplica>> OtherReplica::connect(ReplicaShard& sh
                                      shard.replicas.environment, scope, {endpoint->host, endpoint->port},
                                      {.client_id = fmt::format("broker-{}-repairs", config.node_id),
                                       .connect_timeout_ms = connect_timeout_ms,
-                                      .request_timeout_ms = request_timeout_ms}));
+                                      .request_timeout_ms = request_timeout_ms,
+                                      .security = shard.replicas.to_brokers}));
   co_return OtherReplica(shard, std::move(connection));
 }
 
 task<log_result<OtherReplica::Answer>> OtherReplica::fetch(const Partition& partition, Wanted wanted) const {
   protocol::FetchRequest request;
-  if (wanted.as_replica) {
-    request.replica_id = shard_->replicas.config.node_id.value();
-    request.replica_state = {.replica_id = request.replica_id, .replica_epoch = shard_->replicas.broker_epoch};
-  }
+  request.replica_id = wanted.as_replica ? shard_->replicas.config.node_id.value() : debugging_consumer_id;
+  request.replica_state.replica_id = request.replica_id;
+  if (wanted.as_replica) request.replica_state.replica_epoch = shard_->replicas.broker_epoch;
   request.max_wait_ms = wanted.as_replica ? 0 : fetch_wait_ms;
   request.min_bytes = 1;
   request.max_bytes = fetch_bytes;

@@ -12,6 +12,10 @@
 
 namespace moldau::replicas {
 
+// The replica id of a reader that gets committed records as they lie in the log, also those that wait for their
+// delivery time. To Apache Kafka it is a consumer for debugging.
+inline constexpr int32_t debugging_consumer_id = -2;
+
 class OtherReplica {
  public:
   // Only to a broker that is registered. Fails after three seconds.

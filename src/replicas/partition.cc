@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "delivery/record_times.h"
 #include "protocol/batch_validation.h"
 
 namespace moldau::replicas {
@@ -269,9 +270,21 @@ task<AppendAnswer> Partition::append(MutableByteView records, AppendTerms terms)
     answer.message = std::move(batch.error().message);
     co_return answer;
   }
-  auto appended_info = co_await append_to_log({.records = records.first(batch->size()),
-                                               .leader_epoch = LeaderEpoch(leader_epoch_),
-                                               .verification_guard = terms.verification_guard});
+  const LeaderEpoch epoch(leader_epoch_);  // another leader may be elected while the delivery times are read
+  std::optional<runtime::Mutex::Held> turn;
+  if (has_delivery_times()) {
+    turn.emplace(co_await marking_.lock());
+    auto marked = co_await mark_delivery_times(records.first(batch->size()));
+    if (!marked) {
+      answer.error = marked.error().code;
+      answer.message = std::move(marked.error().message);
+      answer.record_errors = std::move(marked.error().record_errors);
+      co_return answer;
+    }
+  }
+  auto appended_info = co_await append_to_log(
+      {.records = records.first(batch->size()), .leader_epoch = epoch, .verification_guard = terms.verification_guard});
+  turn.reset();
   if (!appended_info) {
     answer.error = appended_info.error().code;
     answer.message = std::move(appended_info.error().message);
@@ -287,6 +300,19 @@ task<AppendAnswer> Partition::append(MutableByteView records, AppendTerms terms)
     co_return answer;
   }
   co_return co_await answer_appended(*appended_info, terms);
+}
+
+task<result<void, protocol::BatchRejection>> Partition::mark_delivery_times(MutableByteView batch) {
+  const delivery::DeliveryTerms terms{
+      .topic_delay_ms = delivery_.delay_ms,
+      .priorities = delivery_.priorities,
+      .retention_ms = log_->config().retention_ms,
+      .now_ms = log_->expiry_now_ms(),
+      .sets_timestamps = log_->config().timestamp_type == protocol::TimestampType::log_append_time};
+  if (!delivery::takes_long(batch)) co_return delivery::mark_times(batch, terms);
+  result<void, protocol::BatchRejection> marked;
+  co_await log_->environment().run_off_shard([&] { marked = delivery::mark_times(batch, terms); });
+  co_return marked;
 }
 
 task<AppendAnswer> Partition::answer_appended(const storage::AppendInfo& info, AppendTerms terms) {
@@ -342,8 +368,23 @@ bool Partition::holds_back(int32_t follower) const {
   });
 }
 
+// A reader that is ahead of this log may have read from a successor of which this leader has not heard yet. Only news
+// from the controllers that were asked for after the reader came can rule that out.
+task<bool> Partition::is_leader_beyond_doubt() {
+  constexpr int64_t step_ms = 20;
+  if (context_.current_since_us == nullptr || MOLDAU_MUTANT("cut-off-leader-resets-readers")) co_return true;
+  const int64_t came_us = Shard::current().now_us();
+  while (leading_ && *context_.current_since_us < came_us) {
+    if (Shard::current().now_us() - came_us > context_.session_timeout_ms * 1000) co_return false;
+    co_await runtime::sleep_ms(step_ms);
+  }
+  co_return leading_.has_value();
+}
+
 task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   const auto self = shared_from_this();
+  if (!terms.follower && leading_ && offset > log_->log_end_offset() && !co_await is_leader_beyond_doubt())
+    co_return ReadAnswer{.error = refusal()};
   const std::shared_ptr<storage::Log> log = log_;
   ReadAnswer answer{.high_watermark = log->high_watermark().value(),
                     .last_stable_offset = log->last_stable_offset().value(),

@@ -206,6 +206,20 @@ TEST(Partition, a_producer_does_not_wait_for_a_leader_that_is_cut_off) {
   });
 }
 
+// Otherwise a consumer that has read from the leader's successor would start anew, and skip records or read all again.
+TEST(Partition, only_a_certain_leader_says_that_an_offset_is_out_of_range) {
+  with_partition([](PartitionWorld& world) -> task<void> {
+    std::atomic<int64_t> current_since_us{0};
+    world.context.current_since_us = &current_since_us;
+    world.lead(1, 1, {self, 2});
+    const auto read = [&] { return world.partition->read(Offset(5), {.max_bytes = 1000}); };
+    EXPECT_EQ((co_await read()).error, ErrorCode::not_leader_or_follower);
+    current_since_us = INT64_MAX;
+    EXPECT_EQ((co_await read()).error, ErrorCode::offset_out_of_range);
+    world.context.current_since_us = nullptr;
+  });
+}
+
 TEST(Partition, a_producer_waits_on_while_nobody_else_led) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1);

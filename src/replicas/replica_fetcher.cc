@@ -163,7 +163,8 @@ task<bool> ReplicaFetcher::connect() {
         shard_.replicas.environment, background_, {endpoint->host, endpoint->port},
         {.client_id = fmt::format("broker-{}-fetcher-{}", config.node_id, shard_.shard.index()),
          .connect_timeout_ms = connect_timeout_ms,
-         .request_timeout_ms = config.replication.socket_timeout_ms});
+         .request_timeout_ms = config.replication.socket_timeout_ms,
+         .security = shard_.replicas.to_brokers});
   if (!opened) {
     disconnect(opened.error());
     co_await wait_for_work(Shard::current().now_ms() + config.replication.fetch_backoff_ms / 4);
@@ -278,6 +279,8 @@ task<void> ReplicaFetcher::take_partition(PartitionKey key, const FetchResponse:
   if (partition->is_throttled_as_follower())
     shard_.replicas.follower_throttle.record(records.size(), Shard::current().now_us());
   co_await do_step(key, partition, epoch, step, records);
+  if (const auto& told = answer.delivery_progress; told.seen_to >= 0)
+    partition->set_delivery_progress({Offset(told.waiting_from), Offset(told.seen_to), LeaderEpoch(told.leader_epoch)});
   if (Copy* same = find(key, epoch))
     same->is_caught_up =
         answer.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;

@@ -8,10 +8,12 @@
 
 namespace moldau::replicas {
 
-Replicas::Replicas(runtime::Environment& env, const metadata::LoadedConfig& loaded)
+Replicas::Replicas(runtime::Environment& env, const metadata::LoadedConfig& loaded,
+                   client::SecurityPtr connections_to_brokers)
     : environment(env),
       config(loaded.node),
       given_config(loaded.given),
+      to_brokers(std::move(connections_to_brokers)),
       clock(env),
       shards(env.shards(), [this](runtime::Shard& shard) { return std::make_unique<ReplicaShard>(*this, shard); }) {}
 

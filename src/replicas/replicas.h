@@ -10,6 +10,7 @@
 #include <memory>
 #include <vector>
 
+#include "client/security.h"
 #include "metadata/config/load_node_config.h"
 #include "replicas/replica_shard.h"
 #include "replicas/replication_throttle.h"
@@ -24,13 +25,15 @@ class DirectorySet;
 
 class Replicas {
  public:
-  // Both must outlive the replicas.
-  Replicas(runtime::Environment& environment, const metadata::LoadedConfig& loaded);
+  // The first two must outlive the replicas.
+  Replicas(runtime::Environment& environment, const metadata::LoadedConfig& loaded,
+           client::SecurityPtr connections_to_brokers = nullptr);
   ~Replicas();
 
   runtime::Environment& environment;
   const metadata::NodeConfig& config;
   const metadata::ConfigMap& given_config;  // every key that was set at the start
+  client::SecurityPtr to_brokers;           // how this node connects to other brokers
   runtime::TrustedClock clock;              // decides the age of records; ClockWatch guards it against jumps
   ReplicationThrottle leader_throttle;      // leader.replication.throttled.rate
   ReplicationThrottle follower_throttle;    // follower.replication.throttled.rate

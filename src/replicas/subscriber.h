@@ -37,10 +37,15 @@ class Subscriber {
   // has stopped using the log.
   virtual runtime::task<void> removed(ReplicaShard&, PartitionKey) { return runtime::ready(); }
 
+  // This node leads the partition, and its topic's settings for delivery times have changed.
+  virtual void delivery_changed(ReplicaShard&, Partition&) {}
+
   // Topics were deleted, and their partitions on this shard removed. Called on every shard.
   virtual void topics_deleted(ReplicaShard&, std::span<const metadata::TopicPtr>) {}
-  // A broker setting or a feature may have changed. Called on shard 0, also for the first image.
+  // A broker setting, a feature or a quota may have changed. Called on shard 0, also for the first image.
   virtual runtime::task<void> broker_settings_changed(const metadata::MetadataImage&) { return runtime::ready(); }
+  // ACLs may have changed. Called likewise.
+  virtual runtime::task<void> acls_changed(const metadata::MetadataImage&) { return runtime::ready(); }
 };
 
 }  // namespace moldau::replicas

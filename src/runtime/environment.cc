@@ -2,6 +2,10 @@
 
 namespace moldau::runtime {
 
+task<result<WebAnswer, std::string>> Environment::fetch(WebRequest) {
+  return ready(result<WebAnswer, std::string>(fail(std::string("there is no web"))));
+}
+
 Uuid random_uuid(Environment& environment) {
   while (true) {
     const auto high = (environment.random() & ~0xF000ULL) | 0x4000ULL;

@@ -7,10 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "base/result.h"
 #include "base/uuid.h"
 #include "runtime/file.h"
 #include "runtime/network.h"
 #include "runtime/shard.h"
+#include "runtime/web.h"
 
 namespace moldau::runtime {
 
@@ -46,6 +48,9 @@ class Environment {
   // Runs CPU-heavy work (compression, decompression) on another thread while the caller waits; the simulator runs it
   // immediately. No other task may use the data that `work` uses.
   virtual task<void> run_off_shard(Job work) = 0;
+
+  // Asks a web server, and gives its answer whatever the status. The error is a reason without a subject.
+  virtual task<result<WebAnswer, std::string>> fetch(WebRequest request);
 };
 
 // A random Uuid (version 4). Its text never starts with '-', because command-line tools would take it for an option.

@@ -26,6 +26,10 @@ task<io_result<std::string>> FileSystem::identity(std::string path) {
   return ready(io_result<std::string>(spelled.empty() ? "/" : std::move(spelled)));
 }
 
+task<io_result<Bytes>> FileSystem::read_foreign(std::string path, uint64_t limit_bytes) {
+  return read_file(*this, std::move(path), limit_bytes);
+}
+
 task<io_result<Bytes>> read_file(FileSystem& files, std::string path, uint64_t limit_bytes) {
   MOLDAU_CO_TRY(const FilePtr file, co_await files.open(path, OpenMode::read));
   MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());

@@ -110,6 +110,9 @@ class FileSystem {
   // EWOULDBLOCK if another process holds it.
   virtual task<io_result<std::unique_ptr<FileLock>>> lock(std::string path) = 0;
   virtual task<io_result<DiskSpace>> space(std::string path) = 0;
+  // Reads a whole file that others keep, such as a certificate: at most `limit_bytes`, EFBIG beyond. It may be on a
+  // mount that hangs, and then only the caller waits. ESPIPE: no regular file, and a pipe may never end.
+  virtual task<io_result<Bytes>> read_foreign(std::string path, uint64_t limit_bytes);
   // What the path leads to, there or not: spellings, links and mounts that lead to one directory give the same text.
   // Here only the spellings.
   virtual task<io_result<std::string>> identity(std::string path);

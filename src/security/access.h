@@ -23,6 +23,7 @@ enum class Operation : int8_t {
   idempotent_write = 12,
   create_tokens = 13,
   describe_tokens = 14,
+  two_phase_commit = 15,
 };
 
 // Kafka's ResourceType.
@@ -61,7 +62,7 @@ struct AccessLine {
     case ResourceType::cluster:
       return bits(create, alter, describe, cluster_action, describe_configs, alter_configs, idempotent_write);
     case ResourceType::transactional_id:
-      return bits(write, describe);
+      return bits(write, describe, two_phase_commit);
     case ResourceType::delegation_token:
       return bits(describe);
     case ResourceType::user:

@@ -6,15 +6,19 @@
 #include <memory>
 #include <string_view>
 
+#include "protocol/api_key.h"
 #include "security/access.h"
 #include "security/principal.h"
 
 namespace moldau::security {
 
+class AclIndex;
+
 // The sender of a request; valid as long as the request.
 struct Caller {
   const Principal* principal = nullptr;
-  std::string_view host;  // the client's address
+  std::string_view host;                             // the client's address
+  protocol::ApiKey api = protocol::ApiKey::produce;  // what it asks; the gate knows
 };
 
 struct Action {
@@ -30,6 +34,8 @@ class Authorizer {
   [[nodiscard]] virtual bool may(const Caller& caller, const Action& action) const = 0;
   // Whether the caller may perform the operation on at least one resource of this type, existing or not (KIP-679).
   [[nodiscard]] virtual bool may_for_any(const Caller& caller, Operation operation, ResourceType type) const = 0;
+  // The cluster's ACLs, from now on.
+  virtual void use(std::shared_ptr<const AclIndex> /*acls*/) {}
 };
 
 // Allows everything, like Kafka without authorizer.class.name.

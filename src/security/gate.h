@@ -57,7 +57,9 @@ struct Sifted {
 template <protocol::ApiKey api>
 class Gate {
  public:
-  Gate(const Authorizer& authorizer, const Caller& caller) : authorizer_(&authorizer), caller_(caller) {}
+  Gate(const Authorizer& authorizer, const Caller& caller) : authorizer_(&authorizer), caller_(caller) {
+    caller_.api = api;
+  }
 
   // Whether schema/access.table lists this check for the API.
   [[nodiscard]] static constexpr bool asks(Operation operation, ResourceType type) {
@@ -85,8 +87,7 @@ class Gate {
   }
 
   // Removes from `things` everything that the caller has no access to. `resource_of` returns the Resource of a thing,
-  // or
-  // nothing if no check is necessary because the request will be refused for another reason.
+  // or nothing if no check is necessary because the request will be refused for another reason.
   template <Operation operation, class T, class ResourceOf>
   [[nodiscard]] Sifted<T> sift(std::vector<T>& things, ResourceOf resource_of) const {
     Sifted<T> sifted{Authorized(operation, ResourceType::cluster, {}), {}};

@@ -39,7 +39,7 @@ struct Acceptor::State {
       : home(shard),
         quotas(listeners),
         refused(metrics.counter("moldau_connections_refused_total",
-                                "Connections closed because their address had too many.")),
+                                "Connections closed because their address had too many, or opened them too fast.")),
         closed_for_others(metrics.counter("moldau_connections_closed_for_others_total",
                                           "Idle connections closed because the node had more than max.connections.")) {
     const auto held = [&metrics](const char* bound) {
@@ -222,6 +222,19 @@ ConnectionLimits connection_limits(const metadata::ConfigMap& effective, const L
                                 .is_protected = listener.name == config.network.inter_broker_listener_name});
   }
   return limits;
+}
+
+void add_rates_of_addresses(ConnectionLimits& limits, const quotas::ClientQuotas& quotas) {
+  for (const auto& [entity, values] : quotas) {
+    const auto address = entity.find("ip");
+    const auto rate = values.find(quotas::connection_creation_rate);
+    if (address == entity.end() || rate == values.end()) continue;
+    const auto per_s = static_cast<int32_t>(std::min<double>(rate->second, no_limit));
+    if (address->second)
+      limits.max_creation_rate_per_ip_overrides[*address->second] = per_s;
+    else
+      limits.max_creation_rate_per_ip_per_s = per_s;
+  }
 }
 
 }  // namespace moldau::server

@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "metadata/config/config_map.h"
 #include "metadata/config/node_config.h"
+#include "quotas/limits.h"
 #include "runtime/environment.h"
 #include "server/connection_quotas.h"
 
@@ -25,6 +26,8 @@ using Listeners = std::vector<metadata::ListenerEndpoint>;
 // The connection limits for these listeners, from the node's effective configuration.
 [[nodiscard]] ConnectionLimits connection_limits(const metadata::ConfigMap& effective, const Listeners& listeners,
                                                  const metadata::NodeConfig& config);
+// Adds what the cluster's metadata allows each address (KIP-612).
+void add_rates_of_addresses(ConnectionLimits& limits, const quotas::ClientQuotas& quotas);
 
 class Acceptor {
  public:

@@ -6,6 +6,8 @@
 
 #include "base/log.h"
 #include "broker/broker.h"
+#include "broker/metered_time.h"
+#include "tls/distinguished_name.h"
 
 namespace moldau::server {
 
@@ -16,11 +18,13 @@ static constexpr size_t max_parts_in_a_write = 256;
 
 ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
                              std::unique_ptr<runtime::Connection> connection, std::string listener_name,
-                             MemoryBudget& budget, const SessionLimits& limits, SessionCounters& counters)
+                             const ListenerSecurity& security, MemoryBudget& budget, const SessionLimits& limits,
+                             SessionCounters& counters)
     : broker_(broker),
       shard_(shard),
       connection_(std::move(connection)),
       budget_(budget),
+      security_(security),
       limits_(limits),
       counters_(counters),
       buffer_(budget, limits.max_frame_bytes),
@@ -28,22 +32,56 @@ ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
                                  .incomplete_bytes = [this] { return buffer_.pending_bytes(); },
                                  .on_idle = [this] { close("idle"); },
                                  .on_slow = [this] { refuse_slow(); }}) {
+  if (security.tls != nullptr) {
+    std::unique_ptr<tls::Connection> encrypted = security.tls->wrap(std::move(connection_));
+    tls_ = encrypted.get();
+    connection_ = std::move(encrypted);
+  }
   client_.peer = connection_->peer();
   client_.local = connection_->local();
   client_.listener_name = std::move(listener_name);
   client_.role = broker.role_of(client_.listener_name);
   client_.software_name = client_.software_version = "unknown";
   client_.watch = std::make_shared<broker::ConnectionWatch>();
+  if (security.sasl != nullptr) {
+    client_.sasl = std::make_shared<security::SaslSession>(security.sasl);
+    buffer_.set_max_frame_bytes(std::min(limits.max_frame_bytes, security.sasl->max_receive_bytes));
+  }
 }
 
 task<void> ClientSession::run() {
   timers_.start();
-  runtime::Scope halves;
-  halves.spawn(read_requests());
-  halves.spawn(write_answers());
-  co_await halves.join();
-  co_await requests_.join();
+  if (co_await authenticate()) {
+    runtime::Scope halves;
+    halves.spawn(read_requests());
+    halves.spawn(write_answers());
+    co_await halves.join();
+    co_await requests_.join();
+  }
   timers_.stop();
+}
+
+task<bool> ClientSession::authenticate() {
+  if (tls_ == nullptr) co_return true;
+  timers_.note_incomplete(true);
+  const auto done = co_await tls_->handshake();
+  timers_.note_incomplete(false);
+  if (done && !closed_) {
+    const tls::CertificatePtr certificate = tls_->peer_certificate();
+    if (certificate == nullptr || client_.sasl != nullptr) co_return true;
+    const std::string subject = tls::subject_of(*certificate);
+    if (auto name = security_.certificate_names.map(subject)) {
+      client_.principal.name = *std::move(name);
+      co_return true;
+    }
+    refuse({broker::RefusalKind::tls, fmt::format("no rule of ssl.principal.mapping.rules matches {}", subject)});
+  }
+  if (closed_) co_return false;
+  if (tls_->problem().empty())
+    close("the connection was lost during the TLS handshake");
+  else
+    refuse({broker::RefusalKind::tls, tls_->problem()});
+  co_return false;
 }
 
 void ClientSession::close(std::string_view reason) {
@@ -59,11 +97,13 @@ void ClientSession::close(std::string_view reason) {
 
 void ClientSession::refuse(broker::Refusal refusal) {
   if (closed_) return;
-  shard_.refusals.count(refusal, client_.peer.host);
+  shard_.refusals.count(refusal, client_.listener_name, client_.peer.host);
   close(refusal.detail);
 }
 
 void ClientSession::refuse_slow() {
+  if (awaits_login())
+    return refuse({broker::RefusalKind::slow, "it took too long to log in (moldau.request.receive.timeout.ms)"});
   refuse({broker::RefusalKind::slow, fmt::format("its request arrived too slowly: {} of {} bytes received",
                                                  buffer_.pending_bytes(), buffer_.next_frame_bytes())});
 }
@@ -82,7 +122,8 @@ task<bool> ClientSession::wait_for_memory() {
 }
 
 // Guesses from the first bytes which protocol a client speaks that did not send a valid frame.
-static broker::Refusal describe_stranger(ByteView bytes, FrameFault fault, uint32_t max_frame_bytes) {
+static broker::Refusal describe_stranger(ByteView bytes, FrameFault fault, std::string_view limit,
+                                         uint32_t max_frame_bytes) {
   using broker::RefusalKind;
   const std::string_view text = as_text(bytes);
   if (text.starts_with("\x16\x03")) return {RefusalKind::tls, "TLS on a plaintext listener"};
@@ -90,12 +131,11 @@ static broker::Refusal describe_stranger(ByteView bytes, FrameFault fault, uint3
     if (text.starts_with(method)) return {RefusalKind::http, "HTTP on a Kafka listener"};
   const auto size = load_be<int32_t>(bytes.data());
   if (fault == FrameFault::negative_size) return {RefusalKind::frame_size, fmt::format("invalid frame size {}", size)};
-  return {RefusalKind::frame_size,
-          fmt::format("frame size {} exceeds socket.request.max.bytes = {}", size, max_frame_bytes)};
+  return {RefusalKind::frame_size, fmt::format("frame size {} exceeds {} = {}", size, limit, max_frame_bytes)};
 }
 
 task<bool> ClientSession::wait_for_turn(bool overlaps) {
-  while (!closed_) {
+  while (!closed_ && !ends_) {
     const bool alone = overlaps ? exclusive_ == 0 : under_way_ == 0;
     if (alone && slots_.size() < limits_.max_requests_under_way && answer_bytes_ <= limits_.max_answer_bytes_waiting)
       co_return true;
@@ -104,17 +144,43 @@ task<bool> ClientSession::wait_for_turn(bool overlaps) {
   co_return false;
 }
 
+bool ClientSession::awaits_login() const { return client_.sasl != nullptr && !client_.sasl->is_authenticated(); }
+bool ClientSession::is_logging_in() const {
+  return awaits_login() || (client_.sasl != nullptr && client_.sasl->is_exchanging());
+}
+
+// The client has used more than its quota. It was told how long to pause, but not every client does (KIP-219). Until
+// then, what it sends stays in the sockets.
+task<void> ClientSession::wait_out_pause() {
+  timers_.note_incomplete(false);  // the client's time for the next request begins afterwards
+  while (!closed_ && runtime::Shard::current().now_us() < client_.paused_until_us)
+    co_await changed_.wait_until(client_.paused_until_us);
+  client_.paused_until_us = 0;
+}
+
 task<void> ClientSession::read_requests() {
-  while (!closed_) {
+  while (!closed_ && !ends_) {
+    if (client_.paused_until_us > 0) co_await wait_out_pause();
+    if (closed_) break;
+    if (client_.sasl != nullptr && client_.sasl->is_authenticated())
+      buffer_.set_max_frame_bytes(limits_.max_frame_bytes);
     auto next = buffer_.next();
     if (!next) {
-      refuse(describe_stranger(buffer_.pending(), next.error(), limits_.max_frame_bytes));
+      refuse(awaits_login()
+                 ? describe_stranger(buffer_.pending(), next.error(), "sasl.server.max.receive.size",
+                                     std::min(limits_.max_frame_bytes, client_.sasl->listener().max_receive_bytes))
+                 : describe_stranger(buffer_.pending(), next.error(), "socket.request.max.bytes",
+                                     limits_.max_frame_bytes));
       break;
     }
     if (next->has_value()) {
       timers_.note_incomplete(false);
-      const bool overlaps = broker::may_overlap((*next)->bytes);
+      bool overlaps = broker::may_overlap((*next)->bytes);
       if (!co_await wait_for_turn(overlaps)) break;
+      if (overlaps && is_logging_in()) {  // a token may look like any request
+        overlaps = false;
+        if (!co_await wait_for_turn(overlaps)) break;
+      }
       Slot& slot = slots_.emplace_back();
       slot.overlaps = overlaps;
       ++under_way_;
@@ -122,7 +188,7 @@ task<void> ClientSession::read_requests() {
       requests_.spawn(serve(std::move(**next), slot));
       continue;
     }
-    timers_.note_incomplete(buffer_.pending_bytes() > 0);
+    timers_.note_incomplete(buffer_.pending_bytes() > 0 || awaits_login());
     if (buffer_.wants_large_block() && !budget_.has_room() && !co_await wait_for_memory()) break;
     const MutableByteView space = buffer_.space();
     const auto read = co_await connection_->read(space);
@@ -143,6 +209,7 @@ task<void> ClientSession::serve(Frame frame, Slot& slot) {
   const ByteView bytes = frame.bytes;
   slot.reply = co_await broker::serve_request(broker_, shard_, client_, bytes, std::move(frame.owner));
   slot.finished = true;
+  ends_ = ends_ || slot.reply.closes || slot.reply.refusal;
   --under_way_;
   if (!slot.overlaps) --exclusive_;
   answer_bytes_ += slot.reply.frame.size();
@@ -160,7 +227,10 @@ static size_t append_parts(const broker::Reply& reply, std::vector<runtime::Outp
     parts.push_back({.bytes = rest.first(range.after_bytes - done)});
     rest = rest.subspan(range.after_bytes - done);
     done = range.after_bytes;
-    parts.push_back({.file = range.file, .file_position = range.position, .file_size_bytes = range.size_bytes});
+    if (range.bytes != nullptr)
+      parts.push_back({.bytes = *range.bytes});
+    else
+      parts.push_back({.file = range.file, .file_position = range.position, .file_size_bytes = range.size_bytes});
     range_bytes += range.size_bytes;
   }
   if (!rest.empty()) parts.push_back({.bytes = rest});
@@ -187,7 +257,9 @@ task<void> ClientSession::write_answers() {
       if (closes) break;
     }
     if (!parts.empty()) {
-      const auto written = co_await connection_->write(parts);
+      const broker::MeteredClientPtr payer = slots_.front().reply.payer;
+      auto write = connection_->write(parts);
+      const auto written = co_await (payer == nullptr ? std::move(write) : charge_time(payer, std::move(write)));
       if (!written) {
         close("write failed");
         break;

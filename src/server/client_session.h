@@ -13,6 +13,7 @@
 #include "broker/dispatch.h"
 #include "runtime/scope.h"
 #include "server/frame_buffer.h"
+#include "server/node_security.h"
 #include "server/session_timers.h"
 
 namespace moldau::server {
@@ -37,8 +38,8 @@ struct SessionCounters {
 class ClientSession {
  public:
   ClientSession(broker::Broker& broker, broker::ApiShard& shard, std::unique_ptr<runtime::Connection> connection,
-                std::string listener_name, MemoryBudget& budget, const SessionLimits& limits,
-                SessionCounters& counters);
+                std::string listener_name, const ListenerSecurity& security, MemoryBudget& budget,
+                const SessionLimits& limits, SessionCounters& counters);
 
   // Runs until the client or the server has closed the connection and every request has ended.
   [[nodiscard]] runtime::task<void> run();
@@ -57,19 +58,26 @@ class ClientSession {
     bool finished = false;
   };
 
+  // Finds out who the client is. False: the connection is closed.
+  [[nodiscard]] runtime::task<bool> authenticate();
   runtime::task<void> read_requests();
   runtime::task<void> write_answers();
   runtime::task<void> serve(Frame frame, Slot& slot);
   [[nodiscard]] runtime::task<bool> wait_for_turn(bool overlaps);
   void refuse(broker::Refusal refusal);
   void refuse_slow();
+  [[nodiscard]] bool awaits_login() const;
+  [[nodiscard]] bool is_logging_in() const;
   [[nodiscard]] runtime::task<bool> wait_for_memory();
+  [[nodiscard]] runtime::task<void> wait_out_pause();
 
   broker::Broker& broker_;
   broker::ApiShard& shard_;
   std::unique_ptr<runtime::Connection> connection_;
+  tls::Connection* tls_ = nullptr;  // the same connection, if its listener uses TLS
   broker::ClientConnection client_;
   MemoryBudget& budget_;
+  const ListenerSecurity& security_;
   const SessionLimits& limits_;
   SessionCounters& counters_;
   FrameBuffer buffer_;
@@ -79,6 +87,7 @@ class ClientSession {
   size_t answer_bytes_ = 0;  // of responses that wait to be sent
   bool reading_ = true;
   bool closed_ = false;
+  bool ends_ = false;  // a reply will close the connection: no later request is served
   SessionTimers timers_;
   runtime::Signal changed_;  // a request has finished, responses were sent, or the connection is closed
   runtime::Signal answers_;  // wakes the writer

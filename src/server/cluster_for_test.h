@@ -75,6 +75,7 @@ class TestCluster {
   }
 
   runtime::simulated::World world;
+  tls::Settings::Given client_tls;  // how clients connect; empty: in plain text
 
  private:
   struct Member {
@@ -96,6 +97,11 @@ class TestCluster {
     client::ClusterOptions options;
     options.bootstrap.clear();
     for (size_t id = 1; id <= brokers_.size(); ++id) options.bootstrap.push_back({host_of(static_cast<int>(id)), 9092});
+    if (!client_tls.empty()) {
+      client::Security security{.tls = std::make_shared<tls::Context>(tls::Side::client)};
+      EXPECT_TRUE(co_await security.tls->load(environment, tls::Settings(client_tls)));
+      options.connection.security = std::make_shared<const client::Security>(std::move(security));
+    }
     client::Cluster cluster(environment, options);
     co_await story(cluster);
     co_await cluster.close();

@@ -6,11 +6,9 @@
 #include "client/fetcher.h"
 #include "client/producer.h"
 #include "client/topics.h"
-#include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
-#include "protocol/topic_name.h"
 #include "server/cluster_for_test.h"
 
 namespace moldau::server {
@@ -46,11 +44,11 @@ task<void> make_topic(Cluster& cluster, int16_t replicas, int32_t partitions = 1
 }
 
 // Sends records one after the other, each with acks=all.
-task<void> produce(Cluster& cluster, int from, int count, Sent& sent, int64_t pause_ms = 0) {
+task<void> produce(Cluster& cluster, int from, int count, Sent& sent, int64_t pause_ms = 0, int32_t partition = 0) {
   client::Producer producer(cluster, {.linger_ms = 0, .allow_auto_create = false});
   for (int i = from; i < from + count; ++i) {
     const std::string value = fmt::format("value-{}", i);
-    const auto queued = co_await producer.send({.topic = topic, .partition = 0, .value = to_bytes(value)},
+    const auto queued = co_await producer.send({.topic = topic, .partition = partition, .value = to_bytes(value)},
                                                [&sent, value](const client::client_result<client::Delivery>& delivery) {
                                                  if (delivery)
                                                    sent.acknowledged[delivery->offset] = value;
@@ -235,6 +233,30 @@ TEST(Cluster, a_leader_that_was_frozen_answers_nobody_before_it_knows_its_succes
   }
 }
 
+TEST(Cluster, the_metadata_may_change_while_a_broker_stops) {
+  TestCluster cluster(2);
+  ASSERT_TRUE(cluster.run_until_ready());
+  Sent sent;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await make_topic(client, 2, 10);
+    for (int32_t partition = 0; partition < 10; ++partition) co_await produce(client, 0, 1, sent, 0, partition);
+    for (int i = 0; i < 30; ++i)
+      EXPECT_TRUE(co_await client::create_topic(
+          client, {.name = fmt::format("t-{}", i), .partitions = 10, .replication_factor = 2}));
+  });
+  int deleted = 0;
+  cluster.spawn_client([&](Cluster& client) -> task<void> {
+    for (; deleted < 30; ++deleted) {
+      EXPECT_TRUE(co_await client::delete_topic(client, fmt::format("t-{}", deleted)));
+      co_await runtime::sleep_ms(3);
+    }
+  });
+  ASSERT_TRUE(cluster.world.run_until([&] { return deleted > 0; }, TestCluster::second_us));
+  cluster.ask_to_stop(1);
+  ASSERT_TRUE(cluster.world.run_until([&] { return !cluster.machine(1).is_running(); }, 10 * TestCluster::second_us));
+  ASSERT_TRUE(cluster.world.run_until([&] { return deleted == 30; }, 60 * TestCluster::second_us));
+}
+
 TEST(Cluster, brokers_survive_the_controllers_restart) {
   TestCluster cluster(2);
   ASSERT_TRUE(cluster.run_until_ready());
@@ -253,26 +275,6 @@ TEST(Cluster, brokers_survive_the_controllers_restart) {
         co_await client::create_topic(client, {.name = "later", .partitions = 3, .replication_factor = 2});
     EXPECT_TRUE(made) << made.error().to_string();
   });
-}
-
-// No broker can decline a leadership.
-TEST(Cluster, a_broker_that_leads_what_it_cannot_serve_says_how_to_move_it_away) {
-  TestCluster cluster(2);
-  ASSERT_TRUE(cluster.run_until_ready());
-  cluster.run_client([](Cluster& client) -> task<void> {
-    protocol::CreateTopicsRequest request;
-    auto& topic_of_shares = request.topics.emplace_back();
-    topic_of_shares.name = protocol::share_group_state_topic;
-    topic_of_shares.num_partitions = topic_of_shares.replication_factor = -1;
-    topic_of_shares.assignments = {{.partition_index = 0, .broker_ids = {2}}};
-    const auto made = co_await client.call_any<protocol::CreateTopicsResponse>(std::move(request));
-    EXPECT_TRUE(made && made->message.topics.at(0).error_code == protocol::ErrorCode::none);
-  });
-  cluster.world.run_for(TestCluster::second_us);
-  ASSERT_EQ(cluster.problems(2).size(), 1u);
-  EXPECT_THAT(cluster.problems(2)[0], testing::HasSubstr("__share_group_state-0"));
-  EXPECT_THAT(cluster.problems(2)[0], testing::HasSubstr("\"replicas\":[1]"));
-  EXPECT_TRUE(cluster.problems(1).empty());
 }
 
 TEST(Cluster, brokers_go_on_when_another_cluster_takes_their_controllers_place) {

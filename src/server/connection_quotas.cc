@@ -49,7 +49,27 @@ ConnectionQuotas::Wait ConnectionQuotas::wait(size_t listener, int64_t now_us) {
   return {.bound = for_us > 0 ? Bound::rate : Bound::none, .for_us = for_us};
 }
 
+bool ConnectionQuotas::is_too_fast(std::string_view host, int64_t now_us) {
+  const auto own = limits_.max_creation_rate_per_ip_overrides.find(host);
+  const int32_t rate =
+      own == limits_.max_creation_rate_per_ip_overrides.end() ? limits_.max_creation_rate_per_ip_per_s : own->second;
+  if (rate == no_limit) return false;
+  if (allowances_by_host_.size() >= next_sweep_) {
+    // Whoever was silent for a burst's time has a full allowance again.
+    std::erase_if(allowances_by_host_, [&](const auto& entry) {
+      return now_us - entry.second.counted_us > static_cast<int64_t>(burst_s * 1e6);
+    });
+    next_sweep_ = std::max<size_t>(1000, allowances_by_host_.size() * 2);
+  }
+  Allowance& allowance = allowances_by_host_.try_emplace(std::string(host)).first->second;
+  allowance.refill(rate, now_us);
+  if (allowance.ready < 1) return true;
+  allowance.ready -= 1;
+  return false;
+}
+
 bool ConnectionQuotas::admit(size_t listener, std::string_view host, int64_t now_us) {
+  if (is_too_fast(host, now_us)) return false;
   const ConnectionLimits::OfListener& limits = limits_.listeners[listener];
   if (limits.max_creation_rate_per_s != no_limit) {
     listeners_[listener].allowance.refill(limits.max_creation_rate_per_s, now_us);

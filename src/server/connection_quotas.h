@@ -2,8 +2,9 @@
 // KIP-612). Pure logic without I/O; lives on shard 0.
 //
 // When the node or a listener has reached a limit, new connections wait in the kernel's queue. When an address has too
-// many, its new connections are closed. If there are several listeners, the node's limits do not hold back the one for
-// brokers. A broker may therefore connect to a full node, and then a client's connection must be closed (has_excess).
+// many, or opens them too fast, its new connections are closed. If there are several listeners, the node's limits do
+// not hold back the one for brokers. A broker may therefore connect to a full node, and then a client's connection must
+// be closed (has_excess).
 #pragma once
 
 #include <cstdint>
@@ -21,6 +22,8 @@ struct ConnectionLimits {
   int32_t max_creation_rate_per_s = no_limit;  // max.connection.creation.rate
   int32_t max_connections_per_ip = no_limit;   // max.connections.per.ip
   std::map<std::string, int32_t, std::less<>> max_connections_per_ip_overrides;
+  int32_t max_creation_rate_per_ip_per_s = no_limit;  // connection_creation_rate of the default address
+  std::map<std::string, int32_t, std::less<>> max_creation_rate_per_ip_overrides;
   struct OfListener {
     int32_t max_connections = no_limit;          // listener.name.X.max.connections
     int32_t max_creation_rate_per_s = no_limit;  // listener.name.X.max.connection.creation.rate
@@ -45,8 +48,8 @@ class ConnectionQuotas {
   };
   [[nodiscard]] Wait wait(size_t listener, int64_t now_us);
 
-  // Counts an accepted connection. False: its address has too many, so the connection must be closed and is not
-  // counted.
+  // Counts an accepted connection. False: its address has too many or opens them too fast, so the connection must be
+  // closed and is not counted.
   [[nodiscard]] bool admit(size_t listener, std::string_view host, int64_t now_us);
   void release(size_t listener, std::string_view host);
 
@@ -70,12 +73,15 @@ class ConnectionQuotas {
   };
 
   [[nodiscard]] bool is_protected(size_t listener) const;
+  [[nodiscard]] bool is_too_fast(std::string_view host, int64_t now_us);
 
   ConnectionLimits limits_;
   std::vector<Listener> listeners_;
   int32_t total_ = 0;
   Allowance allowance_;
   std::map<std::string, int32_t, std::less<>> by_host_;
+  std::map<std::string, Allowance, std::less<>> allowances_by_host_;  // of addresses with a rate
+  size_t next_sweep_ = 0;                                             // at this number of allowances
 };
 
 }  // namespace moldau::server

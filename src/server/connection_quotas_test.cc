@@ -101,5 +101,20 @@ TEST(ConnectionQuotas, a_changed_limit_applies_at_once) {
   EXPECT_TRUE(quotas.has_excess());
 }
 
+TEST(ConnectionQuotas, an_address_may_open_so_many_connections_a_second) {
+  ConnectionQuotas quotas(2);
+  ConnectionLimits limits = limits_of_two();
+  limits.max_creation_rate_per_ip_per_s = 2;
+  limits.max_creation_rate_per_ip_overrides["free"] = no_limit;
+  quotas.set_limits(limits);
+  for (int i = 0; i < 20; ++i) EXPECT_TRUE(quotas.admit(0, "a", 0)) << "ten seconds' worth at once";
+  EXPECT_FALSE(quotas.admit(0, "a", 0));
+  EXPECT_EQ(quotas.total(), 20);
+  EXPECT_TRUE(quotas.admit(0, "b", 0));
+  for (int i = 0; i < 100; ++i) EXPECT_TRUE(quotas.admit(0, "free", 0));
+  EXPECT_TRUE(quotas.admit(0, "a", second_us / 2));
+  EXPECT_FALSE(quotas.admit(0, "a", second_us / 2));
+}
+
 }  // namespace
 }  // namespace moldau::server

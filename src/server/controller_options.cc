@@ -60,6 +60,11 @@ controller::ControllerOptions controller_options(runtime::Environment& environme
   else
     options.leader_balance_interval_ms = 0;
   options.unclean_election_interval_ms = node.quorum.unclean_leader_election_interval_ms;
+  const auto number = [&config](std::string_view key) {
+    return static_cast<int32_t>(metadata::node_integer(config.given, key));
+  };
+  options.mutation_quota_window = {.samples = number("controller.quota.window.num"),
+                                   .sample_s = number("controller.quota.window.size.seconds")};
   options.config = {
       .node_id = node.node_id.value(), .fixed = &config.given, .serves_all_brokers = node.may_have_company()};
   options.random_uuid = [&environment] { return runtime::random_uuid(environment); };
@@ -84,14 +89,14 @@ task<result<metadata::MetadataRecords, std::string>> read_bootstrap_records(runt
 }
 
 metadata::MetadataRecords bootstrap_of_cluster() {
-  const auto levels = metadata::levels_of_new_cluster({.has_several_brokers = true});
+  const auto levels = metadata::levels_of_new_cluster({});
   MOLDAU_ASSERT_MSG(levels.has_value(), "the levels of a new cluster do not fit each other");
   return metadata::bootstrap_records(*levels);
 }
 
 replicas::StorageFormat first_format(const metadata::NodeConfig& config) {
   replicas::StorageFormat format;
-  // With all features of Kafka, other brokers of Moldau could not join.
+  // Whichever controller leads first begins the log with the same features.
   if (config.may_have_company()) format.bootstrap = bootstrap_of_cluster();
   if (config.is_controller && config.quorum.voters.size() > 1) {
     format.new_cluster_id = raft::cluster_id_of(static_voters(config));
@@ -107,23 +112,27 @@ protocol::ControllerRegistrationRequest controller_registration(runtime::Environ
   node.node_id = config.node_id.value();
   node.incarnation_id = runtime::random_uuid(environment);
   for (const metadata::ListenerEndpoint& listener : config.network.advertised_controller_listeners)
-    node.endpoints.push_back({.name = listener.name, .host = listener.host, .port = listener.port});
+    node.endpoints.push_back({.name = listener.name,
+                              .host = listener.host,
+                              .port = listener.port,
+                              .security_protocol = static_cast<int16_t>(listener.protocol)});
   return controller::controller_registration(node);
 }
 
 protocol::BrokerRegistrationRequest broker_registration(runtime::Environment& environment,
                                                         const replicas::Replicas& replicas,
                                                         const std::string& cluster_id,
-                                                        const std::vector<metadata::ListenerEndpoint>& advertised,
-                                                        bool is_in_cluster) {
+                                                        const std::vector<metadata::ListenerEndpoint>& advertised) {
   controller::LocalNode node;
   node.node_id = replicas.config.node_id.value();
   node.cluster_id = cluster_id;
   node.incarnation_id = runtime::random_uuid(environment);
   for (const metadata::ListenerEndpoint& endpoint : advertised)
-    node.endpoints.push_back({.name = endpoint.name, .host = endpoint.host, .port = endpoint.port});
+    node.endpoints.push_back({.name = endpoint.name,
+                              .host = endpoint.host,
+                              .port = endpoint.port,
+                              .security_protocol = static_cast<int16_t>(endpoint.protocol)});
   node.rack = replicas.config.rack;
-  node.is_in_cluster = is_in_cluster;
   for (const auto& directory : replicas.directories->directories())
     if (!directory->is_offline()) node.log_dirs.push_back(directory->id);
   return controller::broker_registration(node, replicas.directories->previous_broker_epoch());

@@ -21,7 +21,7 @@ namespace moldau::server {
 // wrote.
 [[nodiscard]] runtime::task<result<metadata::MetadataRecords, std::string>> read_bootstrap_records(
     runtime::FileSystem& files, const std::string& directory);
-// The same for a cluster that brokers of Moldau shall join: only features that they serve in full.
+// The same for a cluster whose nodes format their directories at their first start.
 [[nodiscard]] metadata::MetadataRecords bootstrap_of_cluster();
 // How a node formats its directories at its first start, if nobody has done it. A voter among several needs no word
 // from the others for that.
@@ -31,6 +31,6 @@ namespace moldau::server {
                                                                               const metadata::NodeConfig& config);
 [[nodiscard]] protocol::BrokerRegistrationRequest broker_registration(
     runtime::Environment& environment, const replicas::Replicas& replicas, const std::string& cluster_id,
-    const std::vector<metadata::ListenerEndpoint>& advertised, bool is_in_cluster);
+    const std::vector<metadata::ListenerEndpoint>& advertised);
 
 }  // namespace moldau::server

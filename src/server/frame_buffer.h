@@ -48,6 +48,8 @@ class FrameBuffer {
 
   FrameBuffer(MemoryBudget& budget, uint32_t max_frame_bytes);
 
+  void set_max_frame_bytes(uint32_t bytes) { max_frame_bytes_ = bytes; }
+
   // Returns the next complete frame, nothing if it is incomplete, or a fault if its size is invalid.
   [[nodiscard]] result<std::optional<Frame>, FrameFault> next();
 

@@ -2,14 +2,17 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
-#include "broker/broker_metrics.h"
+#include "broker/create_missing_topics.h"
 #include "broker/write_markers.h"
 #include "coordinators/coordinator_places.h"
 #include "metadata/cluster_features.h"
+#include "protocol/topic_name.h"
 #include "raft/format.h"
 #include "replicas/closing.h"
 #include "replicas/directory_set.h"
 #include "server/controller_options.h"
+#include "server/lockout.h"
+#include "server/node_principals.h"
 
 namespace moldau::server {
 
@@ -21,9 +24,11 @@ static constexpr int64_t features_retry_ms = 500;
 Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
     : environment_(environment),
       config_(std::move(config)),
-      replicas_(environment, config_),
+      security_(config_.node.network, [this] { return broker_.cluster_id; }),
+      replicas_(environment, config_, security_.to_brokers()),
       controller_(environment, [this](std::string_view level) { broker_.logger_level.set(level); }),
-      quorum_(environment, config_, replicas_, controller_, [this](const std::string& why) { end(why); }),
+      quorum_(environment, config_, replicas_, controller_, security_.to_controllers(),
+              [this](const std::string& why) { end(why); }),
       lifecycle_(replicas_, controller_),
       isr_updates_(replicas_, controller_),
       fetchers_(replicas_),
@@ -35,26 +40,38 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       after_power_cut_(replicas_, fetchers_),
       mover_(replicas_, {cleaner_, scrubber_, assignments_}),
       directory_failures_(replicas_, mover_, assignments_, lifecycle_, [this](const std::string& why) { end(why); }),
-      unserved_(replicas_),
       remote_verifier_(
           environment,
           [this](std::string_view id) { return coordinators::transaction_coordinator_address(replicas_, id); },
-          {.connect_timeout_ms = 3000, .request_timeout_ms = config_.node.network.request_timeout_ms}),
+          {.connect_timeout_ms = 3000,
+           .request_timeout_ms = config_.node.network.request_timeout_ms,
+           .security = security_.to_brokers()}),
       transactions_(replicas_, remote_verifier_,
                     {.new_producer_id = [this] { return broker_.producer_ids.next(); },
                      .write_markers =
                          [this](protocol::WriteTxnMarkersRequest request) {
                            return broker::write_markers(broker_, security::Authorized::as_node(), std::move(request));
                          }},
-                    {.connect_timeout_ms = 3000, .request_timeout_ms = config_.node.network.request_timeout_ms}),
-      groups_(replicas_, transactions_),
-      broker_(replicas_, mover_, controller_, groups_, transactions_) {
+                    {.connect_timeout_ms = 3000,
+                     .request_timeout_ms = config_.node.network.request_timeout_ms,
+                     .security = security_.to_brokers()}),
+      shares_(replicas_, [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); },
+              {.connect_timeout_ms = 3000,
+               .request_timeout_ms = config_.node.network.request_timeout_ms,
+               .security = security_.to_brokers()}),
+      share_readers_(replicas_, shares_),
+      delivery_queues_(replicas_),
+      groups_(replicas_, transactions_, shares_),
+      broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_) {
+  broker_.check_config = [this](metadata::ConfigMap effective) -> task<Outcome> {
+    co_return co_await security_.check(environment_, effective);
+  };
   set_obstacle("the node is starting");
   // The order in which they learn of a change: limits and cordoned directories before a log is placed, fetchers before
   // those who use a new leader's log, groups before those who work on the files of their partition.
   for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
-           this, &cordoned_directories_, &fetchers_, &broker_, &unserved_, &groups_, &transactions_, &assignments_,
-           &mover_, &cleaner_, &scrubber_})
+           this, &cordoned_directories_, &fetchers_, &broker_, &groups_, &transactions_, &shares_, &share_readers_,
+           &delivery_queues_, &assignments_, &mover_, &cleaner_, &scrubber_})
     replicas_.subscribe(*subscriber);
 }
 
@@ -71,6 +88,7 @@ task<Outcome> Node::start() {
   started_ = true;
   // Everything that can refuse the start comes before anything is written. The directories are then still as they were,
   // for another try or for Apache Kafka.
+  MOLDAU_CO_CHECK(co_await security_.load(environment_, config_.given));
   MOLDAU_CO_CHECK(bind());
   MOLDAU_CO_CHECK(co_await open_directories());
   replicas::DirectorySet& directories = *replicas_.directories;
@@ -80,6 +98,14 @@ task<Outcome> Node::start() {
       std::make_unique<replicas::ClockWatch>(environment_, replicas_.clock, directories.metadata_directory().path());
   co_await clock_watch_->start();
   make_sessions();
+  security_.watch(environment_);
+  {
+    // Other nodes ask before there is a leader whose metadata this node could show.
+    const metadata::MetadataImagePtr found = co_await quorum_.image();
+    co_await broker_.acls_changed(*found);
+    const auto nodes = co_await node_principals(environment_, config_.node.network, config_.given);
+    for (const std::string& problem : lockouts(config_.node, *found, nodes)) log_warning("{}", problem);
+  }
   serves_nodes_ = config_.node.is_controller;  // other voters ask for this one's vote
   if (config_.node.is_in_cluster()) set_obstacle("the node is waiting for the metadata quorum to elect a leader");
   MOLDAU_CO_CHECK(co_await quorum_.begin());
@@ -136,7 +162,7 @@ static void check_min_insync_replicas(const metadata::ConfigMap& given, const me
     return;
   log_warning(
       "{0}={1} in this node's configuration has no effect, because the cluster's value is {2}. To change that, run: "
-      "kafka-configs --bootstrap-server HOST:PORT --entity-type brokers --entity-default --alter --add-config {0}={1}",
+      "moldau cluster config --set {0}={1}",
       key, in_file->second, in_metadata->second);
 }
 
@@ -156,7 +182,7 @@ task<Outcome> Node::start_broker() {
   const int64_t last_epoch = registered == nullptr ? -1 : registered->epoch;
   set_obstacle("the node is registering with the controller");
   protocol::BrokerRegistrationRequest registration =
-      broker_registration(environment_, replicas_, broker_.cluster_id, broker_.advertised_listeners, is_in_cluster);
+      broker_registration(environment_, replicas_, broker_.cluster_id, broker_.advertised_listeners);
   const bool has_kept_records = is_in_cluster && co_await after_power_cut_.look(*found, registration.incarnation_id);
   if (registration.previous_broker_epoch < 0 && has_kept_records) registration.previous_broker_epoch = last_epoch;
   if (MOLDAU_MUTANT("kill-reported-as-clean-stop")) registration.previous_broker_epoch = last_epoch;
@@ -221,7 +247,7 @@ Outcome Node::bind() {
   MetricRegistry& metrics = replicas_.first_shard().metrics;
   acceptor_ = std::make_unique<Acceptor>(environment_, network.listeners, network, metrics);
   controller_acceptor_ = std::make_unique<Acceptor>(environment_, network.controller_listeners, network, metrics);
-  set_connection_limits(config_.given);
+  set_connection_limits(config_.given, {});
   // A connection that comes before `ready` is closed.
   const auto serve_if = [this](const std::atomic<bool>& ready) -> Acceptor::Serve {
     return [this, &ready](std::unique_ptr<runtime::Connection> connection, const std::string& listener_name) {
@@ -246,15 +272,21 @@ Outcome Node::bind() {
 
 task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
   const metadata::ConfigMap effective = replicas_.effective_config(image);
-  set_connection_limits(effective);
+  set_connection_limits(effective, image.client_quotas);
   replicas_.clock.set_bound_ms(metadata::node_integer(effective, "moldau.retention.clock.jump.max.ms"));
+  // Nobody waits for it: a certificate may be on a mount that hangs.
+  background_.spawn(security_.update(environment_, effective));
   return runtime::ready();
 }
 
-void Node::set_connection_limits(const metadata::ConfigMap& effective) {
-  acceptor_->set_limits(connection_limits(effective, config_.node.network.listeners, config_.node));
-  controller_acceptor_->set_limits(
-      connection_limits(effective, config_.node.network.controller_listeners, config_.node));
+void Node::set_connection_limits(const metadata::ConfigMap& effective, const quotas::ClientQuotas& quotas) {
+  const auto limits_of = [&](const Listeners& listeners) {
+    ConnectionLimits limits = connection_limits(effective, listeners, config_.node);
+    add_rates_of_addresses(limits, quotas);
+    return limits;
+  };
+  acceptor_->set_limits(limits_of(config_.node.network.listeners));
+  controller_acceptor_->set_limits(limits_of(config_.node.network.controller_listeners));
 }
 
 // Of the shards' longest silent clients one goes; the first shard that has one gives it.
@@ -289,19 +321,27 @@ void Node::make_sessions() {
   // A listener that brokers share with clients has nothing to reserve.
   const std::string reserved = network.listeners.size() > 1 ? network.inter_broker_listener_name : std::string();
   for (const auto& shard : broker_.shards)
-    sessions_.push_back(std::make_unique<ShardSessions>(broker_, *shard, limits, memory_of_shard, reserved));
+    sessions_.push_back(std::make_unique<ShardSessions>(broker_, *shard, security_, limits, memory_of_shard, reserved));
   acceptor_->on_excess([this] { background_.spawn(close_a_clients_connection()); });
 }
 
 std::vector<std::string> Node::problems() const {
-  std::vector<std::string> all = unserved_.problems();
+  std::vector<std::string> all;
   const int64_t heard_us = replicas_.current_since_us;
   const int64_t session_us = int64_t{config_.node.quorum.broker_session_timeout_ms} * 1000;
   if (is_ready_ && replicas_.first_shard().shard.read_clock_us() - heard_us > session_us)
     all.push_back(
         "this node hears no active controller: start controllers until a majority runs, and check the network");
+  for (std::string& problem : security_.problems(environment_.wall_clock_ms())) all.push_back(std::move(problem));
   return all;
 }
+
+static void visit_next(const std::vector<runtime::Shard*>& shards, size_t next, std::function<void()> tell) {
+  if (next == shards.size()) return tell();
+  shards[next]->post([&shards, next, tell = std::move(tell)] { visit_next(shards, next + 1, tell); });
+}
+
+void Node::visit_shards(std::function<void()> tell) const { visit_next(environment_.shards(), 0, std::move(tell)); }
 
 // --- metrics ---
 
@@ -311,24 +351,28 @@ std::vector<MetricFamily> Node::counted() const {
   return all;
 }
 
-void Node::measure(std::function<void(std::vector<MetricFamily>)> tell) {
+void Node::measure(Tell tell) {
   replicas_.first_shard().shard.post([this, tell = std::move(tell)]() mutable {
     if (is_ready_)
       background_.spawn(measure_and_tell(std::move(tell)));
     else
-      tell({});
+      tell(std::nullopt);
   });
 }
 
-task<void> Node::measure_and_tell(std::function<void(std::vector<MetricFamily>)> tell) {
-  std::vector<MetricFamily> all = co_await broker::describe_broker(broker_);
-  const auto add = [&all](std::vector<MetricFamily> families) {
+task<void> Node::measure_and_tell(Tell tell) {
+  Measured measured{.broker = co_await broker::measure_broker(broker_), .others = {}};
+  const auto add = [&all = measured.others](std::vector<MetricFamily> families) {
     all.insert(all.end(), std::make_move_iterator(families.begin()), std::make_move_iterator(families.end()));
   };
+  add(broker_.telemetry.collect(replicas_.first_shard().shard.now_ms()));
   add(co_await cleaner_.describe());
   add(co_await scrubber_.describe());
   add(co_await mover_.describe());
-  tell(std::move(all));
+  add(co_await share_readers_.describe());
+  add(co_await delivery_queues_.describe());
+  add({security_.describe()});
+  tell(std::move(measured));
 }
 
 // --- stop ---
@@ -337,6 +381,7 @@ task<void> Node::stop() {
   if (!started_) co_return;
   is_ready_ = false;
   set_obstacle("the node is stopping");
+  co_await security_.stop();
   co_await directory_failures_.stop();
   co_await mover_.stop();
   co_await assignments_.stop();
@@ -354,6 +399,10 @@ task<void> Node::stop() {
   serves_nodes_ = false;
   if (acceptor_) acceptor_->close();
   if (controller_acceptor_) controller_acceptor_->close();
+  // Whoever stores the state of share groups must not wait for a coordinator that is gone.
+  co_await shares_.stop();
+  co_await share_readers_.stop();
+  co_await delivery_queues_.stop();
   // Groups first: requests that wait for a rebalance end with them.
   co_await groups_.stop();
   co_await transactions_.stop();
@@ -366,8 +415,8 @@ task<void> Node::stop() {
   if (!replicas_.directories) co_return;
   // A start that failed before it had read the logs says nothing of how they are: the next one looks.
   const bool says_how_they_are = logs_are_open_ || MOLDAU_MUTANT("clean-stop-after-failed-start");
+  co_await quorum_.stop();  // first: changes of the metadata open and remove partitions
   if (says_how_they_are) co_await replicas::close_logs(replicas_);
-  co_await quorum_.stop();
   if (!says_how_they_are) co_return;
   if (!replicas_.directories->metadata_directory().files->is_offline()) co_await clock_watch_->write();
   co_await replicas_.directories->mark_clean_shutdown(replicas_.broker_epoch);

@@ -7,13 +7,18 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/metrics.h"
 #include "broker/broker.h"
+#include "broker/broker_facts.h"
+#include "coordinators/delivery_queues.h"
 #include "coordinators/group_coordinators.h"
 #include "coordinators/remote_verifier.h"
+#include "coordinators/share_coordinators.h"
+#include "coordinators/share_readers.h"
 #include "coordinators/transaction_coordinators.h"
 #include "quorum/controller_channel.h"
 #include "replicas/after_power_cut.h"
@@ -32,8 +37,8 @@
 #include "runtime/network.h"
 #include "server/acceptor.h"
 #include "server/node_quorum.h"
+#include "server/node_security.h"
 #include "server/shard_sessions.h"
-#include "server/unserved_partitions.h"
 
 namespace moldau::server {
 
@@ -66,11 +71,19 @@ class Node final : private replicas::Subscriber {
   // The bound addresses of the broker's listeners, in the order of `listeners`.
   [[nodiscard]] std::vector<runtime::Address> addresses() const { return acceptor_->addresses(); }
 
+  // Calls `tell` once every shard has had a turn: none hangs. From any thread.
+  void visit_shards(std::function<void()> tell) const;
+
   // Metrics that are counted as things happen. From any thread.
   [[nodiscard]] std::vector<MetricFamily> counted() const;
   // Measures the other metrics, such as sizes, offsets and lags, on the shards. From any thread. `tell` is called on
-  // shard 0, with an empty list if the node is not serving.
-  void measure(std::function<void(std::vector<MetricFamily>)> tell);
+  // shard 0, with null if the node is not serving.
+  struct Measured {
+    broker::BrokerFacts broker;  // for broker::broker_metrics, which may take long
+    std::vector<MetricFamily> others;
+  };
+  using Tell = std::move_only_function<void(std::optional<Measured>)>;
+  void measure(Tell tell);
 
  private:
   [[nodiscard]] runtime::task<result<void, std::string>> open_directories();
@@ -81,14 +94,15 @@ class Node final : private replicas::Subscriber {
   void set_obstacle(std::string text) { obstacle_.store(std::make_shared<const std::string>(std::move(text))); }
   [[nodiscard]] result<void, std::string> bind();
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  void set_connection_limits(const metadata::ConfigMap& effective);
+  void set_connection_limits(const metadata::ConfigMap& effective, const quotas::ClientQuotas& quotas);
   void make_sessions();
   void end(const std::string& why);
   [[nodiscard]] runtime::task<void> close_a_clients_connection();
-  [[nodiscard]] runtime::task<void> measure_and_tell(std::function<void(std::vector<MetricFamily>)> tell);
+  [[nodiscard]] runtime::task<void> measure_and_tell(Tell tell);
 
   runtime::Environment& environment_;
   metadata::LoadedConfig config_;
+  NodeSecurity security_;
   replicas::Replicas replicas_;
   quorum::ControllerChannel controller_;
   NodeQuorum quorum_;
@@ -105,9 +119,11 @@ class Node final : private replicas::Subscriber {
   replicas::DirectoryFailures directory_failures_;
   std::unique_ptr<replicas::ClockWatch> clock_watch_;
   std::unique_ptr<replicas::Maintenance> maintenance_;
-  UnservedPartitions unserved_;
   coordinators::RemoteVerifier remote_verifier_;
   coordinators::TransactionCoordinators transactions_;
+  coordinators::ShareCoordinators shares_;
+  coordinators::ShareReaders share_readers_;
+  coordinators::DeliveryQueues delivery_queues_;
   coordinators::GroupCoordinators groups_;
   broker::Broker broker_;
   std::vector<std::unique_ptr<ShardSessions>> sessions_;

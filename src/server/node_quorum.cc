@@ -56,11 +56,12 @@ struct Found {
   bool may_pass = true;
 };
 
-task<Found> ask_for_cluster(runtime::Environment& environment, const raft::Server& server, int64_t timeout_ms) {
+task<Found> ask_for_cluster(runtime::Environment& environment, const raft::Server& server, int64_t timeout_ms,
+                            client::SecurityPtr security) {
   runtime::Scope reader;
-  const auto connection =
-      co_await client::BrokerConnection::open(environment, reader, {server.host, server.port},
-                                              {.connect_timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms});
+  const auto connection = co_await client::BrokerConnection::open(
+      environment, reader, {server.host, server.port},
+      {.connect_timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms, .security = std::move(security)});
   Found found;
   if (connection) {
     protocol::DescribeClusterRequest request;
@@ -94,7 +95,8 @@ task<result<std::string, std::string>> NodeQuorum::find_cluster() {
   while (true) {
     std::string problem;
     for (const raft::Server& server : servers) {
-      const Found found = co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms);
+      const Found found =
+          co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
       if (!found.cluster_id.empty()) co_return found.cluster_id;
       problem = found.problem;
       if (!found.may_pass) co_return fail("controller.quorum.bootstrap.servers: " + problem);
@@ -117,7 +119,8 @@ task<result<std::string, std::string>> NodeQuorum::find_cluster() {
 
 task<std::string> NodeQuorum::ask_voters_for_cluster() {
   for (const raft::Server& server : controllers_of(config_.node)) {
-    const Found found = co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms);
+    const Found found =
+        co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
     if (!found.cluster_id.empty()) co_return found.cluster_id;
   }
   co_return std::string();
@@ -174,7 +177,7 @@ task<Done> NodeQuorum::open_controller(const std::string& cluster_id) {
   const replicas::LogDir& directory = replicas_.directories->metadata_directory();
   const metadata::QuorumConfig& config = config_.node.quorum;
   raft::QuorumOptions options = quorum_options(environment_, config_.node, directory.id);
-  options.elections.is_blank = co_await state_->log().is_blank();
+  options.elections.is_blank = co_await state_->log().has_mark(raft::blank_log_file_name);
   MOLDAU_CO_TRY(raft::Quorum opened,
                 raft::Quorum::open(std::move(options), state_->history(), state_->saved_quorum_state()));
   quorum_ = std::make_unique<raft::Quorum>(std::move(opened));
@@ -200,6 +203,7 @@ task<Done> NodeQuorum::open_controller(const std::string& cluster_id) {
           .fetch_timeout_ms = config.fetch_timeout_ms,
           .request_timeout_ms = config.request_timeout_ms,
           .retry_backoff_ms = std::max(config.retry_backoff_ms, 1),
+          .security = to_controllers_,
           .joins = config.auto_join_enable,
           .servers = controllers_of(config_.node),
           .on_current = [this](int64_t heard_ms) { replicas_.current_since_us = heard_ms * 1000; }});
@@ -231,6 +235,7 @@ void NodeQuorum::open_replica(const std::string& cluster_id) {
                       .cluster_id = cluster_id,
                       .bootstrap = voter_ != nullptr ? voter_->servers() : controllers_of(config_.node)};
   if (!config.controller_listener_names.empty()) options.controller_listener = config.controller_listener_names.front();
+  options.security = to_controllers_;
   options.fetch_timeout_ms = config.fetch_timeout_ms;
   options.retry_backoff_ms = std::max(config.retry_backoff_ms, 1);
   options.on_current = [this](int64_t asked_us) { replicas_.current_since_us = asked_us; };
@@ -243,7 +248,8 @@ void NodeQuorum::open_replica(const std::string& cluster_id) {
       environment_,
       quorum::RemoteControllerOptions{.node_id = config_.node.node_id.value(),
                                       .request_timeout_ms = config.broker_session_timeout_ms / 2,
-                                      .retry_timeout_ms = config_.node.network.request_timeout_ms},
+                                      .retry_timeout_ms = config_.node.network.request_timeout_ms,
+                                      .security = to_controllers_},
       [this] { return leader(); });
   channel_.connect(*remote_);
 }
@@ -264,7 +270,10 @@ task<Done> NodeQuorum::begin() {
 
 task<Done> NodeQuorum::begin_here() {
   MOLDAU_CO_CHECK(co_await state_->begin());
-  if (voter_ != nullptr) MOLDAU_CO_CHECK(co_await voter_->begin());
+  if (voter_ != nullptr) {
+    MOLDAU_CO_CHECK(co_await take_over_if_asked());
+    MOLDAU_CO_CHECK(co_await voter_->begin());
+  }
   if (replica_ != nullptr) {
     replica_->follow();
     MOLDAU_CO_CHECK(co_await catch_up());
@@ -279,6 +288,38 @@ task<Done> NodeQuorum::begin_here() {
       return runtime::ready();
     });
   co_return Done{};
+}
+
+// `moldau storage take-over` has left a mark.
+task<Done> NodeQuorum::take_over_if_asked() {
+  if (!co_await state_->log().has_mark(raft::sole_voter_file_name)) co_return Done{};
+  if (quorum_->kraft_version() == 0)
+    co_return fail(
+        fmt::format("this node was asked to take over the metadata quorum, but the voters stand in "
+                    "controller.quorum.voters. Remove {}/{}, and start the lost controllers with empty disks",
+                    log_options().directory, raft::sole_voter_file_name));
+  if (!quorum_->is_only_voter()) {
+    const std::vector<std::string>& listeners = config_.node.quorum.controller_listener_names;
+    const std::vector<raft::Server> others =
+        raft::with_voters({}, quorum_->voters(), quorum_->node_id(), listeners.empty() ? "" : listeners.front());
+    std::vector<raft::Server> alive;
+    for (const raft::Server& server : others)
+      if (!(co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_))
+               .cluster_id.empty())
+        alive.push_back(server);
+    if (2 * (alive.size() + 1) > quorum_->voters().size())
+      co_return fail(
+          fmt::format("this node was asked to take over the metadata quorum, but a majority of its voters runs: {} "
+                      "answer. If they are to stay, run moldau storage take-over --cancel; otherwise stop them first",
+                      names_of(alive)));
+    const Offset end = state_->history().end();
+    const Bytes voters = quorum_->take_over(runtime::Shard::current().now_ms(), environment_.wall_clock_ms());
+    const auto appended = co_await state_->append(voters, quorum_->epoch(), true);
+    if (!appended) co_return fail(appended.error().message);
+    log_warning(
+        "this node takes over the metadata quorum, as asked. What other controllers had behind offset {} is lost", end);
+  }
+  co_return co_await state_->log().remove_mark(raft::sole_voter_file_name);
 }
 
 task<Done> NodeQuorum::catch_up() {

@@ -23,11 +23,13 @@ class NodeQuorum {
  public:
   // `end_node` is called with the reason, a sentence, if the node cannot continue.
   NodeQuorum(runtime::Environment& environment, const metadata::LoadedConfig& config, replicas::Replicas& replicas,
-             quorum::ControllerChannel& channel, std::function<void(const std::string&)> end_node)
+             quorum::ControllerChannel& channel, client::SecurityPtr to_controllers,
+             std::function<void(const std::string&)> end_node)
       : environment_(environment),
         config_(config),
         replicas_(replicas),
         channel_(channel),
+        to_controllers_(std::move(to_controllers)),
         end_node_(std::move(end_node)) {}
 
   // Asks the controllers for the id of their cluster; for a node that is only a broker. Waits for them up to
@@ -61,6 +63,7 @@ class NodeQuorum {
   [[nodiscard]] Done check_only_log() const;
   void open_replica(const std::string& cluster_id);
   [[nodiscard]] runtime::task<Done> begin_here();
+  [[nodiscard]] runtime::task<Done> take_over_if_asked();
   [[nodiscard]] runtime::task<Done> catch_up();
   [[nodiscard]] runtime::task<void> stop_here();
   [[nodiscard]] int64_t registration_deadline_us() const;
@@ -72,6 +75,7 @@ class NodeQuorum {
   const metadata::LoadedConfig& config_;
   replicas::Replicas& replicas_;
   quorum::ControllerChannel& channel_;
+  client::SecurityPtr to_controllers_;
   std::function<void(const std::string&)> end_node_;
   // All on the quorum's shard.
   std::unique_ptr<quorum::MetadataState> state_;

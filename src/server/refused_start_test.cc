@@ -140,6 +140,19 @@ std::vector<Refusal> refusals() {
                    co_await replace(files, "/data/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint",
                                     bootstrap_with("share.version", 98));
                  }});
+  const std::string plain_login =
+      "sasl.jaas.config=x.PlainLoginModule required username=\"a\" password=\"a\" user_a=\"a\";";
+  all.push_back({.name = "brokers_cannot_log_in",
+                 .says = "sasl.mechanism.inter.broker.protocol: ",
+                 .overrides = {"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+                               "sasl.enabled.mechanisms=SCRAM-SHA-512", "sasl.mechanism.inter.broker.protocol=PLAIN",
+                               "listener.name.plaintext.plain." + plain_login}});
+  all.push_back({.name = "controllers_cannot_log_in",
+                 .says = "sasl.mechanism.controller.protocol: ",
+                 .overrides = {"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+                               "sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.controller.protocol=SCRAM-SHA-512",
+                               "listener.name.controller.plain." + plain_login,
+                               "listener.name.controller.scram-sha-512." + plain_login}});
   return all;
 }
 

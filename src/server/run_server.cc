@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "base/log.h"
+#include "raft/format.h"
 #include "runtime/real/environment.h"
 #include "runtime/signal.h"
 
@@ -54,10 +55,12 @@ task<void> serve(runtime::Environment& environment, metadata::LoadedConfig confi
 Outcome run_server(metadata::LoadedConfig config, RunOptions options) {
   StopRequest stop;
   Outcome outcome;
-  const auto environment = runtime::make_real_environment({.shards = options.shards, .on_signal = [&stop](int signal) {
-                                                             log_info("received SIG{}", sigabbrev_np(signal));
-                                                             stop.ask();
-                                                           }});
+  const auto on_signal = [&stop](int signal) {
+    log_info("received SIG{}", sigabbrev_np(signal));
+    stop.ask();
+  };
+  const auto environment = runtime::make_real_environment(
+      {.shards = options.shards, .on_signal = on_signal, .is_private = raft::may_hold_secrets});
   environment->run([&] { return serve(*environment, std::move(config), options, stop, outcome); });
   return outcome;
 }

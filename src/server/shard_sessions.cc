@@ -20,10 +20,11 @@ static SessionCounters make_counters(MetricRegistry& metrics) {
               &metrics.gauge("moldau_request_memory_bytes", "Memory held by requests that are being read or served.")};
 }
 
-ShardSessions::ShardSessions(broker::Broker& broker, broker::ApiShard& shard, const SessionLimits& limits,
-                             size_t request_memory_bytes, std::string reserved_listener)
+ShardSessions::ShardSessions(broker::Broker& broker, broker::ApiShard& shard, const NodeSecurity& security,
+                             const SessionLimits& limits, size_t request_memory_bytes, std::string reserved_listener)
     : broker_(broker),
       shard_(shard),
+      security_(security),
       limits_(limits),
       reserved_listener_(std::move(reserved_listener)),
       budget_(request_memory_bytes),
@@ -36,8 +37,9 @@ void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::
     return;
   }
   MemoryBudget& budget = listener_name == reserved_listener_ ? reserved_ : budget_;
+  const ListenerSecurity& security = security_.of(listener_name);
   auto session = std::make_unique<ClientSession>(broker_, shard_, std::move(connection), std::move(listener_name),
-                                                 budget, limits_, counters_);
+                                                 security, budget, limits_, counters_);
   const uint64_t number = next_number_++;
   open_.emplace(number, session.get());
   sessions_.spawn(run(std::move(session), number));

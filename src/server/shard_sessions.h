@@ -16,8 +16,8 @@ class ShardSessions {
  public:
   // `reserved_listener`: the listener for brokers. Its requests have their own memory, which other clients cannot
   // exhaust.
-  ShardSessions(broker::Broker& broker, broker::ApiShard& shard, const SessionLimits& limits,
-                size_t request_memory_bytes, std::string reserved_listener);
+  ShardSessions(broker::Broker& broker, broker::ApiShard& shard, const NodeSecurity& security,
+                const SessionLimits& limits, size_t request_memory_bytes, std::string reserved_listener);
 
   // Serves a connection that was accepted on `listener_name`.
   void serve(std::unique_ptr<runtime::Connection> connection, std::string listener_name);
@@ -33,6 +33,7 @@ class ShardSessions {
 
   broker::Broker& broker_;
   broker::ApiShard& shard_;
+  const NodeSecurity& security_;
   SessionLimits limits_;
   std::string reserved_listener_;
   MemoryBudget budget_;

@@ -5,6 +5,10 @@
 
 #include "client/connection.h"
 #include "client/topics.h"
+#include "protocol/messages/create_topics_request.h"
+#include "protocol/messages/default_principal_data.h"
+#include "protocol/messages/envelope_request.h"
+#include "protocol/messages/envelope_response.h"
 #include "protocol/messages/vote_request.h"
 #include "protocol/messages/vote_response.h"
 #include "protocol/topic_name.h"
@@ -86,25 +90,32 @@ TEST(Voters, any_of_three_may_be_killed) {
 // The topic has a leader again soon after the node that led it, and perhaps the quorum, was killed. The node itself is
 // back without waiting for its old session to end.
 TEST(Voters, a_killed_process_is_missed_at_once) {
-  TestCluster cluster = three();
-  cluster.world.wire().faults.off = 0;
-  ASSERT_TRUE(cluster.run_until_ready());
-  cluster.run_client([&](Cluster& client) -> task<void> { co_await create(client, "t"); });
-  cluster.world.run_for(TestCluster::second_us);
-  for (int id = 1; id <= 3; ++id) {
-    SCOPED_TRACE(id);
-    cluster.kill(id);
-    const int64_t killed_us = cluster.world.now_us();
-    cluster.run_client([&](Cluster& client) -> task<void> {
-      while (!co_await has_leaders_other_than(client, id)) co_await runtime::sleep_ms(10);
-    });
-    EXPECT_LT(cluster.world.now_us() - killed_us, 2 * TestCluster::second_us);
-    const int64_t started_us = cluster.world.now_us();
-    cluster.start(id);
+  std::vector<int64_t> without_leader_us;
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    TestCluster cluster = three(seed);
+    cluster.world.wire().faults.off = 0;
     ASSERT_TRUE(cluster.run_until_ready());
-    EXPECT_LT(cluster.world.now_us() - started_us, 2 * TestCluster::second_us);
+    cluster.run_client([&](Cluster& client) -> task<void> { co_await create(client, "t"); });
     cluster.world.run_for(TestCluster::second_us);
+    for (int id = 1; id <= 3; ++id) {
+      SCOPED_TRACE(id);
+      cluster.kill(id);
+      const int64_t killed_us = cluster.world.now_us();
+      cluster.run_client([&](Cluster& client) -> task<void> {
+        while (!co_await has_leaders_other_than(client, id)) co_await runtime::sleep_ms(10);
+      });
+      without_leader_us.push_back(cluster.world.now_us() - killed_us);
+      const int64_t started_us = cluster.world.now_us();
+      cluster.start(id);
+      ASSERT_TRUE(cluster.run_until_ready());
+      EXPECT_LT(cluster.world.now_us() - started_us, 2 * TestCluster::second_us);
+      cluster.world.run_for(TestCluster::second_us);
+    }
   }
+  // Two candidates at once take another round, after a pause that each chooses by chance.
+  std::ranges::sort(without_leader_us);
+  EXPECT_LT(without_leader_us[without_leader_us.size() / 2], 3 * TestCluster::second_us / 2);
+  EXPECT_LT(without_leader_us.back(), 4 * TestCluster::second_us);
 }
 
 TEST(Voters, all_may_lose_power_at_once) {
@@ -180,6 +191,47 @@ task<void> ask_for_vote(runtime::Environment& environment, Candidate& candidate)
     co_await reader.join();
     co_await runtime::sleep_ms(10);
   }
+}
+
+// An answer in the envelope would go on to the client, which cannot ask a controller by itself.
+task<void> forward_to_each(runtime::Environment& environment, std::vector<protocol::ErrorCode>& answers) {
+  protocol::CreateTopicsRequest creation;
+  creation.topics.push_back({.name = "t", .num_partitions = 1, .replication_factor = 1});
+  protocol::Writer frame;
+  constexpr int16_t version = 7;
+  frame.int16(static_cast<int16_t>(protocol::ApiKey::create_topics));
+  frame.int16(version);
+  frame.int32(1);
+  frame.nullable_string(std::string("client"), false, true);
+  frame.unsigned_varint(0);
+  protocol::encode(frame, creation, version);
+  protocol::EnvelopeRequest envelope;
+  envelope.request_data = frame.take();
+  protocol::Writer principal;
+  principal.int16(0);
+  protocol::encode(principal, protocol::DefaultPrincipalData{"User", "alice", false, {}}, 0);
+  envelope.request_principal = principal.take();
+  envelope.client_host_address = Bytes{std::byte{10}, std::byte{0}, std::byte{1}, std::byte{7}};
+  for (int id = 1; id <= 3; ++id) {
+    runtime::Scope reader;
+    const auto connection =
+        co_await client::BrokerConnection::open(environment, reader, {fmt::format("10.0.0.{}", id), 9093}, {});
+    const auto answer = co_await (*connection)->call<protocol::EnvelopeResponse>(envelope);
+    answers.push_back(answer->message.error_code);
+    (*connection)->close();
+    co_await reader.join();
+  }
+}
+
+TEST(Voters, only_the_active_controller_answers_what_brokers_forward) {
+  using enum protocol::ErrorCode;
+  TestCluster cluster = three();
+  ASSERT_TRUE(cluster.run_until_ready());
+  std::vector<protocol::ErrorCode> answers;
+  cluster.world.boot(cluster.world.add_node("10.0.8.1"),
+                     [&](runtime::Environment& environment) { return forward_to_each(environment, answers); });
+  ASSERT_TRUE(cluster.world.run_until([&] { return answers.size() == 3; }, 10 * TestCluster::second_us));
+  EXPECT_THAT(answers, testing::UnorderedElementsAre(none, not_controller, not_controller));
 }
 
 TEST(Voters, a_vote_survives_a_kill) {

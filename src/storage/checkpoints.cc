@@ -103,6 +103,26 @@ result<LeaderEpochs, Malformed> decode_leader_epochs(ByteView text) {
   return epochs;
 }
 
+Bytes encode_delivery_progress(const DeliveryProgress& progress) {
+  return to_bytes(
+      fmt::format("0\n1\n{} {} {}\n", progress.waiting_from.value(), progress.seen_to.value(), progress.epoch.value()));
+}
+
+result<DeliveryProgress, Malformed> decode_delivery_progress(ByteView text) {
+  std::optional<DeliveryProgress> progress;
+  MOLDAU_CHECK(decode_entries(text, [&progress](const std::vector<std::string_view>& parts) {
+    if (parts.size() != 3) return false;
+    const auto waiting_from = parse_number<int64_t>(parts[0]);
+    const auto seen_to = parse_number<int64_t>(parts[1]);
+    const auto epoch = parse_number<int32_t>(parts[2]);
+    if (!waiting_from || !seen_to || !epoch || *waiting_from < 0 || *seen_to < *waiting_from) return false;
+    progress = {Offset(*waiting_from), Offset(*seen_to), LeaderEpoch(*epoch)};
+    return true;
+  }));
+  if (!progress) return fail(Malformed("it has no entry"));
+  return *progress;
+}
+
 Bytes encode_partition_metadata(Uuid topic_id) { return to_bytes(fmt::format("version: 0\ntopic_id: {}", topic_id)); }
 
 result<Uuid, Malformed> decode_partition_metadata(ByteView text) {

@@ -1,6 +1,7 @@
 #include "storage/leader_check.h"
 
 #include "base/assert.h"
+#include "protocol/delivery_marks.h"
 
 namespace moldau::storage {
 
@@ -28,7 +29,15 @@ LeaderCheck::LeaderCheck(MutableByteView batch, const LeaderAppend& append, cons
       settings_(settings_of(config)),
       first_offset_(first_offset),
       epoch_(append.leader_epoch),
-      clock_ms_(clock_ms) {}
+      clock_ms_(clock_ms),
+      delivery_marks_(
+          config.has_delivery_times && batch.size() >= protocol::record_batch_header_bytes
+              ? static_cast<int16_t>(protocol::read_batch_header(batch).attributes & protocol::delivery_marks)
+              : int16_t{0}) {
+  // The copy of a record that has waited is a little larger than the record.
+  if (origin_ == AppendOrigin::coordinator && (delivery_marks_ & protocol::delivered_bit) != 0)
+    settings_.max_decompressed_message_bytes = INT32_MAX;
+}
 
 std::optional<LeaderCheck::Verdict> LeaderCheck::check_if_small() const {
   return protocol::validate_small_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_);
@@ -39,12 +48,14 @@ LeaderCheck::Verdict LeaderCheck::check() const {
 }
 
 void LeaderCheck::take(protocol::ValidatedBatch valid, PreparedAppend& prepared) const {
-  prepared.bytes = batch_;
+  MutableByteView bytes = batch_;
   if (valid.rewritten) {
     prepared.rewritten = std::move(*valid.rewritten);
-    prepared.bytes = prepared.rewritten;
+    bytes = prepared.rewritten;
   }
-  prepared.single = valid.header;
+  if (delivery_marks_ != 0) protocol::patch_delivery_marks(bytes, delivery_marks_);
+  prepared.bytes = bytes;
+  prepared.single = protocol::read_batch_header(bytes);
   prepared.batches = std::span(&prepared.single, 1);
   prepared.first_offset = prepared.single.base_offset;
   prepared.last_offset = prepared.single.last_offset();

@@ -116,6 +116,9 @@ class Log {
   runtime::task<log_result<bool>> delete_records_before(Offset offset);
   // Deletes old segments by log start, size and time; gives how many. Their files go after file.delete.delay.ms.
   runtime::task<log_result<int>> delete_old_segments();
+  // With delivery times, retention deletes only records below `offset`: no older one waits for its time. Before the
+  // first call, it deletes none.
+  void release_before(Offset offset) { released_before_ = offset; }
   // Removes the files whose delay is over. To be called now and then, and before close().
   runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
 
@@ -304,6 +307,7 @@ class Log {
   // log_retention.cc
   runtime::task<log_result<>> advance_log_start(const Held& held, Offset to);
   [[nodiscard]] bool may_be_deleted(SegmentMap::const_iterator at) const;
+  [[nodiscard]] bool may_expire(SegmentMap::const_iterator at) const;
   runtime::task<log_result<int>> delete_prefix(const Held& held, size_t count);
   runtime::task<log_result<int>> delete_old_segments(const Held& held);
   runtime::task<log_result<int>> delete_below_log_start(const Held& held);
@@ -327,6 +331,7 @@ class Log {
   Place end_;
   Place high_watermark_;
   std::optional<Offset> first_unstable_;
+  Offset released_before_{0};
   Place unstable_place_;                   // where first_unstable_ is, once a reader asked
   uint64_t truncations_ = 0;               // counted for a flush or commit that runs meanwhile
   uint64_t swaps_ = 0;                     // of compaction, counted for a read that runs meanwhile

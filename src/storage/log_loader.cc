@@ -106,7 +106,10 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
     MOLDAU_CO_CHECK(co_await rebuild_producers(end));
   else if (log_.producers.is_far_from_snapshot())
     co_await log_.producers.write_passing_snapshot(held_);
-  log_.producers.expire(log_.options.expiry_now_ms());
+  // A producer whose answer was lost with the last process may send its batch again.
+  const int64_t now_ms = log_.options.expiry_now_ms();
+  log_.producers.seen_since(log_.active().base_offset(), now_ms);
+  log_.producers.expire(now_ms);
   co_return log_result<>{};
 }
 

@@ -39,7 +39,7 @@ class LogLoader {
   enum class Recovered : uint8_t { whole, cut, overflown };
   // From `from` on, a place where a batch begins; the producers of what lies below their end offset are known.
   runtime::task<log_result<Recovered>> recover(SegmentPtr segment, uint32_t from_position = 0);
-  [[nodiscard]] bool lacks_its_end(const Segment& segment, Offset next) const;
+  runtime::task<log_result<>> drop_empty_segments_behind_gap();
   // log_kill.cc: the process was killed and the machine ran on. Reads the end of the last segment alone.
   runtime::task<log_result<>> recover_killed();
   runtime::task<log_result<Recovered>> recover_end(SegmentPtr last);

@@ -72,6 +72,37 @@ TEST(LogProducers, a_producer_whose_records_were_all_deleted_is_known_after_a_st
   EXPECT_TRUE(repeat->is_duplicate);
 }
 
+// Whoever copies old records keeps their timestamps, and is as alive as anybody.
+TEST(LogProducers, a_repeat_is_recognized_however_old_its_records_are) {
+  LogWorld world;
+  world.environment.clock_ms = time_ms + 2 * world.producers.producer_id_expiration_ms;
+  world.open();
+  const auto expect_repeat = [&world](const char* when) {
+    const auto repeat = append(world, batch_of_producer(1, 0));
+    ASSERT_TRUE(repeat) << repeat.error().message;
+    EXPECT_TRUE(repeat->is_duplicate) << when;
+  };
+  ASSERT_TRUE(append(world, batch_of_producer(1, 0)));
+  world.log->expire_producers();
+  expect_repeat("after the search for silent producers");
+  reopen_after(world, true, Offset(0), Offset(0));
+  expect_repeat("after a kill");
+  ASSERT_TRUE(now(world.log->roll()));
+  reopen_after(world, true, Offset(0), Offset(0));
+  expect_repeat("after a kill, from a segment before the last");
+  ASSERT_TRUE(now(world.log->flush()));
+  ASSERT_TRUE(now(world.log->close()));
+  world.reopen(true, Offset(1), Offset(0), Offset(1));
+  expect_repeat("after a clean stop");
+  ASSERT_TRUE(append(world, batch_of(1)));
+  ASSERT_TRUE(now(world.log->truncate_to(Offset(1))));
+  world.log->expire_producers();
+  expect_repeat("after a truncation");
+  world.environment.clock_ms += world.producers.producer_id_expiration_ms;
+  world.log->expire_producers();
+  EXPECT_EQ(world.log->producers().find(producer), nullptr) << "it has been silent for long";
+}
+
 // The newest snapshot stands behind the end, as no kill leaves it: everything is read, from the right one on.
 TEST(LogProducers, a_snapshot_behind_the_end_does_not_hide_the_others) {
   LogWorld world;

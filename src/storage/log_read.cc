@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "runtime/shard.h"
 #include "storage/log.h"
 
 namespace moldau::storage {
@@ -50,6 +51,7 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
     if (swaps_ != swaps) continue;
     if (!read) co_return fail(std::move(read.error()));
     if (*read) co_return std::move(**read);
+    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();  // to the task that changes the files
   }
 }
 
@@ -125,9 +127,10 @@ task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchPlace batch, uint
     info.size_bytes = std::min(info.size_bytes, trust.sound_end(position, segment->size_bytes()) - position);
   }
   MOLDAU_CO_TRY(info.file, co_await segment->log_file());
-  if (request.isolation == ReadIsolation::committed)
-    MOLDAU_CO_CHECK(co_await collect_aborted(request.from, segment, info));
-  co_return true;
+  if (request.isolation != ReadIsolation::committed) co_return true;
+  MOLDAU_CO_CHECK(co_await collect_aborted(request.from, segment, info));
+  // A transaction index that has just been renamed looks like one that never existed: nothing was aborted.
+  co_return !is_gone(segment) || MOLDAU_MUTANT("retention-shows-aborted-records");
 }
 
 task<log_result<>> Log::collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info) {

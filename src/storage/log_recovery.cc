@@ -19,7 +19,7 @@ task<log_result<>> LogLoader::recover_unflushed() {
   while (true) {
     report_.segments_recovered = 0;
     MOLDAU_CO_TRY(const SegmentPtr overflown, co_await recover_until_overflow());
-    if (overflown == nullptr) co_return log_result<>{};
+    if (overflown == nullptr) co_return co_await drop_empty_segments_behind_gap();
     MOLDAU_CO_CHECK(co_await split(overflown));
   }
 }
@@ -94,11 +94,6 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, ui
   }
   MOLDAU_CO_CHECK(co_await segment->finish_recovery());
   log_.producers.set_end_offset(std::max(log_.producers.end_offset(), next));
-  if (valid_bytes == size_bytes && lacks_its_end(*segment, next)) {
-    log_warning("{}: offsets {} to the next segment are missing, which were never flushed",
-                segment->path(FileKind::log), next);
-    co_return Recovered::cut;
-  }
   if (valid_bytes == size_bytes || MOLDAU_MUTANT("torn-tail-kept")) co_return Recovered::whole;
 
   if (next < flushed_below) {
@@ -123,14 +118,19 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, ui
 }
 
 // A power cut may take the end of a closed segment and leave the file of the next one, which was begun just before.
-// Where records follow, the gap may be older: a truncation into a batch leaves one too, and so does compaction.
-bool LogLoader::lacks_its_end(const Segment& segment, Offset next) const {
-  const auto following = log_.segments.upper_bound(segment.base_offset());
-  const bool has_gap =
-      following != log_.segments.end() && following->first > next && next >= log_.options.recovery_point;
-  const auto is_empty = [](const auto& entry) { return entry.second->size_bytes() == 0; };
-  return has_gap && std::all_of(following, log_.segments.end(), is_empty) && !log_.config().is_compacted &&
-         !log_.options.was_only_killed && !MOLDAU_MUTANT("lost-end-of-segment-skipped");
+// Where whole batches follow, the gap may be older: a truncation into a batch leaves one too, and so does compaction.
+task<log_result<>> LogLoader::drop_empty_segments_behind_gap() {
+  if (log_.config().is_compacted || MOLDAU_MUTANT("lost-end-of-segment-skipped")) co_return log_result<>{};
+  while (log_.segments.size() > 1 && log_.active().size_bytes() == 0) {
+    const SegmentPtr last = log_.segments.rbegin()->second;
+    const SegmentPtr closed = std::next(log_.segments.rbegin())->second;
+    MOLDAU_CO_TRY(const Offset end, co_await closed->read_next_offset());
+    if (end >= last->base_offset() || end < log_.options.recovery_point) break;
+    log_warning("{}: offsets {} to {} are missing, which were never flushed", closed->path(FileKind::log), end,
+                last->base_offset() - 1);
+    MOLDAU_CO_CHECK(co_await drop_segments_after(closed->base_offset(), false));
+  }
+  co_return log_result<>{};
 }
 
 task<log_result<>> LogLoader::feed_recovered(SegmentPtr segment, const protocol::RecordBatchHeader& batch,

@@ -110,6 +110,14 @@ bool Log::may_be_deleted(SegmentMap::const_iterator at) const {
   return high_watermark_.offset >= (is_active ? end_.offset : next->first);
 }
 
+bool Log::may_expire(SegmentMap::const_iterator at) const {
+  if (!may_be_deleted(at)) return false;
+  if (MOLDAU_MUTANT("retention-deletes-waiting-records")) return true;
+  const auto next = std::next(at);
+  return !config().has_delivery_times ||
+         (next == state_.segments.end() ? end_.offset : next->first) <= released_before_;
+}
+
 task<log_result<int>> Log::delete_below_log_start(const Held& held) {
   size_t count = 0;
   for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_be_deleted(at); ++at, ++count) {
@@ -124,7 +132,7 @@ task<log_result<int>> Log::delete_by_size(const Held& held) {
   auto excess = static_cast<int64_t>(size_bytes()) - config().retention_bytes;
   if (excess < 0) co_return 0;
   size_t count = 0;
-  for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_be_deleted(at); ++at, ++count) {
+  for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_expire(at); ++at, ++count) {
     int64_t least_excess = at->second->size_bytes();
     if (MOLDAU_MUTANT("retention-one-segment-too-many")) least_excess = 1;
     if (excess < least_excess) break;
@@ -140,7 +148,7 @@ task<log_result<int>> Log::delete_by_age(const Held& held) {
   if (MOLDAU_MUTANT("retention-too-early")) retention_ms /= 2;
   const int64_t now = state_.options.expiry_now_ms();
   size_t count = 0;
-  for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_be_deleted(at); ++at, ++count) {
+  for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_expire(at); ++at, ++count) {
     const SegmentPtr segment = at->second;
     MOLDAU_CO_TRY(int64_t largest_ms, co_await segment->largest_timestamp_ms());
     if (MOLDAU_MUTANT("retention-by-time-of-file")) {

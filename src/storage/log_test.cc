@@ -145,10 +145,10 @@ TEST(Log, recovers_what_was_written_before_a_kill_and_cuts_the_torn_tail) {
   EXPECT_GT(read->size_bytes, 0U);
 }
 
-// The file of the next segment may be there already, and says where that one was to begin. A follower would go on
-// there.
+// The file of the next segment may be there already, perhaps with a part of its first batch, and says where that one
+// was to begin. A follower would go on there.
 TEST(Log, ends_where_a_power_cut_took_the_rest_of_a_closed_segment) {
-  for (const size_t kept_bytes : {0, 100}) {
+  for (const auto& [kept_bytes, torn_bytes] : {std::pair{0, 0}, {100, 0}, {0, 50}, {100, 50}}) {
     LogWorld world;
     world.config.segment_bytes = 300;
     world.open();
@@ -157,12 +157,14 @@ TEST(Log, ends_where_a_power_cut_took_the_rest_of_a_closed_segment) {
     const Offset closed = world.log->segments()[1].base_offset;
     const Offset begun = world.log->segments()[2].base_offset;
     world.crash();
-    world.environment.disk.bytes_of("/data/t-0/" + file_name(begun, FileKind::log)).clear();
-    const size_t kept_batches = kept_bytes / batch.size();
+    world.environment.disk.bytes_of("/data/t-0/" + file_name(begun, FileKind::log))
+        .resize(static_cast<size_t>(torn_bytes));
+    const size_t kept_batches = static_cast<size_t>(kept_bytes) / batch.size();
     world.environment.disk.bytes_of("/data/t-0/" + file_name(closed, FileKind::log))
         .resize(kept_batches * batch.size());
     world.reopen(false, closed);
     EXPECT_EQ(world.log->log_end_offset(), closed + static_cast<int64_t>(2 * kept_batches));
+    EXPECT_GT(world.report.segments_cut, 0U) << "it must not lead before other replicas have completed it";
     ASSERT_TRUE(append(world, batch));
   }
 }
@@ -209,6 +211,20 @@ TEST(Log, a_segment_of_bytes_that_are_no_record_is_an_error_to_roll_and_nothing_
   const auto rolled = now(world.log->roll());
   ASSERT_FALSE(rolled);
   EXPECT_EQ(rolled.error().code, protocol::ErrorCode::corrupt_message);
+}
+
+TEST(Log, retention_leaves_records_that_wait_for_their_time) {
+  LogWorld world;
+  world.config.segment_bytes = 100;
+  world.config.retention_bytes = 0;
+  world.config.has_delivery_times = true;
+  world.open();
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(append(world, batch_of(1, 1'750'000'000'000)));
+  world.log->update_high_watermark(world.log->log_end_offset());
+  EXPECT_EQ(*now(world.log->delete_old_segments()), 0) << "nobody has said yet which ones wait";
+  world.log->release_before(Offset(2));
+  EXPECT_EQ(*now(world.log->delete_old_segments()), 2);
+  EXPECT_EQ(world.log->log_start_offset(), Offset(2));
 }
 
 // Each append is flushed, so the flush behind a roll finds nothing to do: the snapshot alone keeps the producer's

@@ -38,6 +38,7 @@ struct ProducerEntry {
   ProducerEpoch epoch = no_producer_epoch;
   int32_t coordinator_epoch = -1;
   int64_t last_timestamp_ms = -1;
+  int64_t last_seen_ms = -1;                    // when it last wrote; its records may be much older. Not stored
   Offset transaction_first_offset = no_offset;  // no_offset: no open transaction
   uint8_t batch_count = 0;
   std::array<ProducedBatch, batches_kept> batches{};  // oldest first

@@ -158,7 +158,9 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
       problem = decoded.error();
     } else {
       for (SnapshotProducer producer : *decoded) {
-        if (is_expired(producer.entry, now_ms) || MOLDAU_MUTANT("producer-snapshot-not-loaded")) continue;
+        const bool wrote_lately = !segments_.empty() && producer.entry.last_data_offset() >= segments_.rbegin()->first;
+        if ((is_expired(producer.entry, now_ms) && !wrote_lately) || MOLDAU_MUTANT("producer-snapshot-not-loaded"))
+          continue;
         MOLDAU_CO_CHECK(co_await end_cleaned_transaction(producer.entry));
         load(producer.id, producer.entry);
       }

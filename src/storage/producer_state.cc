@@ -31,12 +31,15 @@ void ProducerState::put(ProducerId id, const ProducerEntry& entry) {
   while (producers_.size() > java_table_size_ / 4 * 3) java_table_size_ *= 2;
 }
 
-void ProducerState::apply(const ProducerAppend& append) {
+void ProducerState::apply(const ProducerAppend& append, int64_t now_ms) {
   const auto found = producers_.find(append.producer_id);
   if (found == producers_.end()) {
-    put(append.producer_id, append.updated);
+    ProducerEntry entry = append.updated;
+    entry.last_seen_ms = now_ms;
+    put(append.producer_id, entry);
   } else {
     ProducerEntry& entry = found->second;
+    entry.last_seen_ms = now_ms;
     entry.set_epoch(append.updated.epoch);
     for (size_t i = 0; i < append.updated.batch_count; ++i) entry.add_batch(append.updated.batches[i]);
     entry.coordinator_epoch = append.updated.coordinator_epoch;
@@ -57,7 +60,14 @@ void ProducerState::complete(const CompletedTransaction& completed) {
   Transaction ended = open->second;
   ongoing_.erase(open);
   ended.last_offset = completed.last_offset;
-  unreplicated_[completed.first_offset] = ended;
+  // The marker may have been replicated while this node still noted it, and then nothing more might move the high
+  // watermark.
+  if (completed.last_offset >= high_watermark_) unreplicated_[completed.first_offset] = ended;
+}
+
+void ProducerState::high_watermark_moved(Offset to) {
+  high_watermark_ = to;
+  forget_replicated(to);
 }
 
 Offset ProducerState::last_stable_offset(const CompletedTransaction& completed) const {
@@ -121,7 +131,12 @@ bool ProducerState::is_verified(ProducerId id, uint64_t guard) const {
 
 bool ProducerState::is_expired(const ProducerEntry& entry, int64_t now_ms) const {
   return entry.transaction_first_offset == no_offset &&
-         now_ms - entry.last_timestamp_ms >= config_.producer_id_expiration_ms;
+         now_ms - std::max(entry.last_timestamp_ms, entry.last_seen_ms) >= config_.producer_id_expiration_ms;
+}
+
+void ProducerState::seen_since(Offset since, int64_t now_ms) {
+  for (auto& [id, entry] : producers_)
+    if (entry.last_data_offset() >= since) entry.last_seen_ms = now_ms;
 }
 
 void ProducerState::expire(int64_t now_ms) {

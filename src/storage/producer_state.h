@@ -29,7 +29,7 @@ class ProducerState {
 
   // The three steps of an append: prepare, feed the batches to what it gives, and apply it once they are in the log.
   [[nodiscard]] ProducerAppend prepare(ProducerId id, AppendOrigin origin) const;
-  void apply(const ProducerAppend& append);
+  void apply(const ProducerAppend& append, int64_t now_ms = -1);
   // Ends a transaction that an applied marker completed; it must have been open.
   void complete(const CompletedTransaction& completed);
   // What the transaction index notes: where readers may go once `completed` has ended.
@@ -37,7 +37,7 @@ class ProducerState {
 
   // The first offset that readers of committed data must not pass; null if nothing is open or unreplicated.
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const;
-  void high_watermark_moved(Offset to) { forget_replicated(to); }
+  void high_watermark_moved(Offset to);
   void log_start_moved(Offset to);
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const;
   // The timestamp of the producer of the oldest open transaction; null without one.
@@ -49,6 +49,8 @@ class ProducerState {
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const;
   void clear_verification(ProducerId id) { verifications_.erase(id); }
 
+  // Those that wrote at `since` or later are taken to have done so now.
+  void seen_since(Offset since, int64_t now_ms);
   // Forgets producers that were silent for producer.id.expiration.ms and have nothing open.
   void expire(int64_t now_ms);
   // Forgets everything; the state covers what lies below `offset`.
@@ -75,6 +77,7 @@ class ProducerState {
   std::map<Offset, Transaction> ongoing_;       // by first offset
   std::map<Offset, Transaction> unreplicated_;  // ended, with the marker at or above the high watermark
   Offset end_offset_{0};
+  Offset high_watermark_{0};
   uint64_t insertions_ = 0;
   uint64_t last_guard_ = 0;
   uint32_t java_table_size_ = 16;

@@ -61,6 +61,19 @@ TEST(ProducerState, holds_readers_back_until_the_marker_is_replicated) {
   EXPECT_EQ(state.first_unstable_offset(), std::nullopt);
 }
 
+// Followers may copy a marker while the leader still writes its transaction index.
+TEST(ProducerState, holds_nobody_back_if_the_marker_was_replicated_before_it_was_noted) {
+  ProducerState state{ProducerStateConfig{}};
+  ASSERT_TRUE(add(state, 0, 0, 2, Offset(5), true));
+  ProducerAppend append = state.prepare(pid, AppendOrigin::coordinator);
+  const auto completed = append.append_marker({true, 3}, ProducerEpoch(0), Offset(7), 1000, 0);
+  ASSERT_TRUE(completed && *completed);
+  state.apply(append);
+  state.high_watermark_moved(Offset(8));
+  state.complete(**completed);
+  EXPECT_EQ(state.first_unstable_offset(), std::nullopt);
+}
+
 TEST(ProducerState, a_late_marker_does_not_end_the_next_transaction) {
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 1, 0, 1, Offset(0), true));

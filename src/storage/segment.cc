@@ -57,7 +57,8 @@ task<log_result<bool>> Segment::should_roll(RollQuestion question, const LogConf
   const int64_t waited_ms = first_timestamp_ms_ && *first_timestamp_ms_ >= 0
                                 ? question.max_timestamp_ms - *first_timestamp_ms_
                                 : question.now_ms - created_ms_;
-  if (int64_t{size_bytes_} > int64_t{config.segment_bytes} - int64_t{question.size_bytes}) co_return true;
+  const bool is_too_full = int64_t{size_bytes_} > int64_t{config.segment_bytes} - int64_t{question.size_bytes};
+  if (size_bytes_ > 0 && is_too_full) co_return true;
   if (size_bytes_ > 0 && waited_ms > config.max_segment_ms() - roll_jitter_ms_) co_return true;
   MOLDAU_CO_CHECK(co_await need_offset_index());
   if (offset_index_.is_full(config.segment_index_bytes)) co_return true;

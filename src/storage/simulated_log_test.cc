@@ -4,6 +4,7 @@
 #include "protocol/batch_builder.h"
 #include "storage/group_commit.h"
 #include "storage/log_directory.h"
+#include "storage/log_for_test.h"
 #include "storage/run_file.h"
 #include "storage/simulated_world_for_test.h"
 
@@ -273,6 +274,60 @@ TEST(SimulatedLog, retention_takes_nothing_from_readers_but_what_it_removes) {
       stop = true;
       co_await readers.join();
       EXPECT_FALSE(log.is_offline());
+    });
+  }
+}
+
+// A transaction of one record, and the marker that aborts it.
+Bytes aborted_transaction(Offset at) {
+  protocol::BatchOptions options{.base_offset = at,
+                                 .leader_epoch = LeaderEpoch(0),
+                                 .producer_id = ProducerId(7),
+                                 .producer_epoch = ProducerEpoch(0),
+                                 .base_sequence = static_cast<int32_t>(at.value() / 2),
+                                 .is_transactional = true};
+  protocol::BatchBuilder records(options);
+  records.append(first_ms, std::nullopt, as_bytes(std::string_view("v")));
+  options.base_offset = at + 1;
+  options.base_sequence = -1;
+  options.is_control = true;
+  protocol::BatchBuilder marker(options);
+  marker.append(first_ms, from_hex("00000000"), from_hex("000000000001"));
+  Bytes both = records.finish();
+  add(both, marker.finish());
+  return both;
+}
+
+task<void> read_aborted(Log& log, Offset from, int64_t later_ms) {
+  co_await runtime::sleep_ms(later_ms);
+  const auto read = co_await log.read(from, 1000, true, ReadIsolation::committed);
+  if (read && read->size_bytes > 0) EXPECT_FALSE(read->aborted.empty()) << "the reader takes them for committed";
+}
+
+TEST(SimulatedLog, retention_shows_nobody_what_was_aborted) {
+  for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    FlushedLogWorld world(seed);
+    world.run([](Log& log) -> task<void> {
+      for (int i = 0; i < 12; i += 2) {
+        EXPECT_TRUE(co_await log.append_as_follower(aborted_transaction(Offset(i)), LeaderEpoch(0)));
+        EXPECT_TRUE(co_await log.roll());
+      }
+    });
+    world.options.recovery_point = world.options.high_watermark = Offset(12);
+    world.options.had_clean_shutdown = true;
+    world.open_files_max = 4;
+    world.options.config.retention_ms = -1;
+    world.options.config.retention_bytes = 1;
+    world.node.disk_faults.slow = 0.2;  // so that the files of a segment go while it is read
+    world.node.disk_faults.slow_us_max = 20'000;
+    world.run([](Log& log) -> task<void> {
+      runtime::Scope readers;
+      for (int i = 0; i < 12; i += 2)
+        for (int64_t later_ms = 0; later_ms < 4; ++later_ms) readers.spawn(read_aborted(log, Offset(i), later_ms));
+      co_await runtime::sleep_ms(3);
+      EXPECT_TRUE(co_await log.delete_old_segments());
+      co_await readers.join();
     });
   }
 }

@@ -16,11 +16,18 @@ class Api:
     broker: tuple[int, int]
     controller: tuple[int, int]
     request: Message
+    response: Message
     flags: set[str]
 
     @property
     def enumerator(self) -> str:
         return snake_case(self.name)
+
+    @property
+    def first_throttled(self) -> int:
+        """The first version whose response begins with throttleTimeMs; -1 if none does."""
+        first = self.response.fields[0] if self.response.fields else None
+        return first.versions.low if first and first.name == "throttleTimeMs" else -1
 
 
 @dataclass
@@ -43,13 +50,14 @@ def parse_range(text: str) -> tuple[int, int]:
 
 def parse_apis(path: Path, messages: list[Message]) -> list[Api]:
     requests = {message.key: message for message in messages if message.kind == "request"}
+    responses = {message.key: message for message in messages if message.kind == "response"}
     apis = []
     for key, name, broker, controller, *flags in rows(path, 4):
         request = requests.pop(int(key), None)
         if request is None or request.name != name + "Request":
             raise SchemaError(f"{path}: no {name}Request with key {key}")
         apis.append(Api(int(key), name, parse_range(broker), parse_range(controller), request,
-                        set(flags[0].split()) if flags else set()))
+                        responses[int(key)], set(flags[0].split()) if flags else set()))
     if requests:
         raise SchemaError(f"{path}: lacks {', '.join(request.name for request in requests.values())}")
     return apis
@@ -70,7 +78,8 @@ def api_key_header(apis: list[Api]) -> str:
 
 
 def api_table_source(apis: list[Api]) -> str:
-    lines = [PREAMBLE, '#include "protocol/api_table.h"', "", "#include <array>", "", '#include "base/assert.h"', "",
+    lines = [PREAMBLE, '#include "protocol/api_table.h"', "", "#include <array>", "", '#include "base/assert.h"',
+             '#include "protocol/throttle_time.h"', "",
              "namespace moldau::protocol {", "", "namespace {", "",
              f"constexpr std::array<ApiInfo, {len(apis)}> table = {{{{"]
     for api in apis:
@@ -89,7 +98,10 @@ def api_table_source(apis: list[Api]) -> str:
               "  MOLDAU_ASSERT(info != nullptr);", "  return *info;", "}", "",
               "std::string_view api_name(ApiKey key) {",
               "  const ApiInfo* info = find_api(static_cast<int16_t>(key));",
-              '  return info ? info->name : "unknown";', "}", "", "}  // namespace moldau::protocol", ""]
+              '  return info ? info->name : "unknown";', "}", "",
+              "int16_t first_version_with_throttle_time(int16_t key) {", "  switch (key) {"]
+    lines += [f"    case {api.key}: return {api.first_throttled};" for api in apis if api.first_throttled >= 0]
+    lines += ["    default: return -1;", "  }", "}", "", "}  // namespace moldau::protocol", ""]
     return "\n".join(lines)
 
 

@@ -1,8 +1,13 @@
-// DescribeAcls, CreateAcls and DeleteAcls (KIP-140) on a node without an authorizer: SECURITY_DISABLED, as in Kafka, so
-// that a client knows that nothing is protected instead of taking the broker for an old one.
+// DescribeAcls, CreateAcls and DeleteAcls (KIP-140). Without an authorizer they answer SECURITY_DISABLED, as in Kafka,
+// so that a client knows that nothing is protected.
+#include <map>
+#include <tuple>
+
 #include "broker/api_handlers.h"
+#include "broker/ask_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
+#include "metadata/acl_filter.h"
 #include "protocol/messages/create_acls_request.h"
 #include "protocol/messages/create_acls_response.h"
 #include "protocol/messages/delete_acls_request.h"
@@ -16,43 +21,73 @@ using protocol::ErrorCode;
 
 static constexpr const char* no_authorizer = "No Authorizer is configured.";
 
+static void add_matching(const metadata::AclFilter& filter, const metadata::MetadataImage& image,
+                         protocol::DescribeAclsResponse& response) {
+  using Pattern = std::tuple<int8_t, std::string_view, int8_t>;
+  std::map<Pattern, std::vector<const metadata::Acl*>> found;
+  for (const auto& [id, acl] : image.acls)
+    if (filter.matches(acl)) found[{acl.resource_type, acl.resource_name, acl.pattern_type}].push_back(&acl);
+  for (const auto& [pattern, acls] : found) {
+    auto& resource = response.resources.emplace_back();
+    resource.resource_type = std::get<0>(pattern);
+    resource.resource_name = std::get<1>(pattern);
+    resource.pattern_type = std::get<2>(pattern);
+    for (const metadata::Acl* acl : acls) {
+      auto& shown = resource.acls.emplace_back();
+      shown.principal = acl->principal;
+      shown.host = acl->host;
+      shown.operation = acl->operation;
+      shown.permission_type = acl->permission_type;
+    }
+  }
+}
+
 runtime::task<Reply> handle_describe_acls(RequestContext& context, Gate<ApiKey::describe_acls> gate) {
-  const auto request = decode_request<protocol::DescribeAclsRequest>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
+  MOLDAU_DECODE(DescribeAclsRequest, request, context);
   protocol::DescribeAclsResponse response;
+  response.error_message = std::nullopt;
+  const metadata::AclFilter filter = metadata::filter_of(request);
   if (!gate.may_on_cluster<security::Operation::describe>())
     set_error(response, ErrorCode::cluster_authorization_failed);
-  else
+  else if (!context.broker.config.authorizer)
     set_error(response, ErrorCode::security_disabled, "No Authorizer is configured on the broker");
+  else if (const auto problem = filter.problem())
+    set_error(response, ErrorCode::invalid_request, *problem);
+  else
+    add_matching(filter, *context.image(), response);
   co_return make_reply(context, response);
 }
 
 runtime::task<Reply> handle_create_acls(RequestContext& context, Gate<ApiKey::create_acls> gate) {
   MOLDAU_DECODE(CreateAclsRequest, request, context);
-  const bool may_alter = gate.may_on_cluster<security::Operation::alter>().has_value();
-  protocol::CreateAclsResponse response;
-  response.results.resize(request.creations.size());
-  for (auto& result : response.results) {
-    if (may_alter)
+  const auto access = gate.may_on_cluster<security::Operation::alter>();
+  if (access && context.broker.config.authorizer)
+    co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
+  protocol::CreateAclsResponse refused;
+  refused.results.resize(request.creations.size());
+  for (auto& result : refused.results) {
+    if (access)
       set_error(result, ErrorCode::security_disabled, no_authorizer);
     else
       set_error(result, ErrorCode::cluster_authorization_failed);
   }
-  co_return make_reply(context, response);
+  co_return make_reply(context, refused);
 }
 
 runtime::task<Reply> handle_delete_acls(RequestContext& context, Gate<ApiKey::delete_acls> gate) {
   MOLDAU_DECODE(DeleteAclsRequest, request, context);
-  const bool may_alter = gate.may_on_cluster<security::Operation::alter>().has_value();
-  protocol::DeleteAclsResponse response;
-  response.filter_results.resize(request.filters.size());
-  for (auto& result : response.filter_results) {
-    if (may_alter)
+  const auto access = gate.may_on_cluster<security::Operation::alter>();
+  if (access && context.broker.config.authorizer)
+    co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
+  protocol::DeleteAclsResponse refused;
+  refused.filter_results.resize(request.filters.size());
+  for (auto& result : refused.filter_results) {
+    if (access)
       set_error(result, ErrorCode::security_disabled, no_authorizer);
     else
       set_error(result, ErrorCode::cluster_authorization_failed);
   }
-  co_return make_reply(context, response);
+  co_return make_reply(context, refused);
 }
 
 }  // namespace moldau::broker

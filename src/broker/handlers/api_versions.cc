@@ -1,6 +1,7 @@
 // ApiVersions (KIP-35, KIP-511): which versions of which APIs this listener serves. An API that is not built is absent.
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
+#include "broker/broker.h"
 #include "broker/reply.h"
 #include "metadata/features.h"
 #include "protocol/messages/api_versions_request.h"
@@ -46,12 +47,13 @@ static void add_served_apis(ApiVersionsResponse& response, ListenerRole role, co
 
 static void add_features(ApiVersionsResponse& response, const metadata::MetadataImage& image, int16_t version) {
   for (const metadata::Feature& feature : metadata::supported_features()) {
+    const protocol::VersionRange levels = feature.supported;
     // Versions below 4 cannot carry a lowest level of 0 (KIP-584).
-    if (version < 4 && feature.supported.min < 1) continue;
+    if (version < 4 && levels.min < 1) continue;
     auto& entry = response.supported_features.emplace_back();
     entry.name = feature.name;
-    entry.min_version = feature.supported.min;
-    entry.max_version = feature.supported.max;
+    entry.min_version = levels.min;
+    entry.max_version = levels.max;
   }
   response.finalized_features_epoch = image.offset.value();
   const auto add_finalized = [&response](std::string_view name, int16_t level) {

@@ -1,13 +1,9 @@
-// DescribeClientQuotas and AlterClientQuotas (KIP-546). Quotas are not enforced yet: those that the metadata holds,
-// from a time under Apache Kafka, are shown, and a change is refused, because nobody would notice that it has no
-// effect.
+// DescribeClientQuotas and AlterClientQuotas (KIP-546). What quotas do: broker/metered_request.h.
 #include "broker/api_handlers.h"
-#include "broker/broker.h"
+#include "broker/ask_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
 #include "metadata/describe_client_quotas.h"
-#include "protocol/messages/alter_client_quotas_request.h"
-#include "protocol/messages/alter_client_quotas_response.h"
 
 namespace moldau::broker {
 
@@ -25,17 +21,14 @@ runtime::task<Reply> handle_describe_client_quotas(RequestContext& context, Gate
 
 runtime::task<Reply> handle_alter_client_quotas(RequestContext& context, Gate<ApiKey::alter_client_quotas> gate) {
   MOLDAU_DECODE(AlterClientQuotasRequest, request, context);
-  const bool may_alter = gate.may_on_cluster<security::Operation::alter_configs>().has_value();
+  const auto access = gate.may_on_cluster<security::Operation::alter_configs>();
+  if (access) co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
   protocol::AlterClientQuotasResponse response;
   for (const auto& asked : request.entries) {
     auto& entry = response.entries.emplace_back();
     for (const auto& part : asked.entity)
       entry.entity.push_back({.entity_type = part.entity_type, .entity_name = part.entity_name});
-    if (may_alter)
-      set_error(entry, protocol::ErrorCode::unsupported_version,
-                "This node does not enforce quotas yet, so it does not accept any.");
-    else
-      set_error(entry, protocol::ErrorCode::cluster_authorization_failed);
+    set_error(entry, protocol::ErrorCode::cluster_authorization_failed);
   }
   co_return make_reply(context, response);
 }

@@ -20,6 +20,17 @@ static void hide_configs(protocol::CreateTopicsResponse::CreatableTopicResult& t
   topic.configs.emplace();
 }
 
+// A name that collides with another (a.b and a_b) must not tell that one to somebody who may not know it.
+static void hide_other_topic(protocol::CreateTopicsResponse::CreatableTopicResult& topic,
+                             const Gate<ApiKey::create_topics>& gate) {
+  constexpr std::string_view before_name = " collides with existing topic: ";
+  const size_t found = topic.error_message ? topic.error_message->find(before_name) : std::string::npos;
+  if (found == std::string::npos) return;
+  const std::string other = topic.error_message->substr(found + before_name.size());
+  if (!gate.may<Operation::describe_configs, ResourceType::topic>(other, false))
+    topic.error_message = topic.error_message->substr(0, found) + " collides with another topic";
+}
+
 runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::create_topics> gate) {
   MOLDAU_DECODE(CreateTopicsRequest, request, context);
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
@@ -35,6 +46,7 @@ runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::
     denied = std::move(sifted.denied);
   }
   auto response = co_await ask_controller(context, *access, std::move(request));
+  for (auto& topic : response.topics) hide_other_topic(topic, gate);
   for (auto& topic : response.topics)
     if (topic.error_code == ErrorCode::none &&
         !gate.may<Operation::describe_configs, ResourceType::topic>(topic.name, false))

@@ -1,64 +1,163 @@
-// Delegation tokens (KIP-48). Kafka refuses all four requests on a PLAINTEXT listener, whoever asks: a token would be
-// worth no more than the connection that it was sent over. Other listeners are not built.
+// Delegation tokens (KIP-48): a client gets a secret with which others can log in as it, for a while.
+//
+// As in Kafka, nobody gets one who has not proved who he is, or who has logged in with a token himself. Who may renew
+// or expire a token follows from the token.
+#include "controller/delegation_tokens.h"
+
+#include <algorithm>
+
 #include "broker/api_handlers.h"
+#include "broker/broker.h"
 #include "broker/reply.h"
-#include "protocol/messages/create_delegation_token_request.h"
-#include "protocol/messages/create_delegation_token_response.h"
 #include "protocol/messages/describe_delegation_token_request.h"
 #include "protocol/messages/describe_delegation_token_response.h"
-#include "protocol/messages/expire_delegation_token_request.h"
-#include "protocol/messages/expire_delegation_token_response.h"
-#include "protocol/messages/renew_delegation_token_request.h"
-#include "protocol/messages/renew_delegation_token_response.h"
+#include "sasl/delegation_token.h"
 
 namespace moldau::broker {
 
-static constexpr auto token_request_refused = protocol::ErrorCode::delegation_token_request_not_allowed;
+using protocol::ErrorCode;
+using runtime::task;
+
 static constexpr int64_t no_token_timestamp = -1;
 
-runtime::task<Reply> handle_create_delegation_token(RequestContext& context, Gate<ApiKey::create_delegation_token>) {
+static std::string text_of_principal(std::string_view type, std::string_view name) {
+  return std::string(type) + ":" + std::string(name);
+}
+static std::string text_of_principal(const security::Principal& principal) {
+  return text_of_principal(principal.type, principal.name);
+}
+
+// Without a login everybody is the same principal, ANONYMOUS.
+static bool may_ask_for_tokens(const security::Principal& principal) {
+  return principal != security::Principal{} && !principal.is_by_token;
+}
+
+// Lets the controller of this node decide; others have forwarded the request to it.
+template <class Response, class Decide>
+static task<Response> decide_on_token(RequestContext& context, Decide decide) {
+  const controller::TokenRules rules = controller::token_rules(context.broker.replicas.given_config);
+  const controller::TokenCaller caller{text_of_principal(context.connection.principal),
+                                       context.broker.replicas.environment.wall_clock_ms()};
+  Response response;
+  const ErrorCode error = co_await context.broker.controller.decide_here(
+      context.version, [&](const controller::Controller& controller, const controller::RequestContext&) {
+        auto answer = decide(*controller.image(), caller, rules);
+        response = std::move(answer.response);
+        return std::move(answer.records);
+      });
+  if (error != ErrorCode::none) response = Response{.error_code = error};
+  context.connection.needs_another_controller = error == ErrorCode::not_controller;
+  co_return response;
+}
+
+task<Reply> handle_create_delegation_token(RequestContext& context, Gate<ApiKey::create_delegation_token> gate) {
   MOLDAU_DECODE(CreateDelegationTokenRequest, request, context);
   const security::Principal& requester = context.connection.principal;
-  const bool for_another = request.owner_principal_name && !request.owner_principal_name->empty();
-  protocol::CreateDelegationTokenResponse response;
-  response.error_code = token_request_refused;
-  response.principal_type = for_another ? request.owner_principal_type.value_or("") : requester.type;
-  response.principal_name = for_another ? *request.owner_principal_name : requester.name;
+  security::Principal owner = requester;
+  if (request.owner_principal_name && !request.owner_principal_name->empty())
+    owner = {.type = request.owner_principal_type.value_or(""), .name = *request.owner_principal_name};
+
+  protocol::CreateDelegationTokenResponse response{.issue_timestamp_ms = no_token_timestamp,
+                                                   .expiry_timestamp_ms = no_token_timestamp,
+                                                   .max_timestamp_ms = no_token_timestamp};
+  if (!may_ask_for_tokens(requester)) {
+    response.error_code = ErrorCode::delegation_token_request_not_allowed;
+  } else if (owner != requester &&
+             !gate.may<security::Operation::create_tokens, security::ResourceType::user>(text_of_principal(owner))) {
+    response.error_code = ErrorCode::delegation_token_authorization_failed;
+  } else {
+    const Uuid id = runtime::random_uuid(context.broker.replicas.environment);
+    response = co_await decide_on_token<protocol::CreateDelegationTokenResponse>(
+        context, [&](const auto& image, const auto& caller, const auto& rules) {
+          return controller::create_token(image, request, caller, rules, id);
+        });
+  }
+  response.principal_type = owner.type;
+  response.principal_name = owner.name;
   response.token_requester_principal_type = requester.type;
   response.token_requester_principal_name = requester.name;
-  response.issue_timestamp_ms = no_token_timestamp;
-  response.expiry_timestamp_ms = no_token_timestamp;
-  response.max_timestamp_ms = no_token_timestamp;
   co_return make_reply(context, response);
 }
 
-runtime::task<Reply> handle_renew_delegation_token(RequestContext& context, Gate<ApiKey::renew_delegation_token> gate) {
+task<Reply> handle_renew_delegation_token(RequestContext& context, Gate<ApiKey::renew_delegation_token> gate) {
   gate.is_open();
-  const auto request = decode_request<protocol::RenewDelegationTokenRequest>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
-  protocol::RenewDelegationTokenResponse response;
-  response.error_code = token_request_refused;
-  response.expiry_timestamp_ms = no_token_timestamp;
-  co_return make_reply(context, response);
+  MOLDAU_DECODE(RenewDelegationTokenRequest, request, context);
+  using Response = protocol::RenewDelegationTokenResponse;
+  if (!may_ask_for_tokens(context.connection.principal))
+    co_return make_reply(context, Response{.error_code = ErrorCode::delegation_token_request_not_allowed,
+                                           .expiry_timestamp_ms = no_token_timestamp});
+  co_return make_reply(context, co_await decide_on_token<Response>(
+                                    context, [&](const auto& image, const auto& caller, const auto& rules) {
+                                      return controller::renew_token(image, request, caller, rules);
+                                    }));
 }
 
-runtime::task<Reply> handle_expire_delegation_token(RequestContext& context,
-                                                    Gate<ApiKey::expire_delegation_token> gate) {
+task<Reply> handle_expire_delegation_token(RequestContext& context, Gate<ApiKey::expire_delegation_token> gate) {
   gate.is_open();
-  const auto request = decode_request<protocol::ExpireDelegationTokenRequest>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
-  protocol::ExpireDelegationTokenResponse response;
-  response.error_code = token_request_refused;
-  response.expiry_timestamp_ms = no_token_timestamp;
-  co_return make_reply(context, response);
+  MOLDAU_DECODE(ExpireDelegationTokenRequest, request, context);
+  using Response = protocol::ExpireDelegationTokenResponse;
+  if (!may_ask_for_tokens(context.connection.principal))
+    co_return make_reply(context, Response{.error_code = ErrorCode::delegation_token_request_not_allowed,
+                                           .expiry_timestamp_ms = no_token_timestamp});
+  co_return make_reply(context, co_await decide_on_token<Response>(
+                                    context, [&](const auto& image, const auto& caller, const auto& rules) {
+                                      return controller::expire_token(image, request, caller, rules);
+                                    }));
 }
 
-runtime::task<Reply> handle_describe_delegation_token(RequestContext& context,
-                                                      Gate<ApiKey::describe_delegation_token>) {
-  const auto request = decode_request<protocol::DescribeDelegationTokenRequest>(context);
-  if (!request) co_return refuse_malformed(context, request.error());
+// --- DescribeDelegationToken ---
+
+using DescribedToken = protocol::DescribeDelegationTokenResponse::DescribedDelegationToken;
+
+static void set_principal(std::string_view text, std::string& type, std::string& name) {
+  const size_t colon = std::min(text.find(':'), text.size());
+  type = text.substr(0, colon);
+  name = text.substr(std::min(colon + 1, text.size()));
+}
+
+static DescribedToken describe_token(const metadata::DelegationToken& token, const std::string& secret_key) {
+  DescribedToken described{.issue_timestamp = token.issue_timestamp_ms,
+                           .expiry_timestamp = token.expiration_timestamp_ms,
+                           .max_timestamp = token.max_timestamp_ms,
+                           .token_id = token.token_id,
+                           .hmac = sasl::token_hmac(secret_key, token.token_id)};
+  set_principal(token.owner, described.principal_type, described.principal_name);
+  set_principal(token.requester, described.token_requester_principal_type, described.token_requester_principal_name);
+  for (const std::string& renewer : token.renewers) {
+    auto& added = described.renewers.emplace_back();
+    set_principal(renewer, added.principal_type, added.principal_name);
+  }
+  return described;
+}
+
+static bool is_token_of(const metadata::DelegationToken& token, const std::string& principal) {
+  return token.owner == principal || token.requester == principal ||
+         std::ranges::find(token.renewers, principal) != token.renewers.end();
+}
+
+task<Reply> handle_describe_delegation_token(RequestContext& context, Gate<ApiKey::describe_delegation_token> gate) {
+  MOLDAU_DECODE(DescribeDelegationTokenRequest, request, context);
   protocol::DescribeDelegationTokenResponse response;
-  response.error_code = token_request_refused;
+  const std::string secret_key = controller::token_rules(context.broker.replicas.given_config).secret_key;
+  if (!may_ask_for_tokens(context.connection.principal))
+    response.error_code = ErrorCode::delegation_token_request_not_allowed;
+  else if (secret_key.empty())
+    response.error_code = ErrorCode::delegation_token_auth_disabled;
+  if (response.error_code != ErrorCode::none) co_return make_reply(context, response);
+
+  const std::string caller = text_of_principal(context.connection.principal);
+  const auto is_wanted = [&](const metadata::DelegationToken& token) {
+    return !request.owners || std::ranges::any_of(*request.owners, [&](const auto& owner) {
+      return is_token_of(token, text_of_principal(owner.principal_type, owner.principal_name));
+    });
+  };
+  using enum security::Operation;
+  const metadata::MetadataImagePtr image = context.image();
+  for (const auto& [id, token] : image->delegation_tokens)
+    if (is_wanted(token) &&
+        (is_token_of(token, caller) || gate.may<describe, security::ResourceType::delegation_token>(id, false) ||
+         gate.may<describe_tokens, security::ResourceType::user>(token.owner, false)))
+      response.tokens.push_back(describe_token(token, secret_key));
   co_return make_reply(context, response);
 }
 

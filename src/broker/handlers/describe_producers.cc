@@ -1,4 +1,5 @@
-// DescribeProducers (KIP-664): who writes to a partition with a producer id, and which transactions are open in it.
+// DescribeProducers (KIP-664): who writes to a partition with a producer id, and which transactions are open in it. To
+// `moldau doctor`, it also names notable writers.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
@@ -68,6 +69,14 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));
+  if (request.lists_notable_writers) {
+    response.notable_writers.emplace();
+    for (const auto& writers :
+         co_await context.broker.shards.on_all([](const ApiShard& shard) { return shard.notable_writers.all(); }))
+      for (const NotableWriter& writer : writers)
+        if (gate.may<Operation::read, security::ResourceType::topic>(writer.topic, false))
+          response.notable_writers->push_back(writer);
+  }
   co_return make_reply(context, response);
 }
 

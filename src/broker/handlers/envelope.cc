@@ -23,7 +23,8 @@ std::optional<security::Principal> read_principal(const std::optional<Bytes>& by
   if (reader.failed() || !protocol::DefaultPrincipalData::valid_versions.contains(version)) return std::nullopt;
   auto read = protocol::decode<protocol::DefaultPrincipalData>(reader, version);
   if (!read) return std::nullopt;
-  return security::Principal{std::move(read->type), std::move(read->name)};
+  return security::Principal{
+      .type = std::move(read->type), .name = std::move(read->name), .is_by_token = read->token_authenticated};
 }
 
 // An IPv4 or IPv6 address; null if it is neither.
@@ -62,9 +63,13 @@ runtime::task<Reply> handle_envelope(RequestContext& context, Gate<ApiKey::envel
   ClientConnection client = context.connection;
   client.principal = std::move(*principal);
   client.peer = {std::move(*host), 0};
+  client.sasl = nullptr;  // that of the broker
+  client.needs_another_controller = false;
   const auto bytes = std::make_shared<Bytes>(std::move(request.request_data));
   const Reply reply = co_await serve_request(context.broker, context.shard, client, *bytes, bytes);
-  if (reply.refusal)
+  if (client.needs_another_controller)
+    response.error_code = ErrorCode::not_controller;  // so that the broker finds the right one
+  else if (reply.refusal)
     response.error_code = ErrorCode::unsupported_version;  // the broker then closes the client's connection
   else
     response.response_data = Bytes(reply.frame.begin() + sizeof(int32_t), reply.frame.end());

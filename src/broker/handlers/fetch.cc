@@ -5,7 +5,9 @@
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/fetch_read.h"
+#include "broker/metered_request.h"
 #include "broker/reply.h"
+#include "replicas/other_replica.h"
 
 namespace moldau::broker {
 
@@ -66,6 +68,7 @@ Reply make_fetch_reply(const RequestContext& context, const FetchResponse& respo
     MOLDAU_ASSERT(reply.ranges[i].size_bytes == with_records[i]->size_bytes);
     reply.ranges[i].file = std::move(with_records[i]->file);
     reply.ranges[i].position = with_records[i]->position;
+    reply.ranges[i].bytes = std::move(with_records[i]->bytes);
   }
   return reply;
 }
@@ -81,6 +84,26 @@ Reply refuse_follower(const RequestContext& context, FetchContext& fetch) {
   return make_reply(context, make_response(fetch, refused, context.version, none));
 }
 
+// The client has fetched more than its quota. It gets no records, and its session goes on (KIP-219).
+Reply make_pausing_reply(RequestContext& context, int32_t session_id, int64_t pause_ms) {
+  FetchResponse response;
+  response.session_id = session_id;
+  response.throttle_time_ms = pause_client(context, quotas::consumer_byte_rate, pause_ms);
+  return make_reply(context, response);
+}
+
+// Whether a fetch that names a replica comes from that broker. Without an authorizer everybody may claim to be one, and
+// must not escape the quotas by it. Only brokers know their epochs, and send them from metadata.version 3.5-IV1 on.
+bool is_by_broker(const RequestContext& context, int32_t replica_id, int64_t broker_epoch) {
+  constexpr int16_t first_level_with_epochs = 10;
+  if (context.connection.listener_name != context.broker.config.network.inter_broker_listener_name) return false;
+  const metadata::MetadataImagePtr image = context.image();
+  const metadata::Broker* broker = image->find_broker(replica_id);
+  if (broker == nullptr || replica_id == context.broker.config.node_id.value()) return false;
+  const bool sends_epoch = image->metadata_version().level >= first_level_with_epochs;
+  return broker_epoch == broker->epoch || (!sends_epoch && broker_epoch < 0);
+}
+
 }  // namespace
 
 task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
@@ -88,16 +111,24 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   runtime::Shard& shard = context.shard.shard;
   const int32_t replica_id = std::max(request.replica_id, request.replica_state.replica_id);
   const bool is_follower = replica_id >= 0;
-  FetchContext fetch = context.shard.fetch_sessions.open(request, context.version, shard.now_us());
+  if (is_follower && is_by_broker(context, replica_id, request.replica_state.replica_epoch)) context.payer = nullptr;
+  const int64_t pause_ms = context.payer == nullptr ? 0 : context.payer->fetch.wait_ms(shard.now_us());
+  // A full request would open a session, which the client would not take from a response without partitions.
+  if (pause_ms > 0 && request.session_epoch <= 0) co_return make_pausing_reply(context, 0, pause_ms);
+  FetchContext fetch =
+      context.shard.fetch_sessions.open(request, context.version, shard.now_us(), context.connection.principal.name);
   if (fetch.error != ErrorCode::none) {
     FetchResponse refused;
     refused.error_code = fetch.error;
     refused.session_id = 0;
     co_return make_reply(context, refused);
   }
+  if (pause_ms > 0) co_return make_pausing_reply(context, fetch.session_id, pause_ms);
   if (is_follower && !gate.may_on_cluster<Operation::cluster_action>()) co_return refuse_follower(context, fetch);
   FetchTerms terms{.version = context.version,
                    .read_committed = request.isolation_level == 1,
+                   .reads_waiting = request.replica_id == replicas::debugging_consumer_id ||
+                                    request.replica_state.replica_id == replicas::debugging_consumer_id,
                    .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes)};
   if (is_follower) {
     terms.follower = {replica_id, request.replica_state.replica_epoch};
@@ -105,7 +136,13 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     terms.rack = request.rack_id;
     terms.listener = context.connection.listener_name;
   }
-  const int64_t deadline_us = context.received_us + int64_t{std::max(request.max_wait_ms, 0)} * 1000;
+  if (context.payer != nullptr) {
+    terms.payer = context.payer;
+    terms.max_bytes = std::min(terms.max_bytes, context.payer->max_fetch_bytes());
+  }
+  int64_t deadline_us = context.received_us + int64_t{std::max(request.max_wait_ms, 0)} * 1000;
+  // What comes after the end of its login is not for this client.
+  if (context.connection.sasl != nullptr) deadline_us = std::min(deadline_us, context.connection.sasl->expires_us());
 
   std::vector<FetchedPartition> read;
   while (true) {
@@ -123,9 +160,14 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     watch->abandon();
     if (!context.connection.watch->closed()) context.connection.watch->remove(watch.get());
   }
-  for (const FetchedPartition& partition : read)
-    if (partition.size_bytes > 0)
-      context.shard.count_fetched({partition.topic_id, partition.answer.partition_index}, partition.size_bytes);
+  uint64_t total_bytes = 0;
+  for (const FetchedPartition& partition : read) {
+    if (partition.size_bytes == 0) continue;
+    total_bytes += partition.size_bytes;
+    context.shard.count_fetched({partition.topic_id, partition.answer.partition_index}, partition.size_bytes);
+  }
+  // The next request waits if this was too much.
+  if (context.payer != nullptr) context.payer->fetch.take(static_cast<double>(total_bytes), shard.now_us());
   std::vector<FetchedPartition*> with_records;
   const FetchResponse response = make_response(fetch, read, context.version, with_records);
   co_return make_fetch_reply(context, response, with_records);

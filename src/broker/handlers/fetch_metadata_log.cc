@@ -49,6 +49,7 @@ task<Reply> handle_fetch_metadata_log(RequestContext& context, Gate<ApiKey::fetc
   MOLDAU_DECODE(FetchRequest, request, context);
   const auto access = gate.may_on_cluster<security::Operation::cluster_action>();
   if (!access) co_return make_reply(context, refuse_follower_of_log(request, context.version));
+  context.payer = nullptr;
 
   quorum::ControllerChannel& controller = context.broker.controller;
   const std::shared_ptr<ConnectionWatch> connection = context.connection.watch;

@@ -1,5 +1,5 @@
-// FindCoordinator: which node coordinates a group or a transaction. Creates the topic of offsets or transactions when
-// it is first needed.
+// FindCoordinator: which node coordinates a group or a transaction. Creates the coordinators' topic when it is first
+// needed.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/create_missing_topics.h"
@@ -23,6 +23,19 @@ static int32_t leader_for(const metadata::Topic* topic, std::string_view id) {
   const auto count = static_cast<int32_t>(topic->partitions.size());
   const metadata::Partition* partition = topic->find(groups::coordinator_partition(id, count));
   return partition == nullptr ? metadata::no_leader : partition->leader;
+}
+
+// The topic whose leaders are these coordinators; empty for an unknown type.
+static std::string_view topic_of(CoordinatorKeyType type) {
+  switch (type) {
+    case CoordinatorKeyType::group:
+      return protocol::offsets_topic;
+    case CoordinatorKeyType::transaction:
+      return protocol::transaction_state_topic;
+    case CoordinatorKeyType::share:
+      return protocol::share_group_state_topic;
+  }
+  return "";
 }
 
 runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKey::find_coordinator> gate) {
@@ -53,20 +66,14 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
   };
   // A stranger's question makes no topic.
   const auto type = static_cast<CoordinatorKeyType>(request.key_type);
-  const bool is_group = type == CoordinatorKeyType::group;
-  const std::string_view needed = is_group ? protocol::offsets_topic : protocol::transaction_state_topic;
-  const auto may_ask = [&](const std::string& key) {
-    return (is_group || type == CoordinatorKeyType::transaction) && may(type, key);
-  };
+  const std::string_view needed = topic_of(type);
+  const auto may_ask = [&](const std::string& key) { return !needed.empty() && may(type, key); };
   const bool asks = context.version < 4 ? may_ask(request.key) : std::ranges::any_of(request.coordinator_keys, may_ask);
   if (asks && context.image()->find_topic(needed) == nullptr)
     co_await create_missing_topics(broker, {std::string(needed)});
   const metadata::MetadataImagePtr image = context.image();
   const auto locate = [&](CoordinatorKeyType, const std::string& key) -> CoordinatorPlace {
     if (!may(type, key)) return denial_of(type);
-    if (type == CoordinatorKeyType::share)
-      return {.error = ErrorCode::unsupported_version,
-              .message = "This node does not serve share groups (KIP-932) yet."};
     const int32_t leader = leader_for(image->find_topic(needed), key);
     const metadata::Endpoint* endpoint =
         metadata::is_visible(*image, leader, context.connection.listener_name)

@@ -16,7 +16,8 @@ runtime::task<Reply> handle_metadata(RequestContext& context, Gate<ApiKey::metad
   const metadata::ClientView view = client_view(context, access);
   metadata::MetadataAnswer answer = metadata::answer_metadata(request, *context.image(), view, may_create);
   if (!answer.to_create.empty()) {
-    co_await create_missing_topics(context.broker, std::move(answer.to_create));
+    const controller::Requester requester{context.connection.principal.name, context.client_id};
+    co_await create_missing_topics(context.broker, std::move(answer.to_create), &requester);
     answer = metadata::answer_metadata(request, *context.image(), view, may_create);
   }
   co_return make_reply(context, answer.response);

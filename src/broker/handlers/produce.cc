@@ -2,8 +2,11 @@
 //
 // Each partition is checked and appended on its home shard, all shards at the same time; the answer stands in the order
 // of the request. With a quorum of one and one replica, what is appended is what all in-sync replicas have.
+#include <algorithm>
+
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
+#include "broker/metered_request.h"
 #include "broker/partition_requests.h"
 #include "broker/reply.h"
 #include "protocol/messages/produce_request.h"
@@ -145,6 +148,14 @@ Reply no_reply(const ProduceResponse& response) {
   return reply;
 }
 
+// Takes the request's bytes from the client's quota, and returns the throttle time. Before the append, because later
+// requests may overlap this one.
+int32_t charge_bytes(RequestContext& context) {
+  const int64_t pause_ms =
+      context.payer->produce.take(static_cast<double>(context.body.size()), context.shard.shard.now_us());
+  return pause_ms > 0 ? pause_client(context, quotas::producer_byte_rate, pause_ms) : 0;
+}
+
 }  // namespace
 
 task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) {
@@ -178,8 +189,11 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
     if (!unauthorized)
       topic = resolve_topic<Operation::write>(gate, *image, asked.name,
                                               by_id ? std::optional(asked.topic_id) : std::nullopt);
+    TopicWrite write{.acks = request.acks};
+    const size_t calls_before = calls.size();
     for (size_t j = 0; j < asked.partition_data.size(); ++j) {
       const auto& data = asked.partition_data[j];
+      write.largest_batch_bytes = std::max(write.largest_batch_bytes, data.records.bytes.size());
       auto& answer = answered.partition_responses[j];
       answer.index = data.index;
       const std::optional<ErrorCode> error = topic ? refusal_of(*topic, data.index, terms) : topic.error();
@@ -194,8 +208,12 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
                          .result = &answer,
                          .terms = &terms});
     }
+    if (calls.size() > calls_before && write.is_notable())
+      context.shard.notable_writers.note(topic->topic->name, context.client_id, write,
+                                         context.broker.replicas.wall_clock_ms());
   }
-  co_await call_partitions(context.broker.replicas, std::move(calls));
+  if (context.payer != nullptr) response.throttle_time_ms = charge_bytes(context);
+  co_await call_partitions(context.broker.replicas, std::move(calls), context.payer);
   co_return request.acks == 0 ? no_reply(response) : make_reply(context, response);
 }
 

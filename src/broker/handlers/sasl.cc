@@ -1,8 +1,13 @@
-// SaslHandshake and SaslAuthenticate (KIP-152) on a PLAINTEXT listener, which is the only kind that is built: as in
-// Kafka, nothing is left to authenticate there. Clients also read from the presence of these APIs how new a broker is.
+// SaslHandshake and SaslAuthenticate (KIP-43, KIP-152, KIP-368): a client proves who it is. On a listener without SASL
+// nothing is left to authenticate, as in Kafka; clients also read from the presence of these APIs how new a broker is.
+#include <fmt/format.h>
+
+#include "base/readable.h"
 #include "broker/api_handlers.h"
+#include "broker/broker.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
+#include "broker/take_sasl_token.h"
 #include "protocol/messages/sasl_authenticate_request.h"
 #include "protocol/messages/sasl_authenticate_response.h"
 #include "protocol/messages/sasl_handshake_request.h"
@@ -10,23 +15,78 @@
 
 namespace moldau::broker {
 
-runtime::task<Reply> handle_sasl_handshake(RequestContext& context, Gate<ApiKey::sasl_handshake> gate) {
+using protocol::ErrorCode;
+using runtime::task;
+
+static constexpr size_t max_reason_bytes = 500;  // in the log; a client may send a long name
+
+task<result<security::SaslSession::Progress, std::string>> take_sasl_token(Broker& broker, ApiShard& shard,
+                                                                           ClientConnection& connection,
+                                                                           ByteView token) {
+  security::SaslSession& sasl = *connection.sasl;
+  runtime::Environment& environment = broker.replicas.environment;
+  const security::SaslSession::Now now{
+      .wall_clock_ms = environment.wall_clock_ms(), .clock_us = shard.shard.now_us(), .users = shard.image()};
+  std::optional<result<security::SaslSession::Progress, sasl::Failure>> taken;
+  if (sasl.may_block())
+    co_await environment.run_off_shard([&] { taken = sasl.take(token, now); });
+  else
+    taken = sasl.take(token, now);
+  if (*taken) {
+    if (sasl.is_authenticated()) connection.principal = sasl.principal();
+    co_return std::move(**taken);
+  }
+  const sasl::Failure& failure = taken->error();
+  shard.refusals.count_failed_login(connection.listener_name, sasl.mechanism());
+  shard.refusals.count(
+      {RefusalKind::authentication, fmt::format("its {} login failed: {}", sasl.mechanism(),
+                                                printable(failure.for_log.substr(0, max_reason_bytes)))},
+      connection.listener_name, connection.peer.host);
+  // Whoever guesses passwords has to wait for each answer. The time counts from the token's arrival, so that it does
+  // not show how far the login got: the keys of a delegation token that exists take some milliseconds.
+  const int64_t answer_at_us = now.clock_us + sasl.listener().failed_authentication_delay_ms * 1000;
+  runtime::Signal never;
+  while (shard.shard.now_us() < answer_at_us) co_await never.wait_until(answer_at_us);
+  co_return fail(failure.for_client);
+}
+
+task<Reply> handle_sasl_handshake(RequestContext& context, Gate<ApiKey::sasl_handshake> gate) {
   gate.is_open();
   const auto request = decode_request<protocol::SaslHandshakeRequest>(context);
   if (!request) co_return refuse_malformed(context, request.error());
   protocol::SaslHandshakeResponse response;
-  response.error_code = protocol::ErrorCode::illegal_sasl_state;
-  co_return make_reply(context, response);
+  response.error_code = ErrorCode::illegal_sasl_state;
+  if (context.connection.sasl != nullptr) {
+    security::SaslSession& sasl = *context.connection.sasl;
+    response.error_code = sasl.begin(request->mechanism, context.version, context.image());
+    if (response.error_code != ErrorCode::illegal_sasl_state) response.mechanisms = sasl.listener().mechanism_names();
+  }
+  Reply reply = make_reply(context, response);
+  reply.closes = response.error_code == ErrorCode::unsupported_sasl_mechanism;
+  co_return reply;
 }
 
-runtime::task<Reply> handle_sasl_authenticate(RequestContext& context, Gate<ApiKey::sasl_authenticate> gate) {
+task<Reply> handle_sasl_authenticate(RequestContext& context, Gate<ApiKey::sasl_authenticate> gate) {
   gate.is_open();
   const auto request = decode_request<protocol::SaslAuthenticateRequest>(context);
   if (!request) co_return refuse_malformed(context, request.error());
   protocol::SaslAuthenticateResponse response;
-  set_error(response, protocol::ErrorCode::illegal_sasl_state,
-            "SaslAuthenticate request received after successful authentication");
-  co_return make_reply(context, response);
+  response.error_message = std::nullopt;
+  if (context.connection.sasl == nullptr || !context.connection.sasl->is_exchanging()) {
+    set_error(response, ErrorCode::illegal_sasl_state,
+              "SaslAuthenticate request received after successful authentication");
+    co_return make_reply(context, response);
+  }
+  auto progress = co_await take_sasl_token(context.broker, context.shard, context.connection, request->auth_bytes);
+  if (progress) {
+    response.auth_bytes = std::move(progress->answer);
+    response.session_lifetime_ms = progress->session_lifetime_ms;
+  } else {
+    set_error(response, ErrorCode::sasl_authentication_failed, std::move(progress).error());
+  }
+  Reply reply = make_reply(context, response);
+  reply.closes = !progress;
+  co_return reply;
 }
 
 }  // namespace moldau::broker

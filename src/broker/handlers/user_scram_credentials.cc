@@ -1,9 +1,8 @@
-// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554). SASL is not built yet: users that the metadata
-// holds, from a time under Apache Kafka, are shown, and a change is refused, because no listener would ask for it.
+// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554): who may log in with a password.
 #include <set>
 
 #include "broker/api_handlers.h"
-#include "broker/broker.h"
+#include "broker/ask_controller.h"
 #include "broker/handlers/set_error.h"
 #include "broker/reply.h"
 #include "metadata/describe_scram_credentials.h"
@@ -27,7 +26,8 @@ runtime::task<Reply> handle_describe_user_scram_credentials(RequestContext& cont
 runtime::task<Reply> handle_alter_user_scram_credentials(RequestContext& context,
                                                          Gate<ApiKey::alter_user_scram_credentials> gate) {
   MOLDAU_DECODE(AlterUserScramCredentialsRequest, request, context);
-  const bool may_alter = gate.may_on_cluster<security::Operation::alter>().has_value();
+  if (const auto access = gate.may_on_cluster<security::Operation::alter>())
+    co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
   std::set<std::string> users;  // each is answered once
   for (const auto& deletion : request.deletions) users.insert(deletion.name);
   for (const auto& upsertion : request.upsertions) users.insert(upsertion.name);
@@ -35,11 +35,7 @@ runtime::task<Reply> handle_alter_user_scram_credentials(RequestContext& context
   for (const std::string& user : users) {
     auto& result = response.results.emplace_back();
     result.user = user;
-    if (may_alter)
-      set_error(result, protocol::ErrorCode::unsupported_sasl_mechanism,
-                "This node has no SASL listeners yet, so it does not accept credentials.");
-    else
-      set_error(result, protocol::ErrorCode::cluster_authorization_failed);
+    set_error(result, protocol::ErrorCode::cluster_authorization_failed);
   }
   co_return make_reply(context, response);
 }

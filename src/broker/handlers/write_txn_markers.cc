@@ -1,5 +1,9 @@
 // WriteTxnMarkers (KIP-98): ends transactions in partitions that this node leads. Sent by the coordinator of a
 // transaction, and by `kafka-transactions abort` for one that hangs.
+#include <algorithm>
+#include <iterator>
+#include <unordered_map>
+
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
@@ -132,6 +136,21 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
   co_return response;
 }
 
+// After an error, Apache Kafka's coordinator sends a transaction's markers again one by one, several in a request. It
+// looks up the answer by producer, so each has one entry: of several it would see the last, and wait for the others.
+static protocol::WriteTxnMarkersResponse by_producer(protocol::WriteTxnMarkersResponse response) {
+  protocol::WriteTxnMarkersResponse merged;
+  std::unordered_map<int64_t, size_t> places;
+  for (auto& marker : response.markers) {
+    const auto [place, is_new] = places.emplace(marker.producer_id, merged.markers.size());
+    if (is_new)
+      merged.markers.push_back(std::move(marker));
+    else
+      std::ranges::move(marker.topics, std::back_inserter(merged.markers[place->second].topics));
+  }
+  return merged;
+}
+
 static protocol::WriteTxnMarkersResponse refuse_all(const protocol::WriteTxnMarkersRequest& request, ErrorCode error) {
   protocol::WriteTxnMarkersResponse response;
   for (const auto& asked : request.markers) {
@@ -152,8 +171,8 @@ task<Reply> handle_write_txn_markers(RequestContext& context, Gate<ApiKey::write
   MOLDAU_DECODE(WriteTxnMarkersRequest, request, context);
   auto access = gate.may_on_cluster<Operation::alter>(false);
   if (!access) access = gate.may_on_cluster<Operation::cluster_action>();
-  if (!access) co_return make_reply(context, refuse_all(request, ErrorCode::cluster_authorization_failed));
-  co_return make_reply(context, co_await write_markers(context.broker, *access, std::move(request)));
+  if (!access) co_return make_reply(context, by_producer(refuse_all(request, ErrorCode::cluster_authorization_failed)));
+  co_return make_reply(context, by_producer(co_await write_markers(context.broker, *access, std::move(request))));
 }
 
 }  // namespace moldau::broker

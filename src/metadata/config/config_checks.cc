@@ -63,7 +63,7 @@ ApiError check_standing(const ConfigMap& dynamic) {
     if (key->name == "listeners" || key->name == "listener.security.protocol.map")
       return invalid_request(
           fmt::format("{} cannot be changed while this node runs: set it in the file and start again", name));
-    if (key->standing != Standing::unbuilt && key->standing != Standing::refused) continue;
+    if (key->standing != Standing::refused) continue;
     if (const auto value = parse_config_value(*key, text); value && *value == default_config_value(*key)) continue;
     return invalid_request(fmt::format("{} is not built: this node cannot honour it", name));
   }
@@ -129,6 +129,14 @@ ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker
     return invalid_config(
         fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
                     config.min_compaction_lag_ms, config.max_compaction_lag_ms));
+  if (config.delivery_delay_ms >= 0 && config.cleanup_compact)
+    return invalid_config(
+        "moldau.delivery.delay.ms needs cleanup.policy=delete: compaction would remove records that still wait");
+  if (config.delivery_delay_ms > 0 && config.retention_ms >= 0 && config.delivery_delay_ms > config.retention_ms)
+    return invalid_config(fmt::format("moldau.delivery.delay.ms ({}) must not be longer than retention.ms ({})",
+                                      config.delivery_delay_ms, config.retention_ms));
+  if (config.priorities > 1 && config.delivery_delay_ms < 0)
+    return invalid_config("moldau.delivery.priorities needs moldau.delivery.delay.ms: set that to 0 for no delay");
   if (config.remote_storage_enable)
     return invalid_config("Tiered storage is not built: a topic cannot have remote.storage.enable=true");
   return {};
@@ -136,12 +144,21 @@ ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker
 
 ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker, const ConfigMap& now,
                               const ConfigMap& then) {
-  std::vector<std::string_view> fixed, without_prefix, of_one;
+  std::vector<std::string_view> fixed, without_prefix, of_one, logins;
   for (const auto& [name, text] : dynamic) {
     if (is_read_only(name)) fixed.push_back(name);
     if (name.starts_with("ssl.") && is_per_broker_only(name)) without_prefix.push_back(name);
     if (!of_one_broker && is_per_broker_only(name)) of_one.push_back(name);
+    const auto* key = find_node_key(name);
+    const bool is_of_login =
+        key != nullptr && (key->name.starts_with("sasl.") || key->name == "connections.max.reauth.ms");
+    if (is_of_login && name.starts_with("listener.name.")) logins.push_back(name);
   }
+  if (!logins.empty())
+    return invalid_request(
+        fmt::format("How clients log in cannot change for a listener that exists; write it into the node's file, and "
+                    "restart the node: [{}]",
+                    fmt::join(logins, ", ")));
   if (!fixed.empty())
     return invalid_request(fmt::format("Cannot update these configs dynamically: [{}]", fmt::join(fixed, ", ")));
   if (!without_prefix.empty())

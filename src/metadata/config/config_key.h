@@ -29,10 +29,8 @@ enum class Importance : uint8_t { high, medium, low };
 // The widest scope in which a running node's value can be changed.
 enum class UpdateMode : uint8_t { read_only, per_broker, cluster_wide };
 
-// What a key does here. `refused` and `unbuilt` keys stop the start when set to anything but the default: an `unbuilt`
-// one switches on a part of security that does not exist yet. An `unread` one only configures such a part, so it
-// protects nothing that is in use.
-enum class Standing : uint8_t { effective, none, refused, unbuilt, unread };
+// What a key does here. A `refused` key stops the start when set to anything but the default.
+enum class Standing : uint8_t { effective, none, refused };
 
 // The unit in which a broker key gives a topic's milliseconds; `same` for everything else.
 enum class TimeUnit : uint8_t { same, minutes, hours };
@@ -82,11 +80,10 @@ struct ConfigKey {
 
 [[nodiscard]] constexpr bool is_sensitive(const ConfigKey& key) { return key.type == ConfigType::password_; }
 
-// A key that Kafka 4.4 does not define; `name` may end in '*'. Standing::none: of earlier releases; Standing::unread:
-// an authorizer's.
+// A key that Kafka 4.4 does not define: one of earlier releases, or of an authorizer. `name` may end in '*'.
 struct RemovedKey {
   std::string_view name;
-  Standing standing;
+  bool is_of_authorizer;
   std::string_view instead;
 };
 

@@ -18,6 +18,7 @@ void lay_over(ConfigMap& config, const ConfigMap& dynamic) {
   for (const auto& [name, text] : dynamic) {
     const auto* key = find_node_key(name);
     if (key && !parse_config_value(*key, text)) continue;
+    if (key && key->name != name) continue;  // a listener's own value says nothing of other listeners
     for (const auto synonym : broker_synonyms(name))
       if (const auto found = config.find(synonym); found != config.end()) config.erase(found);
   }

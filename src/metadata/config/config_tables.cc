@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "metadata/config/generated_tables.h"
+#include "metadata/config/nearest_name.h"
 
 namespace moldau::metadata {
 namespace {
@@ -28,40 +29,9 @@ std::string_view without_listener_prefix(std::string_view name) {
   const auto rest = name.substr(dot + 1);
   for (const auto key : mechanism_keys)
     if (rest.ends_with(key)) return key;
+  constexpr std::string_view oauthbearer = "oauthbearer.";  // all its settings, in Kafka too
+  if (rest.starts_with("oauthbearer.sasl.oauthbearer.")) return rest.substr(oauthbearer.size());
   return rest;
-}
-
-constexpr std::size_t longest_name = 128;
-constexpr std::size_t furthest = 9;
-
-// At most `most`, which stands for anything above it too and is `furthest` at most; only cells of the table so near its
-// diagonal can matter. Fuzzers learn nothing from its comparisons, and tracing them costs more than all the rest: hence
-// nothing of the standard library in the loop, whose templates would be traced.
-[[clang::no_sanitize("coverage")]] std::size_t edit_distance(std::string_view a, std::string_view b, std::size_t most) {
-  const std::size_t a_size = a.size();
-  const std::size_t b_size = b.size();
-  if ((a_size > b_size ? a_size - b_size : b_size - a_size) >= most) return most;
-  const char* const a_text = a.data();
-  const char* const b_text = b.data();
-  std::size_t row[longest_name + furthest + 1];
-  for (std::size_t j = 0; j <= b_size; ++j) row[j] = j;
-  for (std::size_t i = 1; i <= a_size; ++i) {
-    const std::size_t from = i > most ? i - most : 1;
-    const std::size_t to = i + most < b_size ? i + most : b_size;
-    std::size_t diagonal = row[from - 1];
-    row[from - 1] = from == 1 ? i : most;
-    std::size_t least = row[from - 1];
-    for (std::size_t j = from; j <= to; ++j) {
-      std::size_t distance = diagonal + (a_text[i - 1] == b_text[j - 1] ? 0 : 1);
-      diagonal = row[j];
-      if (row[j] + 1 < distance) distance = row[j] + 1;
-      if (row[j - 1] + 1 < distance) distance = row[j - 1] + 1;
-      row[j] = distance;
-      if (distance < least) least = distance;
-    }
-    if (least >= most) return most;
-  }
-  return row[b_size] < most ? row[b_size] : most;
 }
 
 }  // namespace
@@ -107,20 +77,12 @@ const RemovedKey* find_removed_key(std::string_view name) {
 }
 
 std::string_view nearest_node_key(std::string_view name) {
-  if (name.empty() || name.size() > longest_name) return {};
-  std::string_view nearest;
-  std::size_t least = std::min(name.size() / 3 + 1, furthest);
+  NearestName nearest(name);
   for (const auto table : {ConfigTable::moldau, ConfigTable::broker}) {
-    for (const auto& key : config_keys(table)) {
-      if (key.internal) continue;
-      const auto distance = edit_distance(name, key.name, least);
-      if (distance < least) {
-        least = distance;
-        nearest = key.name;
-      }
-    }
+    for (const auto& key : config_keys(table))
+      if (!key.internal) nearest.consider(key.name);
   }
-  return nearest;
+  return nearest.get();
 }
 
 }  // namespace moldau::metadata

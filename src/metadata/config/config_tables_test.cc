@@ -91,7 +91,7 @@ TEST(ConfigTables, no_key_is_nearer_than_the_one_that_is_named) {
 TEST(ConfigTables, keys_of_earlier_releases_are_remembered) {
   EXPECT_NE(find_removed_key("zookeeper.connect"), nullptr);
   EXPECT_EQ(find_removed_key("node.id"), nullptr);
-  EXPECT_EQ(find_removed_key("super.users")->standing, Standing::unread);
+  EXPECT_TRUE(find_removed_key("super.users")->is_of_authorizer);
 }
 
 }  // namespace

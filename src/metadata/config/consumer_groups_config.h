@@ -5,19 +5,15 @@
 #include <string>
 #include <vector>
 
+#include "metadata/config/limited_setting.h"
+
 namespace moldau::metadata {
 
 struct ConsumerGroupsConfig {
-  // A node's value, and the limits within which a group may have another (`kafka-configs --entity-type groups`).
-  struct Limited {
-    int32_t value;
-    int32_t min;
-    int32_t max;
-  };
   bool is_enabled = true;  // group.coordinator.rebalance.protocols contains `consumer`
-  Limited session_timeout_ms{45'000, 45'000, 60'000};
-  Limited heartbeat_interval_ms{5'000, 5'000, 15'000};
-  Limited assignment_interval_ms{1'000, 0, 15'000};
+  LimitedSetting session_timeout_ms{45'000, 45'000, 60'000};
+  LimitedSetting heartbeat_interval_ms{5'000, 5'000, 15'000};
+  LimitedSetting assignment_interval_ms{1'000, 0, 15'000};
   int32_t max_size = INT32_MAX;
   std::vector<std::string> assignors{"uniform", "range"};  // the first is the default
   bool may_upgrade = true;                                 // group.consumer.migration.policy

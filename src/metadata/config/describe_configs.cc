@@ -27,6 +27,9 @@ struct Asked {
   const ConfigContext& context;
   const MetadataImage& image;
   const BrokerLayers& layers;
+  std::set<std::string_view> keys{};  // of the resource that is described; empty: all
+
+  [[nodiscard]] bool wants(std::string_view key) const { return keys.empty() || keys.contains(key); }
 };
 
 std::optional<std::string> text_or_null(const ConfigValue& value) {
@@ -82,6 +85,7 @@ ConfigValue own_or_default(const ConfigKey& key, const ConfigMap& overrides, con
 void describe_overridable(const Asked& asked, ConfigTable table, const ConfigMap& overrides, ConfigSource own,
                           Result& result) {
   for (const auto& key : config_keys(table)) {
+    if (!asked.wants(key.name)) continue;  // tools ask for a few keys of thousands of topics
     if (key.internal && !find_given(overrides, key.name)) continue;
     auto value = text_or_null(own_or_default(key, overrides, asked.layers));
     auto places = places_of(asked.layers, key, overrides, value.value_or(""), own);
@@ -208,19 +212,21 @@ protocol::DescribeConfigsResponse describe_configs(const Request& request, const
                                                    const MetadataImage& image) {
   MOLDAU_ASSERT(context.fixed);
   const auto layers = broker_layers(*context.fixed, image, context.node_id);
-  const Asked asked{request, context, image, layers};
+  Asked asked{request, context, image, layers};
   Response response;
   for (const auto& resource : request.resources) {
     Result result;
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
+    asked.keys.clear();
+    if (resource.configuration_keys)
+      asked.keys.insert(resource.configuration_keys->begin(), resource.configuration_keys->end());
     auto error = describe(asked, resource.resource_type, resource.resource_name, result);
     if (!error.is_none()) {
       result.error_code = error.code;
       result.error_message = std::move(error.message);
-    } else if (resource.configuration_keys && !resource.configuration_keys->empty()) {
-      const std::set<std::string_view> wanted(resource.configuration_keys->begin(), resource.configuration_keys->end());
-      std::erase_if(result.configs, [&](const Entry& each) { return !wanted.contains(each.name); });
+    } else {
+      std::erase_if(result.configs, [&](const Entry& each) { return !asked.wants(each.name); });
     }
     response.results.push_back(std::move(result));
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <concepts>
 
+#include "base/letter_case.h"
 #include "metadata/config/host_port.h"
 #include "metadata/config/ip_overrides.h"
 #include "metadata/config/node_config_rules.h"
@@ -152,19 +153,19 @@ void fill_replication(const Reader& read, ReplicationConfig& replication, std::v
         fmt::format("replica.selector.class: {} cannot run here; use {}, or remove the key", selector, by_rack));
 }
 
-// Reads group.consumer.NAME, and the limits for groups.
-void fill_limited(const Reader& read, const std::string& name, ConsumerGroupsConfig::Limited& limited) {
-  read("group.consumer." + name, limited.value);
-  read("group.consumer.min." + name, limited.min);
-  read("group.consumer.max." + name, limited.max);
+// Reads group.TYPE.NAME, and the limits for groups.
+void fill_limited(const Reader& read, const std::string& type, const std::string& name, LimitedSetting& limited) {
+  read("group." + type + "." + name, limited.value);
+  read("group." + type + ".min." + name, limited.min);
+  read("group." + type + ".max." + name, limited.max);
 }
 
 void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
   consumer.is_enabled =
       std::ranges::count(node_list(read.given, "group.coordinator.rebalance.protocols"), "consumer") > 0;
-  fill_limited(read, "session.timeout.ms", consumer.session_timeout_ms);
-  fill_limited(read, "heartbeat.interval.ms", consumer.heartbeat_interval_ms);
-  fill_limited(read, "assignment.interval.ms", consumer.assignment_interval_ms);
+  fill_limited(read, "consumer", "session.timeout.ms", consumer.session_timeout_ms);
+  fill_limited(read, "consumer", "heartbeat.interval.ms", consumer.heartbeat_interval_ms);
+  fill_limited(read, "consumer", "assignment.interval.ms", consumer.assignment_interval_ms);
   read("group.consumer.max.size", consumer.max_size);
   read("group.consumer.regex.refresh.interval.ms", consumer.regex_refresh_interval_ms);
   consumer.assignors = node_list(read.given, "group.consumer.assignors");
@@ -173,12 +174,47 @@ void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
   consumer.may_downgrade = policy == "downgrade" || policy == "bidirectional";
 }
 
+void fill_share_groups(const Reader& read, ShareGroupsConfig& share) {
+  fill_limited(read, "share", "session.timeout.ms", share.session_timeout_ms);
+  fill_limited(read, "share", "heartbeat.interval.ms", share.heartbeat_interval_ms);
+  fill_limited(read, "share", "assignment.interval.ms", share.assignment_interval_ms);
+  fill_limited(read, "share", "record.lock.duration.ms", share.record_lock_duration_ms);
+  fill_limited(read, "share", "delivery.count.limit", share.delivery_count_limit);
+  fill_limited(read, "share", "partition.max.record.locks", share.partition_max_record_locks);
+  read("group.share.max.size", share.max_size);
+  read("group.share.max.share.sessions", share.max_share_sessions);
+  read("share.coordinator.state.topic.num.partitions", share.state_topic_num_partitions);
+  read("share.coordinator.state.topic.replication.factor", share.state_topic_replication_factor);
+  read("share.coordinator.state.topic.min.isr", share.state_topic_min_isr);
+  read("share.coordinator.state.topic.segment.bytes", share.state_topic_segment_bytes);
+  read("share.coordinator.snapshot.update.records.per.snapshot", share.updates_per_snapshot);
+  read("share.coordinator.write.timeout.ms", share.write_timeout_ms);
+}
+
+void fill_streams_groups(const Reader& read, StreamsGroupsConfig& streams) {
+  streams.is_enabled =
+      std::ranges::count(node_list(read.given, "group.coordinator.rebalance.protocols"), "streams") > 0;
+  fill_limited(read, "streams", "session.timeout.ms", streams.session_timeout_ms);
+  fill_limited(read, "streams", "heartbeat.interval.ms", streams.heartbeat_interval_ms);
+  fill_limited(read, "streams", "assignment.interval.ms", streams.assignment_interval_ms);
+  read("group.streams.num.standby.replicas", streams.num_standby_replicas.value);
+  read("group.streams.max.standby.replicas", streams.num_standby_replicas.max);
+  read("group.streams.initial.rebalance.delay.ms", streams.initial_rebalance_delay_ms.value);
+  read("group.streams.task.offset.interval.ms", streams.task_offset_interval_ms.value);
+  read("group.streams.min.task.offset.interval.ms", streams.task_offset_interval_ms.min);
+  read("group.streams.acceptable.recovery.lag", streams.acceptable_recovery_lag);
+  streams.rack_aware_assignment_tags = node_list(read.given, "group.streams.rack.aware.assignment.tags");
+  read("group.streams.max.size", streams.max_size);
+}
+
 void fill_groups(const Reader& read, GroupsConfig& groups) {
   read("group.initial.rebalance.delay.ms", groups.group_initial_rebalance_delay_ms);
   read("group.min.session.timeout.ms", groups.group_min_session_timeout_ms);
   read("group.max.session.timeout.ms", groups.group_max_session_timeout_ms);
   read("group.max.size", groups.group_max_size);
   fill_consumer_groups(read, groups.consumer);
+  fill_share_groups(read, groups.share);
+  fill_streams_groups(read, groups.streams);
   read("offset.metadata.max.bytes", groups.offset_metadata_max_bytes);
   read("offsets.commit.timeout.ms", groups.offsets_commit_timeout_ms);
   groups.offsets_retention_ms = node_integer(read.given, "offsets.retention.minutes") * 60 * 1000;
@@ -223,6 +259,33 @@ void fill_own(const Reader& read, OwnConfig& own, std::vector<std::string>& prob
     own.shards = static_cast<int32_t>(node_integer(read.given, "moldau.shards"));
 }
 
+void fill_authorizer(const ConfigMap& given, std::optional<AuthorizerConfig>& authorizer,
+                     std::vector<std::string>& problems) {
+  constexpr std::string_view built_in = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+  const std::string name = node_text(given, "authorizer.class.name");
+  if (name.empty()) return;
+  if (name != built_in) {
+    problems.push_back(fmt::format("authorizer.class.name: {} cannot run here; use {}", name, built_in));
+    return;
+  }
+  authorizer.emplace();
+  if (const auto* everyone = find_given(given, "allow.everyone.if.no.acl.found"))
+    authorizer->allow_everyone_if_no_acl_found = lower_case(trimmed(*everyone)) == "true";
+  const auto* users = find_given(given, "super.users");
+  for (std::string_view rest = users ? std::string_view(*users) : ""; !rest.empty();) {
+    const size_t end = std::min(rest.find(';'), rest.size());
+    const std::string user(trimmed(rest.substr(0, end)));
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+    if (user.empty()) continue;
+    if (user.find(':') == std::string::npos)
+      problems.push_back(fmt::format("super.users: {0} is not of the form TYPE:NAME; write User:{0}", user));
+    else if (user.find(",User:") != std::string::npos)
+      problems.push_back(fmt::format("super.users: {} looks like several users; separate them with semicolons", user));
+    else
+      authorizer->super_users.push_back(user);
+  }
+}
+
 }  // namespace
 
 void fill_node_config(const ConfigMap& given, NodeConfig& node, std::vector<std::string>& problems) {
@@ -247,6 +310,7 @@ void fill_node_config(const ConfigMap& given, NodeConfig& node, std::vector<std:
   fill_groups(read, node.groups);
   fill_transactions(read, node.transactions);
   fill_own(read, node.own, problems);
+  fill_authorizer(given, node.authorizer, problems);
   read("unstable.api.versions.enable", node.unstable_api_versions_enable);
 }
 

@@ -13,11 +13,7 @@
 namespace moldau::metadata {
 namespace {
 
-bool is_protocol(std::string_view name) {
-  return name == "PLAINTEXT" || name == "SSL" || name == "SASL_PLAINTEXT" || name == "SASL_SSL";
-}
-
-using ProtocolMap = std::map<std::string, std::string, std::less<>>;
+using ProtocolMap = std::map<std::string, SecurityProtocol, std::less<>>;
 
 // NAME:PROTOCOL,...
 ProtocolMap read_protocol_map(const ConfigMap& given, const std::vector<std::string>& controller_names,
@@ -26,23 +22,27 @@ ProtocolMap read_protocol_map(const ConfigMap& given, const std::vector<std::str
   ProtocolMap protocols;
   for (const auto& entry : split_list(node_text(given, key))) {
     const auto colon = entry.rfind(':');
-    const auto protocol = colon == std::string::npos ? std::string() : upper_case(trimmed(entry.substr(colon + 1)));
-    if (!is_protocol(protocol)) {
+    const auto protocol = colon == std::string::npos
+                              ? std::nullopt
+                              : find_security_protocol(upper_case(trimmed(std::string_view(entry).substr(colon + 1))));
+    if (!protocol) {
       problems.push_back(fmt::format(
           "{}: {} is not of the form LISTENER:PROTOCOL with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", key, entry));
       continue;
     }
-    protocols[upper_case(trimmed(std::string_view(entry).substr(0, colon)))] = protocol;
+    protocols[upper_case(trimmed(std::string_view(entry).substr(0, colon)))] = *protocol;
   }
   if (find_given(given, key)) return protocols;
   // Without a map of its own, a controller listener is PLAINTEXT as long as nothing asks for protection.
-  const auto is_protected = [](std::string_view name) { return is_protocol(name) && name != "PLAINTEXT"; };
+  const auto is_protected = [](std::string_view name) {
+    return find_security_protocol(name).value_or(SecurityProtocol::plaintext) != SecurityProtocol::plaintext;
+  };
   const bool any_protected = std::ranges::any_of(controller_names, is_protected) ||
                              std::ranges::any_of(listeners, [&](const std::string& each) {
                                return is_protected(upper_case(each.substr(0, each.find("://"))));
                              });
   if (!any_protected)
-    for (const auto& name : controller_names) protocols.emplace(name, "PLAINTEXT");
+    for (const auto& name : controller_names) protocols.emplace(name, SecurityProtocol::plaintext);
   return protocols;
 }
 
@@ -54,21 +54,15 @@ std::optional<ListenerEndpoint> read_endpoint(std::string_view key, std::string_
     problems.push_back(fmt::format("{}: {} is not of the form NAME://HOST:PORT with a port up to 65535", key, text));
     return std::nullopt;
   }
-  ListenerEndpoint endpoint{upper_case(text.substr(0, mark)), address->host, address->port};
+  ListenerEndpoint endpoint{upper_case(text.substr(0, mark)), address->host, address->port, {}};
   const auto protocol = protocols.find(endpoint.name);
   if (protocol == protocols.end()) {
     problems.push_back(
-        fmt::format("{}: listener {} has no protocol: add {}:PLAINTEXT to listener.security.protocol.map", key,
-                    endpoint.name, endpoint.name));
+        fmt::format("{0}: listener {1} has no protocol: add {1}:PLAINTEXT or {1}:SSL to listener.security.protocol.map",
+                    key, endpoint.name));
     return std::nullopt;
   }
-  if (protocol->second != "PLAINTEXT") {
-    problems.push_back(fmt::format(
-        "{}: listener {} asks for {}, which is not built yet. The node does not start less protected than it "
-        "was told: use a PLAINTEXT listener, bound where only those you trust can reach it",
-        key, endpoint.name, protocol->second));
-    return std::nullopt;
-  }
+  endpoint.protocol = protocol->second;
   return endpoint;
 }
 
@@ -116,7 +110,8 @@ void read_inter_broker_name(const ConfigMap& given, NetworkConfig& network, std:
     problems.push_back("Only one of inter.broker.listener.name and security.inter.broker.protocol may be set");
     return;
   }
-  network.inter_broker_listener_name = name ? upper_case(trimmed(*name)) : "PLAINTEXT";
+  network.inter_broker_listener_name =
+      name ? upper_case(trimmed(*name)) : node_text(given, "security.inter.broker.protocol");
   if (!has(network.advertised_listeners, network.inter_broker_listener_name))
     problems.push_back(fmt::format(
         "inter.broker.listener.name is {}, which is none of the broker's advertised listeners: set it to one "
@@ -125,7 +120,7 @@ void read_inter_broker_name(const ConfigMap& given, NetworkConfig& network, std:
 }
 
 // A node that is only a broker has no listener for controllers, but connects to theirs.
-void check_way_to_controllers(const std::vector<std::string>& controller_names, const ProtocolMap& protocols,
+void check_way_to_controllers(const std::vector<std::string>& controller_names,
                               const std::vector<ListenerEndpoint>& bound, std::vector<std::string>& problems) {
   if (controller_names.empty()) {
     problems.push_back(
@@ -139,12 +134,6 @@ void check_way_to_controllers(const std::vector<std::string>& controller_names, 
           "listeners: {} belongs to controllers (controller.listener.names), and this node is only a broker: "
           "remove it from listeners",
           name));
-  const auto protocol = protocols.find(controller_names.front());
-  if (protocol != protocols.end() && protocol->second != "PLAINTEXT")
-    problems.push_back(
-        fmt::format("controller.listener.names: listener {} asks for {}, which is not built yet: this broker can join "
-                    "only a cluster whose controllers listen in plain text",
-                    controller_names.front(), protocol->second));
 }
 
 }  // namespace
@@ -163,6 +152,11 @@ void read_listeners(const ConfigMap& given, const std::string& host_name, Networ
   const auto roles = node_list(given, "process.roles");
   const bool is_broker = std::ranges::find(roles, "broker") != roles.end();
   const bool is_controller = std::ranges::find(roles, "controller") != roles.end();
+  if (!controller_names.empty()) {
+    network.controller_listener_name = controller_names.front();
+    const auto protocol = protocols.find(controller_names.front());
+    if (protocol != protocols.end()) network.controller_protocol = protocol->second;
+  }
   const auto bound = read_endpoints("listeners", listener_texts, protocols, problems);
   if (problems.size() != problems_before) return;
   check_ports(bound, problems);
@@ -172,7 +166,7 @@ void read_listeners(const ConfigMap& given, const std::string& host_name, Networ
         problems.push_back(
             fmt::format("controller.listener.names: {} is not among listeners, as it must be on a controller", name));
   } else {
-    check_way_to_controllers(controller_names, protocols, bound, problems);
+    check_way_to_controllers(controller_names, bound, problems);
   }
   for (const auto& each : bound)
     (is_controllers(each) ? network.controller_listeners : network.listeners).push_back(each);

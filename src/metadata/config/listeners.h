@@ -1,6 +1,5 @@
 // The listeners of a node, from `listeners`, `advertised.listeners` and the keys around them, with Kafka's
-// rules. Only PLAINTEXT is built: a listener with another protocol is a problem that stops the start. Binds
-// and looks up nothing.
+// rules. Binds and looks up nothing.
 #pragma once
 
 #include <string>

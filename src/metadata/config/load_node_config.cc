@@ -62,12 +62,19 @@ void read_overrides(const ConfigInput& input, GivenMap& given, ConfigProblems& p
   }
 }
 
-void check_unknown(const std::string& name, const Given& given, bool strict, std::vector<std::string>& notes,
-                   ConfigProblems& problems) {
+// Whether authorizer.class.name is set, which also gives other keys a meaning.
+bool has_authorizer(const GivenMap& given) {
+  const auto found = given.find("authorizer.class.name");
+  return found != given.end() && !trimmed(found->second.text).empty();
+}
+
+void check_unknown(const std::string& name, const Given& given, bool has_authorizer, bool strict,
+                   std::vector<std::string>& notes, ConfigProblems& problems) {
   if (const auto* removed = find_removed_key(name)) {
-    if (removed->standing == Standing::unread)
-      notes.push_back(fmt::format("{}{} has no effect. {}", at(given), name, removed->instead));
-    else
+    if (removed->is_of_authorizer && !has_authorizer)
+      notes.push_back(fmt::format("{}{} has no effect: without authorizer.class.name every client may do everything",
+                                  at(given), name));
+    else if (!removed->is_of_authorizer)
       (strict ? problems : notes)
           .push_back(fmt::format("{}{} is not a key of Kafka 4.4. {}", at(given), name, removed->instead));
     return;
@@ -75,7 +82,7 @@ void check_unknown(const std::string& name, const Given& given, bool strict, std
   const auto nearest = nearest_node_key(name);
   auto text = fmt::format("{}unknown key {}", at(given), name);
   if (find_config_key(ConfigTable::broker_dynamic, name))
-    text = fmt::format("{}{} can be set only while the node runs, with kafka-configs", at(given), name);
+    text = fmt::format("{}{} can be set only while the node runs, with moldau cluster config --set", at(given), name);
   else if (!nearest.empty())
     text += fmt::format("; did you mean {}?", nearest);
   (strict ? problems : notes).push_back(std::move(text));
@@ -100,22 +107,35 @@ void check_known(const std::string& name, const ConfigKey& key, const Given& giv
     case Standing::none:
       if (!key.internal) notes.push_back(fmt::format("{}{} has no effect here", at(given), name));
       return;
-    case Standing::unread:
-      if (!is_default(key, *value))
-        notes.push_back(fmt::format("{}{} has no effect: no listener uses TLS or SASL", at(given), name));
-      return;
     case Standing::refused:
       if (is_default(key, *value)) return;
       problems.push_back(
           fmt::format("{}{}: only the default ({}) can be honoured; remove the key", at(given), name,
                       key.default_value && !key.default_value->empty() ? *key.default_value : "not set"));
-      return;
-    case Standing::unbuilt:
-      if (is_default(key, *value)) return;
-      problems.push_back(
-          fmt::format("{}{}: this part of security is not built yet, and the node does not start with less protection "
-                      "than configured; remove the key to start without it",
-                      at(given), name));
+  }
+}
+
+bool uses_anywhere(const NetworkConfig& network, bool (*uses)(SecurityProtocol)) {
+  const auto does = [uses](const ListenerEndpoint& each) { return uses(each.protocol); };
+  return uses(network.controller_protocol) || std::ranges::any_of(network.listeners, does) ||
+         std::ranges::any_of(network.controller_listeners, does);
+}
+
+// Left over from another stage, or from a template.
+void note_unused_security(const GivenMap& given, const ConfigMap& values, const NetworkConfig& network,
+                          std::vector<std::string>& notes) {
+  const bool has_tls = uses_anywhere(network, uses_tls);
+  const bool has_sasl = uses_anywhere(network, uses_sasl);
+  for (const auto& [name, each] : given) {
+    const auto* key = find_node_key(name);
+    if (key == nullptr || key->standing != Standing::effective) continue;
+    const bool is_for_sasl = key->name.starts_with("sasl.") || key->name.starts_with("delegation.token.") ||
+                             key->name == "connections.max.reauth.ms";
+    if (is_for_sasl ? has_sasl : has_tls || !key->name.starts_with("ssl.")) continue;
+    const auto value = parse_config_value(*key, values.at(name));
+    if (value && !is_default(*key, *value))
+      notes.push_back(
+          fmt::format("{}{} has no effect: no listener uses {}", at(each), name, is_for_sasl ? "SASL" : "TLS"));
   }
 }
 
@@ -155,7 +175,7 @@ result<LoadedConfig, ConfigProblems> load_node_config(const ConfigInput& input) 
     if (const auto* key = find_node_key(name))
       check_known(name, *key, each, loaded.notes, problems);
     else
-      check_unknown(name, each, input.strict, loaded.notes, problems);
+      check_unknown(name, each, has_authorizer(given), input.strict, loaded.notes, problems);
   }
   if (!problems.empty()) return fail(std::move(problems));
 
@@ -167,6 +187,7 @@ result<LoadedConfig, ConfigProblems> load_node_config(const ConfigInput& input) 
   }
   read_listeners(loaded.given, input.host_name, loaded.node.network, problems);
   if (!problems.empty()) return fail(std::move(problems));
+  note_unused_security(given, loaded.given, loaded.node.network, loaded.notes);
   fill_node_config(loaded.given, loaded.node, problems);
   if (!problems.empty()) return fail(std::move(problems));
   // Kafka's default with a file is 3, which a node of its own cannot satisfy.
@@ -180,6 +201,8 @@ result<LoadedConfig, ConfigProblems> load_node_config(const ConfigInput& input) 
   warn("consumer groups", "offsets.topic.replication.factor", loaded.node.groups.offsets_topic_replication_factor);
   warn("transactions", "transaction.state.log.replication.factor",
        loaded.node.transactions.transaction_state_log_replication_factor);
+  warn("share groups", "share.coordinator.state.topic.replication.factor",
+       loaded.node.groups.share.state_topic_replication_factor);
   return loaded;
 }
 

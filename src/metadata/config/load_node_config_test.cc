@@ -107,6 +107,7 @@ TEST(LoadNodeConfig, an_override_wins_over_the_file) {
 // Kafka's default of 3 is for clusters: with one broker no group could ever commit.
 TEST(LoadNodeConfig, a_replication_factor_that_stops_groups_is_noted) {
   EXPECT_THAT(notes_of(load("")), HasSubstr("set offsets.topic.replication.factor=1"));
+  EXPECT_THAT(notes_of(load("")), HasSubstr("set share.coordinator.state.topic.replication.factor=1"));
   EXPECT_THAT(notes_of(load("offsets.topic.replication.factor=1\n")), Not(HasSubstr("offsets.topic")));
 }
 
@@ -134,15 +135,11 @@ TEST(LoadNodeConfig, a_socket_buffer_has_a_size_or_the_systems) {
 
 TEST(LoadNodeConfig, security_that_is_not_built_stops_the_start_and_is_named) {
   for (const std::string_view line :
-       {"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n",
-        "principal.builder.class=com.example.Principals\n", "security.inter.broker.protocol=SSL\n"}) {
+       {"sasl.login.class=com.example.Login\n", "principal.builder.class=com.example.Principals\n"}) {
     const auto loaded = load(line);
     EXPECT_FALSE(loaded) << line;
     EXPECT_THAT(problems_of(loaded), HasSubstr(std::string(line.substr(0, line.find('='))))) << line;
   }
-  EXPECT_THAT(problems_of(load("listeners=SSL://localhost:9092\n")), HasSubstr("asks for SSL, which is not built yet"));
-  EXPECT_THAT(problems_of(load("listeners=IN://:1\nlistener.security.protocol.map=IN:SASL_SSL\n")),
-              HasSubstr("SASL_SSL"));
 }
 
 // Left over from another stage, or a template's: Apache Kafka starts with them, for they protect nothing.
@@ -156,8 +153,39 @@ TEST(LoadNodeConfig, keys_of_a_part_of_security_that_is_not_in_use_are_noted) {
     ASSERT_TRUE(loaded) << problems_of(loaded);
     const std::string key(line.substr(0, line.find('=')));
     EXPECT_THAT(loaded->notes, Contains(HasSubstr(key + " has no effect"))) << line;
-    EXPECT_FALSE(load(std::string(line) + "listeners=SSL://localhost:9092\n")) << line;
   }
+}
+
+TEST(LoadNodeConfig, listeners_with_tls) {
+  const auto loaded = load(
+      "listeners=SSL://localhost:9092,INNER://localhost:9093,CONTROLLER://localhost:9094\n"
+      "listener.security.protocol.map=SSL:SSL,INNER:PLAINTEXT,CONTROLLER:ssl\ncontroller.listener.names=CONTROLLER\n"
+      "security.inter.broker.protocol=SSL\nssl.keystore.location=/k\n");
+  ASSERT_TRUE(loaded) << problems_of(loaded);
+  const NetworkConfig& network = loaded->node.network;
+  EXPECT_THAT(network.listeners, ElementsAre(ListenerEndpoint{"SSL", "localhost", 9092, SecurityProtocol::ssl},
+                                             ListenerEndpoint{"INNER", "localhost", 9093}));
+  EXPECT_EQ(network.inter_broker_listener_name, "SSL");
+  EXPECT_EQ(network.controller_protocol, SecurityProtocol::ssl);
+  EXPECT_THAT(loaded->notes, Not(Contains(HasSubstr("has no effect"))));
+  EXPECT_THAT(problems_of(load("security.inter.broker.protocol=SSL\n")), HasSubstr("advertised listeners"));
+}
+
+TEST(LoadNodeConfig, an_authorizer_reads_its_super_users) {
+  const std::string standard = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
+  const auto loaded = load(standard +
+                           "super.users= User:admin; ;User:CN=broker,O=moldau \n"
+                           "allow.everyone.if.no.acl.found=True\n");
+  ASSERT_TRUE(loaded) << problems_of(loaded);
+  EXPECT_THAT(loaded->notes, Not(Contains(HasSubstr("super.users"))));
+  EXPECT_THAT(loaded->node.authorizer->super_users, ElementsAre("User:admin", "User:CN=broker,O=moldau"));
+  EXPECT_TRUE(loaded->node.authorizer->allow_everyone_if_no_acl_found);
+  EXPECT_FALSE(load("")->node.authorizer);
+
+  EXPECT_THAT(problems_of(load(standard + "super.users=admin\n")), HasSubstr("write User:admin"));
+  EXPECT_THAT(problems_of(load(standard + "super.users=User:a,User:b\n")), HasSubstr("semicolons"));
+  EXPECT_THAT(problems_of(load("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n")),
+              HasSubstr("StandardAuthorizer"));
 }
 
 TEST(LoadNodeConfig, security_keys_at_their_defaults_do_no_harm) {
@@ -191,10 +219,6 @@ TEST(LoadNodeConfig, a_node_may_have_one_role) {
   EXPECT_THAT(problems_of(load("controller.listener.names=CONTROLLER\n", {"process.roles=broker"})),
               HasSubstr("controller.quorum.bootstrap.servers=HOST:PORT"));
   EXPECT_THAT(problems_of(load("", {"process.roles=broker"})), HasSubstr("controller.listener.names"));
-  EXPECT_THAT(problems_of(load(as_broker, {"process.roles=broker",
-                                           "listener.security.protocol.map="
-                                           "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL"})),
-              HasSubstr("listen in plain text"));
 
   constexpr std::string_view as_controller = "listeners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n";
   const auto controller = load(as_controller, {"process.roles=controller"});
@@ -302,6 +326,12 @@ TEST(EffectiveBrokerConfig, a_dynamic_value_hides_its_synonyms_below) {
   const auto config = effective_broker_config(fixed, {{"log.retention.ms", "5"}, {"message.max.bytes", "2"}},
                                               {{"message.max.bytes", "3"}, {"num.io.threads", "nonsense"}});
   EXPECT_EQ(config, (ConfigMap{{"log.retention.ms", "5"}, {"message.max.bytes", "3"}}));
+}
+
+TEST(EffectiveBrokerConfig, a_listeners_value_leaves_that_of_the_others) {
+  const ConfigMap own = {{"listener.name.outer.ssl.keystore.location", "/outer"}};
+  EXPECT_EQ(effective_broker_config({{"ssl.keystore.location", "/all"}}, {}, own),
+            (ConfigMap{{"listener.name.outer.ssl.keystore.location", "/outer"}, {"ssl.keystore.location", "/all"}}));
 }
 
 }  // namespace

@@ -14,17 +14,22 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "metadata/config/authorizer_config.h"
 #include "metadata/config/consumer_groups_config.h"
 #include "metadata/config/host_port.h"
+#include "metadata/config/security_protocol.h"
+#include "metadata/config/share_groups_config.h"
+#include "metadata/config/streams_groups_config.h"
 #include "metadata/config/topic_config.h"
 
 namespace moldau::metadata {
 
-// One of `listeners` or `advertised.listeners`. The protocol is always PLAINTEXT: others stop the start.
+// One of `listeners` or `advertised.listeners`.
 struct ListenerEndpoint {
   std::string name;   // upper case
   std::string host;   // empty: every address (as bound), never in an advertised one
   uint16_t port = 0;  // 0: any free port (bound), or the port that was bound (advertised)
+  SecurityProtocol protocol = SecurityProtocol::plaintext;
   friend bool operator==(const ListenerEndpoint&, const ListenerEndpoint&) = default;
 };
 
@@ -41,6 +46,9 @@ struct NetworkConfig {
   std::vector<ListenerEndpoint> advertised_listeners;             // the broker's; hosts are never empty
   std::vector<ListenerEndpoint> advertised_controller_listeners;  // likewise
   std::string inter_broker_listener_name = "PLAINTEXT";
+  // The controllers' listener to which this node connects, although it may have none itself.
+  std::string controller_listener_name;  // the first of controller.listener.names, in upper case
+  SecurityProtocol controller_protocol = SecurityProtocol::plaintext;
   int32_t socket_send_buffer_bytes = 102400;     // -1: the system's
   int32_t socket_receive_buffer_bytes = 102400;  // -1: the system's
   int32_t socket_listen_backlog_size = 50;
@@ -130,6 +138,8 @@ struct GroupsConfig {
   int32_t group_max_session_timeout_ms = 1800000;
   int32_t group_max_size = INT32_MAX;
   ConsumerGroupsConfig consumer;
+  ShareGroupsConfig share;
+  StreamsGroupsConfig streams;
   int32_t offset_metadata_max_bytes = 4096;
   int32_t offsets_commit_timeout_ms = 5000;
   int64_t offsets_retention_ms = 604800000;  // offsets.retention.minutes
@@ -185,6 +195,7 @@ struct NodeConfig {
   GroupsConfig groups;
   TransactionsConfig transactions;
   OwnConfig own;
+  std::optional<AuthorizerConfig> authorizer;  // null: every client may do everything
   bool unstable_api_versions_enable = false;
 };
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "protocol/json/base64.h"
+#include "base/base64.h"
 
 namespace moldau::protocol {
 

@@ -119,7 +119,7 @@ task<io_result<FilePtr>> DiskFileSystem::open(std::string path, OpenMode mode) {
 task<io_result<FilePtr>> DiskFileSystem::open_off_shard(std::string path, OpenMode mode) {
   int error = 0;
   const int descriptor = co_await on_io_thread(pool_, Lane::quick, [&] {
-    const int number = ::open(path.c_str(), open_flags(mode), 0644);
+    const int number = ::open(path.c_str(), open_flags(mode), is_private_(path) ? 0600 : 0644);
     error = errno;
     return number;
   });
@@ -135,8 +135,35 @@ io_result<FilePtr> DiskFileSystem::opened(int number, int open_error, std::strin
   struct stat status{};
   if (fstat(descriptor.get(), &status) != 0) return fail(IoError{errno, "stat", std::move(path)});
   if (S_ISDIR(status.st_mode)) return fail(IoError{EISDIR, "open", std::move(path)});
+  // Apache Kafka and older versions have left such files readable for all. Another owner's stay as they are.
+  if ((status.st_mode & 0077) != 0 && is_private_(path)) (void)fchmod(descriptor.get(), 0600);
   MountTraits& mount = mount_of(descriptor.get(), status.st_dev);
   return std::make_shared<DiskFile>(std::move(path), std::move(descriptor), pool_, mount);
+}
+
+static io_result<Bytes> read_foreign_now(const std::string& path, uint64_t limit_bytes) {
+  // Without O_NONBLOCK, opening a pipe waits for its writer.
+  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  if (!file.valid()) return fail(IoError{errno, "open", path});
+  struct stat status{};
+  if (fstat(file.get(), &status) != 0) return fail(IoError{errno, "stat", path});
+  if (!S_ISREG(status.st_mode)) return fail(IoError{S_ISDIR(status.st_mode) ? EISDIR : ESPIPE, "read", path});
+  if (static_cast<uint64_t>(status.st_size) > limit_bytes) return fail(IoError{EFBIG, "read", path});
+  Bytes contents(static_cast<size_t>(status.st_size));
+  size_t count = 0;
+  while (count < contents.size()) {
+    const ssize_t got = ::read(file.get(), contents.data() + count, contents.size() - count);
+    if (got < 0 && errno == EINTR) continue;
+    if (got < 0) return fail(IoError{errno, "read", path});
+    if (got == 0) break;
+    count += static_cast<size_t>(got);
+  }
+  contents.resize(count);
+  return contents;
+}
+
+task<io_result<Bytes>> DiskFileSystem::read_foreign(std::string path, uint64_t limit_bytes) {
+  co_return co_await on_io_thread(pool_, Lane::quick, [&] { return read_foreign_now(path, limit_bytes); });
 }
 
 task<io_result<>> DiskFileSystem::rename(std::string from, std::string to) {

@@ -16,7 +16,7 @@ namespace moldau::runtime::real {
 
 class DiskFileSystem final : public FileSystem {
  public:
-  explicit DiskFileSystem(IoPool& pool) : pool_(pool) {}
+  DiskFileSystem(IoPool& pool, bool (*is_private)(std::string_view path)) : pool_(pool), is_private_(is_private) {}
 
   task<io_result<FilePtr>> open(std::string path, OpenMode mode) override;
   task<io_result<>> rename(std::string from, std::string to) override;
@@ -29,6 +29,7 @@ class DiskFileSystem final : public FileSystem {
   task<io_result<std::unique_ptr<FileLock>>> lock(std::string path) override;
   task<io_result<DiskSpace>> space(std::string path) override;
   task<io_result<std::string>> identity(std::string path) override;
+  task<io_result<Bytes>> read_foreign(std::string path, uint64_t limit_bytes) override;
 
  private:
   task<io_result<FilePtr>> open_off_shard(std::string path, OpenMode mode);
@@ -40,6 +41,7 @@ class DiskFileSystem final : public FileSystem {
   bool note_too_many_open(int error);
 
   IoPool& pool_;
+  bool (*is_private_)(std::string_view path);
   std::atomic<bool> has_said_too_many_open_{false};
   std::mutex mounts_mutex_;
   std::map<dev_t, std::unique_ptr<MountTraits>> mounts_;  // guarded by mounts_mutex_; entries stay

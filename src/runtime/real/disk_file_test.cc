@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -170,6 +171,25 @@ TEST(DiskFileSystem, opens_as_the_mode_says) {
   });
 }
 
+TEST(DiskFileSystem, keeps_files_with_secrets_from_others) {
+  namespace fs = std::filesystem;
+  TemporaryDirectory directory;
+  const auto environment =
+      make_real_environment({.is_private = [](std::string_view path) { return path.ends_with("secret"); }});
+  environment->run([&]() -> task<void> {
+    constexpr auto by_all = fs::perms::group_read | fs::perms::others_read;
+    const auto permissions = [&](const char* name) { return fs::status(directory / name).permissions(); };
+    FileSystem& files = environment->files();
+    EXPECT_TRUE(co_await files.open(directory / "records", OpenMode::create));
+    EXPECT_TRUE(co_await files.open(directory / "secret", OpenMode::create));
+    EXPECT_NE(permissions("records") & by_all, fs::perms::none);
+    EXPECT_EQ(permissions("secret") & by_all, fs::perms::none);
+    fs::permissions(directory / "secret", by_all, fs::perm_options::add);  // as left by an older version
+    EXPECT_TRUE(co_await files.open(directory / "secret", OpenMode::read));
+    EXPECT_EQ(permissions("secret") & by_all, fs::perms::none);
+  });
+}
+
 TEST(DiskFile, errors_name_the_operation_the_path_and_the_number) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
@@ -258,6 +278,19 @@ TEST(FileLock, keeps_others_out_until_it_goes) {
     }
     EXPECT_TRUE(other_process_can_lock());
     EXPECT_TRUE(co_await files.lock(directory / ".lock"));
+  });
+}
+
+TEST(DiskFile, a_foreign_file_must_be_a_regular_one_so_that_reading_it_ends) {
+  TemporaryDirectory directory;
+  ASSERT_EQ(mkfifo((directory / "pipe").c_str(), 0600), 0);
+  run_in_environment(1, [&](Environment& environment) -> task<void> {
+    FileSystem& files = environment.files();
+    EXPECT_TRUE(co_await write_file_atomically(files, directory / "key", to_bytes("secret")));
+    EXPECT_EQ(as_text(*co_await files.read_foreign(directory / "key", 6)), "secret");
+    EXPECT_EQ((co_await files.read_foreign(directory / "key", 5)).error().error_number, EFBIG);
+    EXPECT_EQ((co_await files.read_foreign(directory / "pipe", 6)).error().error_number, ESPIPE);
+    EXPECT_EQ((co_await files.read_foreign(directory / "none", 6)).error().error_number, ENOENT);
   });
 }
 

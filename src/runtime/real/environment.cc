@@ -18,6 +18,7 @@
 #include "runtime/real/io_pool.h"
 #include "runtime/real/signals.h"
 #include "runtime/real/socket_network.h"
+#include "runtime/real/web_client.h"
 #include "runtime/scope.h"
 
 namespace moldau::runtime {
@@ -62,7 +63,10 @@ void pin_to(const cpu_set_t& allowed, int n) {
 class LinuxEnvironment final : public RealEnvironment {
  public:
   explicit LinuxEnvironment(RealOptions options)
-      : options_(std::move(options)), pool_(options_.io_threads), files_(pool_), network_(event_shards_, pool_) {
+      : options_(std::move(options)),
+        pool_(options_.io_threads),
+        files_(pool_, options_.is_private),
+        network_(event_shards_, pool_) {
     MOLDAU_ASSERT(options_.shards >= 1);
     std::signal(SIGPIPE, SIG_IGN);
     if (options_.on_signal) block_stop_signals();
@@ -109,6 +113,7 @@ class LinuxEnvironment final : public RealEnvironment {
   }
   [[nodiscard]] size_t descriptor_limit() const override { return open_file_limit(); }
   task<void> run_off_shard(Job work) override { co_await on_io_thread(pool_, Lane::quick, std::move(work)); }
+  task<result<WebAnswer, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
 
   void run(std::move_only_function<task<void>()> main) override {
     std::optional<SignalWatch> signals;
@@ -133,6 +138,7 @@ class LinuxEnvironment final : public RealEnvironment {
     event_shards_[0]->run();
     for (std::thread& thread : threads) thread.join();
     pool_.stop();
+    web_.stop();
     if (options_.pin) pthread_setaffinity_np(pthread_self(), sizeof before, &before);
   }
 
@@ -150,6 +156,7 @@ class LinuxEnvironment final : public RealEnvironment {
   std::unique_ptr<EventShard> quorum_shard_;
   DiskFileSystem files_;
   SocketNetwork network_;
+  WebClient web_;
 };
 
 }  // namespace

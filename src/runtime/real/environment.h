@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <memory>
+#include <string_view>
 
 #include "runtime/environment.h"
 
@@ -18,6 +19,8 @@ struct RealOptions {
   int io_threads = 8;  // maximum; threads start when first needed
   // Called on shard 0 for each SIGTERM, SIGINT and SIGHUP. If empty, the signals keep their default effect.
   std::function<void(int signal)> on_signal;
+  // Which files may hold secrets: only their owner may read them. Others follow the umask.
+  bool (*is_private)(std::string_view path) = [](std::string_view) { return false; };
 };
 
 class RealEnvironment : public Environment {

@@ -57,6 +57,11 @@ task<void> SimulatedEnvironment::run_off_shard(Job work) {
   return ready();
 }
 
+task<result<WebAnswer, std::string>> SimulatedEnvironment::fetch(WebRequest request) {
+  if (!node_.web) return Environment::fetch(std::move(request));
+  return ready(node_.web(request));
+}
+
 void SimulatedEnvironment::start(World::Main main) {
   main_ = std::move(main);
   simulated_shards_[0]->post([this] { scope_.spawn(run_main()); });

@@ -59,6 +59,7 @@ class SimulatedEnvironment final : public Environment {
   [[nodiscard]] uint64_t random() override { return random_.next(); }
   // Runs `work` immediately: no code on this shard could tell the difference.
   task<void> run_off_shard(Job work) override;
+  task<result<WebAnswer, std::string>> fetch(WebRequest request) override;
 
   [[nodiscard]] World& world() const { return world_; }
   [[nodiscard]] Node& node() const { return node_; }

@@ -50,6 +50,8 @@ class Node {
   // wall_clock_ms is the world's time plus this; change it to make the clock jump.
   int64_t clock_offset_ms = 0;
   bool is_clock_synchronized = false;  // as the system reports it
+  // Answers for every web server; null: none can be reached.
+  std::function<result<WebAnswer, std::string>(const WebRequest&)> web;
 
   [[nodiscard]] bool is_running() const { return environment_ != nullptr; }
   // Null while it is not running.

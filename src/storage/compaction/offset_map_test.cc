@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "base/rounds_for_test.h"
+
 namespace moldau::storage {
 namespace {
 
@@ -69,8 +71,8 @@ TEST(OffsetMap, takes_as_many_keys_as_were_expected) {
 
 // Through every step of its growth, to the last key of the budget.
 TEST(OffsetMap, loses_nothing_when_it_grows) {
-  constexpr uint64_t keys = 900'000;
-  OffsetMap map(limits_of(1'000'000, 0.9), 5'000'000, hasher);
+  constexpr uint64_t keys = rounds_for_test(900'000);
+  OffsetMap map(limits_of(keys / 9 * 10, 0.9), 5'000'000, hasher);
   const auto hash_of = [&](uint64_t number) { return map.hash(as_bytes(std::to_string(number))); };
   uint64_t number = 0;
   for (; number < keys; ++number) {

@@ -1,0 +1,9 @@
+# The console's page: console/ -> generated/cli/console/page_files.cc, for the cli module.
+set(page_generated ${CMAKE_BINARY_DIR}/generated/cli/console/page_files.cc)
+file(GLOB_RECURSE page_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/console/*)
+add_custom_command(
+  OUTPUT ${page_generated}
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/generate_page.py ${CMAKE_SOURCE_DIR}/console ${page_generated}
+  DEPENDS ${page_files} ${CMAKE_SOURCE_DIR}/tools/generate_page.py
+  VERBATIM)
+target_sources(moldau_cli PRIVATE ${page_generated})

@@ -1,0 +1,130 @@
+// What several views share.
+import { h } from "./vendor/preact.js";
+import { useEffect, useRef, useState } from "./vendor/hooks.js";
+import htm from "./vendor/htm.js";
+import { session } from "./api.js";
+
+export const html = htm.bind(h);
+export const to = (...parts) => `#/${parts.map(encodeURIComponent).join("/")}`;
+
+/** What a view shows until it has data, and what went wrong since. */
+export function Trouble({ error }) {
+  if (!error) return null;
+  return html`<p class="trouble" role="alert"><b>${error.message}</b> ${error.advice}</p>`;
+}
+export const Waiting = ({ error }) => (error ? html`<${Trouble} error=${error} />` : html`<p class="quiet" role="status">Loading …</p>`);
+
+export function Figure({ name, value, children }) {
+  return html`<div class="figure"><dt>${name}</dt><dd>${value}${children}</dd></div>`;
+}
+
+/** A line of past values. */
+export function Spark({ values, label }) {
+  if (values.length < 2) return null;
+  const top = Math.max(...values, 1e-9) * 1.25; // so that a steady line is not taken for the frame
+  const points = values.map((v, i) => `${((i / (values.length - 1)) * 100).toFixed(1)},${(23 - (v / top) * 22).toFixed(1)}`).join(" ");
+  return html`<svg class="spark" viewBox="0 0 100 24" preserveAspectRatio="none" role="img" aria-label=${label}><polyline points=${points} /></svg>`;
+}
+
+/** How something is spread over partitions: a bar for each, the hot one marked. */
+export function Spread({ weights, hot }) {
+  const top = Math.max(...weights, 1);
+  const shown = weights.slice(0, 48);
+  const text = hot ? `Partition ${hot.partition} gets ${Math.round(hot.share * 100)} %` : "Evenly spread";
+  return html`<span class="spread" role="img" aria-label=${text} title=${text}>
+    ${shown.map((w, i) => html`<i class=${hot?.partition === i ? "hot" : ""} style=${{ height: `${Math.max(8, (w / top) * 100)}%` }} />`)}
+  </span>`;
+}
+
+/** The field that the key / goes to. */
+export function useSlash() {
+  const field = useRef();
+  useEffect(() => {
+    const focus = (event) => {
+      if (event.key !== "/" || event.target.closest("input, textarea, select, dialog")) return;
+      event.preventDefault();
+      field.current.focus();
+    };
+    addEventListener("keydown", focus);
+    return () => removeEventListener("keydown", focus);
+  }, []);
+  return field;
+}
+
+export function Search({ value, onInput, label }) {
+  const field = useSlash();
+  return html`<input ref=${field} type="search" aria-label=${label} placeholder="${label} ( / )" value=${value} onInput=${(e) => onInput(e.target.value)} />`;
+}
+
+/** A dialog with a form. `onSubmit` gets its fields, and may throw a Failure, which the dialog shows. */
+export function Dialog({ title, action, danger, onSubmit, onClose, children }) {
+  const frame = useRef();
+  const [error, setError] = useState();
+  const [isBusy, setBusy] = useState(false);
+  useEffect(() => frame.current.showModal(), []);
+  const submit = async (event) => {
+    event.preventDefault();
+    setBusy(true);
+    setError();
+    try {
+      if ((await onSubmit(Object.fromEntries(new FormData(event.target)))) !== false) frame.current.close();
+    } catch (failure) {
+      setError(failure);
+    } finally {
+      setBusy(false);
+    }
+  };
+  return html`<dialog ref=${frame} onClose=${onClose} aria-labelledby="dialog-title">
+    <form onSubmit=${submit}>
+      <h2 id="dialog-title">${title}</h2>
+      ${children}
+      <${Trouble} error=${error} />
+      <div class="buttons">
+        <button type="button" class="plain" onClick=${() => frame.current.close()}>Cancel</button>
+        <button class=${danger ? "danger" : ""} disabled=${isBusy}>${action}</button>
+      </div>
+    </form>
+  </dialog>`;
+}
+
+export function Field({ label, hint, children }) {
+  return html`<label class="field"><span>${label}</span>${children}${hint && html`<small>${hint}</small>`}</label>`;
+}
+
+/** A command that reaches this node. */
+export const command = (text) => (session.bootstrap === "127.0.0.1:9092" ? text : `${text} -b ${session.bootstrap}`);
+
+/** The command that does the same in a terminal. */
+export function Command({ text }) {
+  const code = useRef();
+  const [outcome, setOutcome] = useState();
+  const copy = async () => {
+    // Browsers have no clipboard for pages that came from another machine without encryption.
+    getSelection().selectAllChildren(code.current);
+    const isCopied = (await navigator.clipboard?.writeText(command(text)).then(() => true, () => false)) || document.execCommand("copy");
+    setOutcome(isCopied ? "Copied" : "Press Ctrl+C");
+    setTimeout(setOutcome, 3000);
+  };
+  return html`<p class="command"><code ref=${code}>${command(text)}</code> <button type="button" class="plain small" onClick=${copy}>${outcome ?? "Copy"}</button></p>`;
+}
+
+/** Settings with their source; defaults are pale. `onChange(name, value)` edits one; null goes back to the default. */
+export function Settings({ settings, own, onChange }) {
+  const [search, setSearch] = useState("");
+  const [isBrief, setBrief] = useState(false);
+  const [edited, setEdited] = useState();
+  const shown = Object.entries(settings).filter(([name, s]) => name.includes(search) && (!isBrief || s.source !== "default")).sort(([a], [b]) => (a < b ? -1 : 1));
+  return html`<div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a setting" />
+      <label><input type="checkbox" checked=${isBrief} onInput=${(e) => setBrief(e.target.checked)} /> only changed ones</label></div>
+    <div class="wide"><table>
+      <thead><tr><th scope="col">Setting</th><th scope="col">Value</th><th scope="col">From</th>${onChange && html`<td />`}</tr></thead>
+      <tbody>${shown.map(([name, { value, source }]) => html`<tr key=${name} class=${source === "default" ? "default" : ""}>
+        <th scope="row">${name}</th><td class="value">${value ?? "–"}</td><td>${source}</td>
+        ${onChange && html`<td class="end"><button class="plain small" aria-label="Change ${name}" onClick=${() => setEdited(name)}>Change</button></td>`}</tr>`)}
+      </tbody></table></div>
+    ${shown.length === 0 && html`<p class="quiet">No setting fits.</p>`}
+    ${edited && html`<${Dialog} title=${edited} action="Save" onClose=${() => setEdited()} onSubmit=${({ value, reset }) => onChange(edited, reset ? null : value)}>
+      <${Field} label="Value"><input name="value" value=${settings[edited].value ?? ""} autofocus /><//>
+      ${settings[edited].source === own && html`<label><input type="checkbox" name="reset" /> Back to the default</label>`}
+    <//>`}`;
+}

@@ -1,0 +1,206 @@
+// The record browser: back from the newest record, on from an offset or a time, or following what comes.
+import { useEffect, useRef, useState } from "./vendor/hooks.js";
+import { ask } from "./api.js";
+import { Command, Field, Trouble, html, to, useSlash } from "./parts.js";
+import { bytes, plural, time } from "./words.js";
+
+const pageSize = 50;
+const mostShown = 2000;
+const nothing = { records: [], scanned: 0 };
+
+const raw = (encoded) => Uint8Array.from(atob(encoded), (c) => c.charCodeAt(0));
+function hex(data) {
+  const rows = [];
+  for (let i = 0; i < data.length; i += 16) {
+    const row = [...data.slice(i, i + 16)];
+    const text = row.map((b) => (b > 31 && b < 127 ? String.fromCharCode(b) : ".")).join("");
+    rows.push(`${i.toString(16).padStart(6, "0")}  ${row.map((b) => b.toString(16).padStart(2, "0")).join(" ").padEnd(47)}  ${text}`);
+  }
+  return rows.join("\n");
+}
+
+/** A key or value as text. `part` is "key" or "value" of a record, or "value" of a header. */
+function show(holder, part, format) {
+  const encoded = holder[`${part}_base64`];
+  if (holder[part] == null && encoded == null) return null;
+  if (format === "hex" || encoded != null) return hex(encoded != null ? raw(encoded) : new TextEncoder().encode(holder[part]));
+  if (format === "text") return holder[part];
+  try {
+    return JSON.stringify(JSON.parse(holder[part]), null, 2);
+  } catch {
+    return holder[part];
+  }
+}
+const brief = (holder, part) => (holder[part] ?? (holder[`${part}_base64`] ? `${bytes(holder[`${part}_size`])} of binary data` : null))?.slice(0, 300);
+const id = (r) => `${r.partition}:${r.offset}`;
+
+function Part({ label, holder, part, format }) {
+  const text = show(holder, part, format);
+  return html`<h3>${label} <small>${holder[`${part}_size`] == null ? "" : bytes(holder[`${part}_size`])}</small></h3>
+    ${text == null ? html`<p class="quiet">none (null)</p>` : html`<pre tabindex="0">${text}</pre>`}`;
+}
+
+function Details({ topic, record, format }) {
+  const [whole, setWhole] = useState();
+  const [error, setError] = useState();
+  const shown = whole ?? record;
+  const isCut = !whole && (record.value_size > 8192 || record.key_size > 8192);
+  const load = async () => {
+    try {
+      const query = new URLSearchParams({ next: id(record), limit: 1, whole: 1 });
+      setWhole((await ask(`topics/${encodeURIComponent(topic)}/records?${query}`)).records[0]);
+    } catch (failure) {
+      setError(failure);
+    }
+  };
+  return html`<${Part} label="Key" holder=${shown} part="key" format=${format} /><${Part} label="Value" holder=${shown} part="value" format=${format} />
+    ${isCut && html`<p>Only the beginning is shown. <button class="plain small" onClick=${load}>Load all of it</button></p>`}<${Trouble} error=${error} />
+    ${shown.headers.length > 0 && html`<h3>Headers</h3><dl class="headers">${shown.headers.map((h) => html`<dt>${h.name}</dt><dd>${show(h, "value", format) ?? "null"}</dd>`)}</dl>`}
+    <${Command} text=${`moldau consume ${topic}:${record.partition} -o ${record.offset} -n 1 -f json`} />`;
+}
+
+function Table({ topic, records, format, first }) {
+  const [open, setOpen] = useState(first);
+  return html`<div class="wide"><table class="records">
+    <thead><tr><th scope="col">Time</th><th scope="col" class="number">Partition</th><th scope="col" class="number">Offset</th><th scope="col">Key</th><th scope="col">Value</th></tr></thead>
+    <tbody>${records.map((r) => html`<tr key=${id(r)} class=${open === id(r) ? "open" : ""} onClick=${() => setOpen(open === id(r) ? null : id(r))}>
+        <td><button class="sort" aria-expanded=${open === id(r)} aria-label="${time(r.timestamp)}, offset ${r.offset} of partition ${r.partition}">${time(r.timestamp)}</button></td>
+        <td class="number">${r.partition}</td><td class="number">${r.offset}</td><td class="cut">${brief(r, "key") ?? html`<i>null</i>`}</td><td class="cut">${brief(r, "value") ?? html`<i>null</i>`}</td></tr>
+      ${open === id(r) && html`<tr class="details"><td colspan="5"><${Details} key=${id(r)} topic=${topic} record=${r} format=${format} /></td></tr>`}`)}</tbody></table></div>`;
+}
+
+const anything = { from: "newest", at: "", partitions: "", key: "", value: "", header: "" };
+
+/** What an address asks for. A time in it is UTC, because somebody elsewhere may open it. */
+function wishIn(query) {
+  const wish = { ...anything, ...Object.fromEntries(new URLSearchParams(query)) };
+  if (wish.from !== "time") return wish;
+  const time = new Date(wish.at);
+  if (isNaN(time)) return { ...wish, from: "newest", at: "" };
+  return { ...wish, at: new Date(time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 19) };
+}
+function queryOf(wish) {
+  const at = { offset: wish.at, time: wish.at && new Date(wish.at).toISOString() }[wish.from] ?? "";
+  return String(new URLSearchParams(Object.entries({ ...wish, at }).filter(([name, value]) => value !== anything[name])));
+}
+
+const newestFirst = (records) => records.sort((a, b) => b.timestamp - a.timestamp || b.offset - a.offset);
+
+export function Records({ topic, partitions, query: address }) {
+  const path = `topics/${encodeURIComponent(topic)}/records`;
+  const [wish, setWish] = useState(anything); // what the form says
+  const asked = useRef(); // what is shown
+  const [format, setFormat] = useState("auto");
+  const [result, setResult] = useState(nothing);
+  const [isBusy, setBusy] = useState(true);
+  const [isFollowing, setFollowing] = useState(false);
+  const [error, setError] = useState();
+  const running = useRef();
+  const slash = useSlash();
+
+  const begin = () => {
+    running.current?.abort();
+    running.current = new AbortController();
+    return running.current.signal;
+  };
+  const filters = () => Object.fromEntries(["key", "value", "header"].filter((name) => asked.current?.[name]).map((name) => [name, asked.current[name]]));
+  const chosen = () => (asked.current.partitions === "" ? {} : { partitions: asked.current.partitions });
+  const isFiltered = Object.keys(filters()).length > 0;
+  const get = (query, signal) => ask(`${path}?${new URLSearchParams({ limit: pageSize, ...filters(), ...query })}`, { signal });
+
+  /** Reads on until a page is full or the topic ends. Each answer is bounded, so a search takes several. */
+  const search = async (query, before = nothing) => {
+    const signal = begin();
+    setBusy(true);
+    setError();
+    let found = { ...before, records: [...before.records] };
+    setResult(found);
+    const wanted = found.records.length + pageSize;
+    try {
+      for (let next = query; next && found.records.length < wanted; ) {
+        const answer = await get(next, signal);
+        const isBack = "before" in answer;
+        found = { ...found, ...answer, next: found.isBack && !isBack ? found.next : answer.next ?? found.next, isBack,
+          scanned: found.scanned + answer.scanned, records: [...found.records, ...(isBack ? newestFirst(answer.records) : answer.records)],
+          isDone: isBack ? answer.at_start : answer.at_end };
+        setResult(found);
+        next = found.isDone ? null : isBack ? { before: found.before } : { next: found.next };
+      }
+    } catch (failure) {
+      if (failure.name === "AbortError") return;
+      setError(failure);
+    }
+    setBusy(false);
+  };
+  const start = (wanted) => {
+    asked.current = wanted;
+    setFollowing(false);
+    const from = { start: "start", offset: `@${wanted.at}`, time: String(new Date(wanted.at).getTime()) }[wanted.from];
+    search(from ? { ...chosen(), from } : chosen());
+  };
+  const submit = (event) => {
+    event.preventDefault();
+    start(wish);
+    const query = queryOf(wish);
+    location.hash = to("topics", topic, "records") + (query && `?${query}`);
+  };
+  useEffect(() => {
+    const wanted = wishIn(address);
+    if (asked.current && queryOf(asked.current) === queryOf(wanted)) return;
+    setWish(wanted);
+    start(wanted);
+  }, [address]);
+  useEffect(() => () => running.current?.abort(), []);
+
+  useEffect(() => {
+    if (!isFollowing) return undefined;
+    const signal = begin();
+    setBusy(false);
+    const follow = async () => {
+      let where = { limit: 1, ...chosen() }; // only to learn where the topic ends
+      while (!signal.aborted) {
+        try {
+          const answer = await get({ wait_ms: 10_000, limit: 500, ...where }, signal);
+          if (!where.limit && answer.records.length) setResult((last) => ({ ...last, records: [...newestFirst(answer.records), ...last.records].slice(0, mostShown) }));
+          where = { next: answer.next };
+          setError();
+        } catch (failure) {
+          if (failure.name === "AbortError") return;
+          setError(failure);
+          if (failure.status) where = { from: "start", ...chosen() }; // It was deleted; a new topic of that name begins anew.
+          await new Promise((done) => setTimeout(done, 1000));
+        }
+      }
+    };
+    follow();
+    return () => signal === running.current?.signal && running.current.abort();
+  }, [isFollowing]);
+
+  const follow = () => {
+    asked.current = wish;
+    setFollowing(!isFollowing);
+  };
+  const first = asked.current?.from === "offset" && asked.current.partitions !== "" ? `${asked.current.partitions}:${asked.current.at}` : undefined;
+  const set = (name) => (event) => setWish({ ...wish, [name]: event.target.value });
+  const more = () => search(result.isBack ? { before: result.before } : { next: result.next }, result);
+  const searched = isFiltered ? ` Searched ${plural(result.scanned, "record")}.` : "";
+  return html`<form class="bar" onSubmit=${submit}>
+      <${Field} label="From"><select value=${wish.from} onInput=${set("from")}><option value="newest">the newest</option><option value="start">the first</option><option value="offset">an offset</option><option value="time">a time</option></select><//>
+      ${wish.from === "offset" && html`<${Field} label="Offset"><input type="number" min="0" value=${wish.at} onInput=${set("at")} required /><//>`}
+      ${wish.from === "time" && html`<${Field} label="Time"><input type="datetime-local" step="1" value=${wish.at} onInput=${set("at")} required /><//>`}
+      ${partitions > 1 && html`<${Field} label="Partition"><select value=${wish.partitions} onInput=${set("partitions")}><option value="">all</option>${Array.from({ length: partitions }, (_, i) => html`<option value=${i}>${i}</option>`)}</select><//>`}
+      <${Field} label="Key has"><input value=${wish.key} onInput=${set("key")} /><//>
+      <${Field} label="Value has"><input ref=${slash} value=${wish.value} onInput=${set("value")} placeholder="( / )" /><//>
+      <${Field} label="Header"><input value=${wish.header} onInput=${set("header")} placeholder="name=value" /><//>
+      <button>Show</button>
+      <button type="button" class=${isFollowing ? "" : "plain"} aria-pressed=${isFollowing} onClick=${follow}>${isFollowing ? "Following" : "Follow"}</button>
+      <span class="rest" />
+      <${Field} label="Show as"><select value=${format} onInput=${(e) => setFormat(e.target.value)}><option value="auto">text or JSON</option><option value="text">text</option><option value="hex">hex</option></select><//>
+    </form>
+    <${Trouble} error=${error} />
+    ${result.records.length > 0 && html`<${Table} key=${first} topic=${topic} records=${result.records} format=${format} first=${first} />`}
+    <p class="quiet" role="status">${isFollowing ? "New records appear on top." : isBusy ? `Reading …${searched}`
+      : result.records.length === 0 ? (isFiltered ? `No record fits.${searched}` : "There is no record here.")
+      : `${plural(result.records.length, "record")}.${searched}${result.isDone ? (result.isBack ? " That is the beginning of the topic." : " That is the end of the topic.") : ""}`}
+      ${!isBusy && !isFollowing && !result.isDone && html` <button class="plain small" onClick=${more}>${result.isBack ? "Older records" : "Newer records"}</button>`}</p>`;
+}

@@ -1,0 +1,85 @@
+import { useState } from "./vendor/hooks.js";
+import { ask, useLive } from "./api.js";
+import { Readers } from "./groups.js";
+import { Dialog, Field, Figure, Settings, Spread, Trouble, Waiting, html, to } from "./parts.js";
+import { note, rateOf, ratesOf } from "./rates.js";
+import { Records } from "./records.js";
+import { recordsIn, spreadOf, total } from "./topics.js";
+import { brief, bytes, count, measured } from "./words.js";
+
+const tabs = { records: "Records", partitions: "Partitions", groups: "Groups", settings: "Settings" };
+
+function Partitions({ topic }) {
+  const rates = ratesOf(topic.topic);
+  return html`<div class="wide"><table>
+    <thead><tr><th scope="col" class="number">Partition</th><th scope="col" class="number">Leader</th><th scope="col" class="extra">Replicas</th><th scope="col" class="extra">In sync</th>
+      <th scope="col" class="number extra">First offset</th><th scope="col" class="number">Next offset</th><th scope="col" class="number">Per second</th><th scope="col" class="number">Size</th></tr></thead>
+    <tbody>${topic.partitions.map((p) => html`<tr key=${p.partition}>
+      <th scope="row" class="number">${p.partition}</th><td class="number ${p.leader == null ? "critical" : ""}">${p.leader ?? "none"}</td>
+      <td class="extra">${p.replicas.join(", ")}</td><td class="extra ${p.isr.length < p.replicas.length ? "warning" : ""}">${p.isr.join(", ")}</td>
+      <td class="number extra">${count(p.start_offset)}</td><td class="number">${count(p.end_offset)}</td>
+      <td class="number">${measured(rates[p.partition])}</td><td class="number">${bytes(p.size_bytes)}</td></tr>`)}</tbody></table></div>`;
+}
+
+function Write({ topic, onClose }) {
+  const [sent, setSent] = useState();
+  const write = async ({ key, value, headers, partition, is_null }) => {
+    setSent();
+    const body = { key: key || null, value: is_null ? null : value, headers: [] };
+    if (partition) body.partition = Number(partition);
+    for (const line of headers.split("\n").filter((l) => l.trim())) {
+      const equals = line.indexOf("=");
+      body.headers.push(equals < 0 ? { name: line, value: null } : { name: line.slice(0, equals), value: line.slice(equals + 1) });
+    }
+    const { partition: p, offset } = await ask(`topics/${encodeURIComponent(topic)}/records`, { method: "POST", body });
+    setSent(`Written to partition ${p} at offset ${count(offset)}.`);
+    return false; // stays open for the next one
+  };
+  return html`<${Dialog} title="Write to ${topic}" action="Write" onSubmit=${write} onClose=${onClose}>
+    <${Field} label="Key" hint="Records with the same key stay in order."><input name="key" /><//>
+    <${Field} label="Value"><textarea name="value" rows="6" autofocus /><//>
+    <label><input type="checkbox" name="is_null" /> No value (null): deletes the key in a compacted topic</label>
+    <${Field} label="Headers" hint="One name=value on each line."><textarea name="headers" rows="2" /><//>
+    <${Field} label="Partition" hint="Left empty: by the key."><input name="partition" type="number" min="0" /><//>
+    ${sent && html`<p class="good" role="status">${sent}</p>`}
+  <//>`;
+}
+
+export function Topic({ name, tab = "records", query }) {
+  const path = `topics/${encodeURIComponent(name)}`;
+  const { data, at, error, refresh } = useLive(path, 2000);
+  const [dialog, setDialog] = useState();
+  const isGone = error?.status === 404;
+  if (!data || isGone) return html`<p><a href=${to("topics")}>Topics</a></p><h1>${name}</h1><${Waiting} error=${error} />`;
+  note([data], at);
+  const close = () => setDialog();
+  const change = async (setting, value) => {
+    await ask(path, { method: "PATCH", body: { settings: { [setting]: value } } });
+    refresh();
+  };
+  const remove = async ({ name: typed }) => {
+    if (typed !== name) return false;
+    await ask(path, { method: "DELETE" });
+    location.hash = to("topics");
+  };
+  const records = data.partitions.reduce((sum, p) => sum + (recordsIn(p) ?? 0), 0);
+  return html`<p><a href=${to("topics")}>Topics</a></p>
+    <div class="bar"><h1>${name}</h1><span class="rest" />
+      <button onClick=${() => setDialog("write")}>Write a record</button><button class="plain" onClick=${() => setDialog("delete")}>Delete</button></div>
+    <${Trouble} error=${error} />
+    <dl class="figures">
+      <${Figure} name="Records" value=${brief(records)} />
+      <${Figure} name="Per second" value=${measured(rateOf(name))} />
+      <${Figure} name="Size" value=${bytes(total(data.partitions.map((p) => p.size_bytes)))} />
+      <${Figure} name="Spread over partitions"><${Spread} ...${spreadOf(data)} /><//>
+    </dl>
+    <nav class="tabs" aria-label="Parts of the topic">${Object.entries(tabs).map(([id, text]) => html`<a href=${to("topics", name, id)} aria-current=${id === tab ? "page" : null}>${text}</a>`)}</nav>
+    ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} query=${query} />`}
+    ${tab === "partitions" && html`<${Partitions} topic=${data} />`}
+    ${tab === "groups" && html`<${Readers} topic=${name} />`}
+    ${tab === "settings" && (data.settings ? html`<${Settings} settings=${data.settings} own="topic" onChange=${change} />`
+      : html`<p class="quiet">This user may not see the topic's settings: that needs the right to DESCRIBE_CONFIGS.</p>`)}
+    ${dialog === "write" && html`<${Write} topic=${name} onClose=${close} />`}
+    ${dialog === "delete" && html`<${Dialog} title="Delete ${name}?" action="Delete" danger onSubmit=${remove} onClose=${close}>
+      <p>All its records are lost for good. Type its name to confirm.</p><${Field} label="Name"><input name="name" autocomplete="off" autofocus pattern=${name.replaceAll(".", "\\.")} required title=${name} /><//><//>`}`;
+}

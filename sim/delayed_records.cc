@@ -1,0 +1,102 @@
+// Records with delivery times, in a topic of their own: each must come once, and none before its time.
+#include "client/offsets.h"
+#include "client/producer.h"
+#include "values.h"
+#include "workload.h"
+
+namespace moldau::sim {
+
+using client::Cluster;
+using runtime::Environment;
+using runtime::task;
+using runtime::simulated::Random;
+
+namespace {
+
+constexpr int64_t longest_delay_ms = 3'000;
+
+client::TopicPartition the_partition() { return {delayed_topic_name, 0}; }
+
+// Until the workload stops or the outcome of a record is unknown.
+task<void> write_session(Cluster& cluster, Workload& workload, Random& random) {
+  client::Producer producer(
+      cluster, {.linger_ms = random.between(0, 20), .delivery_timeout_ms = 20'000, .allow_auto_create = false});
+  bool is_broken = false;
+  while (!workload.producers_stop && !is_broken) {
+    const Value value = workload.next_value++;
+    const int64_t now_ms = cluster.environment().wall_clock_ms();
+    DelayedRecord& record = workload.delayed[value];
+    record.due_ms = now_ms + (random.chance(0.2) ? 0 : random.between(0, longest_delay_ms));
+    const auto on_delivery = [&record, &is_broken](const client::client_result<client::Delivery>& delivery) {
+      record.is_acknowledged = delivery.has_value();
+      is_broken = is_broken || !delivery;
+    };
+    const auto queued =
+        co_await producer.send({.topic = delayed_topic_name,
+                                .partition = 0,
+                                .key = {},
+                                .value = bytes_of(value, random.below(200)),
+                                .headers = {{"moldau.deliver.at", to_bytes(std::to_string(record.due_ms))}},
+                                .timestamp_ms = now_ms},
+                               on_delivery);
+    is_broken = is_broken || !queued;
+    if (random.chance(0.5)) co_await runtime::sleep_ms(random.between(0, 200));
+  }
+  co_await producer.close();
+}
+
+void take(const client::FetchedRecord& fetched, int64_t now_ms, Workload& workload) {
+  const Value value = value_of(fetched.value);
+  const auto found = workload.delayed.find(value);
+  if (found == workload.delayed.end()) {
+    workload.surprises.push_back(fmt::format("a delayed record is {}, which nobody wrote", value));
+    return;
+  }
+  DelayedRecord& record = found->second;
+  if (now_ms < record.due_ms)
+    workload.surprises.push_back(fmt::format("delayed record {} came {} ms early", value, record.due_ms - now_ms));
+  if (std::exchange(record.has_come, true))
+    workload.surprises.push_back(fmt::format("delayed record {} came again, at offset {}", value, fetched.offset));
+}
+
+}  // namespace
+
+task<void> write_delayed(Environment& environment, Workload& workload, uint64_t seed) {
+  Random random(seed);
+  while (!workload.topic_exists) co_await runtime::sleep_ms(50);
+  while (!workload.producers_stop) {
+    Cluster cluster(environment, cluster_options(workload));
+    co_await write_session(cluster, workload, random);
+    co_await cluster.close();
+    co_await runtime::sleep_ms(50);
+  }
+}
+
+task<void> read_delayed(Environment& environment, Workload& workload) {
+  while (!workload.topic_exists) co_await runtime::sleep_ms(50);
+  while (!workload.stopping) {
+    Cluster cluster(environment, cluster_options(workload));
+    client::Fetcher fetcher(cluster, {.isolation = workload.isolation});
+    fetcher.assign(the_partition(), workload.next_delayed_offset);
+    while (!workload.stopping) {
+      const auto fetched = co_await fetcher.poll(500);
+      if (!fetched) break;
+      for (const client::FetchedPartition& partition : *fetched) {
+        for (const client::FetchedRecord& record : partition.records)
+          take(record, environment.wall_clock_ms(), workload);
+        workload.next_delayed_offset = std::max(workload.next_delayed_offset, partition.next_offset);
+        if (partition.error) judge(workload, "the reader of delayed records", *partition.error);
+      }
+    }
+    co_await cluster.close();
+    co_await runtime::sleep_ms(100);
+  }
+}
+
+std::string find_late(const Workload& workload) {
+  for (const auto& [value, record] : workload.delayed)
+    if (record.is_acknowledged && !record.has_come) return fmt::format("delayed record {} has not come", value);
+  return "";
+}
+
+}  // namespace moldau::sim

@@ -1,0 +1,239 @@
+// Workers of a share group (KIP-932). They accept, release or reject records, or say nothing of them, and leave without
+// notice. Each session is about one partition.
+#include "client/configs.h"
+#include "protocol/messages/alter_share_group_offsets_request.h"
+#include "protocol/messages/alter_share_group_offsets_response.h"
+#include "protocol/messages/describe_share_group_offsets_request.h"
+#include "protocol/messages/describe_share_group_offsets_response.h"
+#include "protocol/messages/share_acknowledge_request.h"
+#include "protocol/messages/share_acknowledge_response.h"
+#include "protocol/messages/share_fetch_request.h"
+#include "protocol/messages/share_fetch_response.h"
+#include "runtime/simulated/random.h"
+#include "values.h"
+#include "workload.h"
+
+namespace moldau::sim {
+
+using client::Cluster;
+using protocol::ErrorCode;
+using runtime::Shard;
+using runtime::task;
+using runtime::simulated::Random;
+
+namespace {
+
+constexpr const char* group_name = "workers";
+enum Answer : int8_t { gap = 0, accepts = 1, releases = 2, rejects = 3 };
+
+class Session {
+ public:
+  Session(Workload& workload, client::BrokerPtr leader, Uuid topic_id, int partition, Random& random)
+      : workload_(workload),
+        leader_(std::move(leader)),
+        topic_id_(topic_id),
+        partition_(partition),
+        random_(random),
+        member_(Uuid{static_cast<int64_t>(random.next()), static_cast<int64_t>(random.next())}.to_string()) {}
+
+  // Returns whether the session goes on.
+  task<bool> fetch() {
+    protocol::ShareFetchRequest request;
+    request.group_id = group_name;
+    request.member_id = member_;
+    request.share_session_epoch = epoch_++;
+    request.max_wait_ms = 200;
+    request.max_bytes = 1 << 20;
+    request.max_records = static_cast<int32_t>(random_.between(1, 30));
+    request.batch_size = request.max_records;
+    request.share_acquire_mode = random_.chance(0.5) ? 1 : 0;
+    auto& topic = request.topics.emplace_back();
+    topic.topic_id = topic_id_;
+    topic.partitions.emplace_back().partition_index = partition_;
+    const int64_t asked_us = Shard::current().now_us();
+    const auto reply = co_await leader_->call<protocol::ShareFetchResponse>(std::move(request));
+    if (!reply || reply->message.error_code != ErrorCode::none) co_return false;
+    note_alive(asked_us);
+    for (const auto& answered : reply->message.responses)
+      for (const auto& partition : answered.partitions) {
+        if (partition.error_code != ErrorCode::none) co_return false;
+        take(partition, asked_us);
+      }
+    co_return true;
+  }
+
+  [[nodiscard]] bool holds_records() const { return !held_.empty(); }
+
+  // Says something of some of the records.
+  task<bool> answer() {
+    protocol::ShareAcknowledgeRequest request;
+    request.group_id = group_name;
+    request.member_id = member_;
+    request.share_session_epoch = epoch_;
+    auto& topic = request.topics.emplace_back();
+    topic.topic_id = topic_id_;
+    auto& partition = topic.partitions.emplace_back();
+    partition.partition_index = partition_;
+    std::vector<Held> kept;
+    const size_t first = workload_.history.share_answers.size();
+    for (const Held& held : held_) {
+      if (!workload_.draining && random_.chance(0.15)) {
+        kept.push_back(held);
+        continue;
+      }
+      Answer type = workload_.draining || random_.chance(0.8) ? accepts : random_.chance(0.7) ? releases : rejects;
+      if (!held.delivery) type = gap;
+      auto& batch = partition.acknowledgement_batches.emplace_back();
+      batch.first_offset = batch.last_offset = held.offset;
+      batch.acknowledge_types = {type};
+      if (type != gap)
+        workload_.history.share_answers.push_back({.partition = partition_name(partition_),
+                                                   .offset = held.offset,
+                                                   .ends = type != releases,
+                                                   .invoked_us = Shard::current().now_us()});
+    }
+    const size_t end = workload_.history.share_answers.size();
+    held_ = std::move(kept);
+    if (partition.acknowledgement_batches.empty()) co_return true;
+    ++epoch_;
+    const int64_t asked_us = Shard::current().now_us();
+    const auto reply = co_await leader_->call<protocol::ShareAcknowledgeResponse>(std::move(request));
+    if (!reply || reply->message.error_code != ErrorCode::none || reply->message.responses.size() != 1) co_return false;
+    note_alive(asked_us);
+    const bool is_stored = reply->message.responses.front().partitions.front().error_code == ErrorCode::none;
+    for (size_t at = first; at < end && is_stored; ++at)
+      workload_.history.share_answers[at].stored_us = Shard::current().now_us();
+    co_return is_stored;
+  }
+
+ private:
+  struct Held {
+    int64_t offset = 0;
+    std::optional<size_t> delivery;  // in the history; null: there is no such record
+    int64_t asked_us = 0;
+  };
+
+  // The leader has served a request that was sent at this time, so until then no lock had ended with the connection.
+  void note_alive(int64_t sent_us) {
+    for (const Held& held : held_)
+      if (held.delivery)
+        workload_.history.share_deliveries[*held.delivery].held_until_us =
+            std::min(sent_us, held.asked_us + share_lock_ms * 1000);
+  }
+
+  void take(const protocol::ShareFetchResponse::PartitionData& partition, int64_t asked_us) {
+    std::map<int64_t, Value> values;
+    protocol::BatchCursor cursor(partition.records.bytes);
+    while (true) {
+      const auto batch = cursor.next();
+      if (!batch || !*batch) break;
+      protocol::RecordIterator iterator((*batch)->bytes);
+      while (!iterator.header().is_control()) {
+        const auto record = iterator.next();
+        if (!record || *record == nullptr) break;
+        const auto& value = (*record)->value;
+        values[(*record)->offset.value()] = value_of(value ? std::optional(to_bytes(*value)) : std::nullopt);
+      }
+    }
+    for (const auto& range : partition.acquired_records)
+      for (int64_t offset = range.first_offset; offset <= range.last_offset; ++offset) {
+        Held& held = held_.emplace_back(offset, std::nullopt, asked_us);
+        const auto value = values.find(offset);
+        if (value == values.end()) continue;
+        held.delivery = workload_.history.share_deliveries.size();
+        workload_.history.share_deliveries.push_back({.partition = partition_name(partition_),
+                                                      .offset = offset,
+                                                      .value = value->second,
+                                                      .delivery_count = range.delivery_count,
+                                                      .member = member_,
+                                                      .asked_us = asked_us,
+                                                      .got_us = Shard::current().now_us()});
+      }
+  }
+
+  Workload& workload_;
+  client::BrokerPtr leader_;
+  Uuid topic_id_;
+  int partition_;
+  Random& random_;
+  std::string member_;
+  int32_t epoch_ = 0;
+  std::vector<Held> held_;
+};
+
+task<void> work_on_one(Cluster& cluster, Workload& workload, Random& random) {
+  const auto topic = co_await cluster.topic(topic_name);
+  if (!topic) co_return;
+  const int partition = static_cast<int>(random.below(static_cast<uint64_t>(workload.partitions)));
+  const auto leader = co_await cluster.broker((*topic)->partitions.at(static_cast<size_t>(partition)).leader_id);
+  if (!leader) co_return;
+  Session session(workload, *leader, (*topic)->id, partition, random);
+  const auto rounds = workload.draining ? 50 : random.between(1, 15);
+  for (int64_t i = 0; i < rounds && !workload.stopping; ++i) {
+    if (!co_await session.fetch()) co_return;
+    if (workload.draining && !session.holds_records()) co_return;
+    if (!workload.draining && random.chance(0.2)) co_await runtime::sleep_ms(random.between(0, 2 * share_lock_ms));
+    if (!co_await session.answer()) co_return;
+  }
+}
+
+task<std::string> find_lag(Cluster& cluster, const Workload& workload) {
+  protocol::DescribeShareGroupOffsetsRequest request;
+  auto& group = request.groups.emplace_back();
+  group.group_id = group_name;
+  auto& topic = group.topics.emplace().emplace_back();
+  topic.topic_name = topic_name;
+  for (int i = 0; i < workload.partitions; ++i) topic.partitions.push_back(i);
+  const auto reply = co_await cluster.call_coordinator<protocol::DescribeShareGroupOffsetsResponse>(
+      std::string(group_name), std::move(request),
+      [](const auto& response) { return response.groups.empty() ? ErrorCode::none : response.groups[0].error_code; });
+  if (!reply) co_return reply.error().message;
+  for (const auto& answered : reply->message.groups.at(0).topics)
+    for (const auto& partition : answered.partitions)
+      if (partition.error_code != ErrorCode::none || partition.lag != 0)
+        co_return fmt::format("partition {} has a lag of {} from offset {} on, error {}", partition.partition_index,
+                              partition.lag, partition.start_offset, static_cast<int>(partition.error_code));
+  co_return "";
+}
+
+}  // namespace
+
+task<bool> prepare_share_group(Cluster& cluster, const Workload& workload) {
+  const auto altered = co_await client::alter_group_configs(
+      cluster, group_name, {{"moldau.share.order", workload.history.share_keys > 0 ? "key" : "none"}});
+  if (!altered) co_return false;
+  protocol::AlterShareGroupOffsetsRequest request;
+  request.group_id = group_name;
+  auto& topic = request.topics.emplace_back();
+  topic.topic_name = topic_name;
+  for (int i = 0; i < workload.partitions; ++i) topic.partitions.emplace_back().partition_index = i;
+  const auto reply = co_await cluster.call_coordinator<protocol::AlterShareGroupOffsetsResponse>(
+      std::string(group_name), std::move(request), [](const auto& response) { return response.error_code; });
+  if (!reply || reply->message.error_code != ErrorCode::none || reply->message.responses.size() != 1) co_return false;
+  for (const auto& partition : reply->message.responses.front().partitions)
+    if (partition.error_code != ErrorCode::none) co_return false;
+  co_return true;
+}
+
+task<void> work(runtime::Environment& environment, Workload& workload, uint64_t seed) {
+  Random random(seed);
+  while (!workload.topic_exists) co_await runtime::sleep_ms(50);
+  while (!workload.stopping) {
+    Cluster cluster(environment, cluster_options(workload));
+    co_await work_on_one(cluster, workload, random);
+    co_await cluster.close();
+    co_await runtime::sleep_ms(random.between(10, 100));
+  }
+}
+
+task<void> await_share_group(runtime::Environment& environment, const Workload& workload, std::string& problem) {
+  while (!problem.empty()) {
+    Cluster cluster(environment, cluster_options(workload));
+    std::string now = co_await find_lag(cluster, workload);
+    co_await cluster.close();
+    if (!now.empty()) co_await runtime::sleep_ms(200);
+    problem = std::move(now);
+  }
+}
+
+}  // namespace moldau::sim

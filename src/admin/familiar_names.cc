@@ -1,0 +1,70 @@
+#include "admin/familiar_names.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "admin/sum_partitions.h"
+
+namespace moldau::admin {
+
+namespace {
+
+struct FamiliarName {
+  std::string_view own;
+  std::string_view familiar;
+  std::string_view own_label = {};  // which is called `familiar_label` there; empty: none
+  std::string_view familiar_label = {};
+  bool is_by_topic = false;  // without partitions, and with one more series: the sum of all topics
+};
+
+constexpr FamiliarName names[] = {
+    {"moldau_partition_records_total", "kafka_server_brokertopicmetrics_messagesin_total", {}, {}, true},
+    {"moldau_partition_received_bytes_total", "kafka_server_brokertopicmetrics_bytesin_total", {}, {}, true},
+    {"moldau_partition_sent_bytes_total", "kafka_server_brokertopicmetrics_bytesout_total", {}, {}, true},
+    {"moldau_replica_received_bytes_total", "kafka_server_brokertopicmetrics_replicationbytesin_total"},
+    {"moldau_leader_partitions", "kafka_server_replicamanager_leadercount"},
+    {"moldau_under_replicated_partitions", "kafka_server_replicamanager_underreplicatedpartitions"},
+    {"moldau_under_min_isr_partitions", "kafka_server_replicamanager_underminisrpartitioncount"},
+    {"moldau_partitions", "kafka_server_replicamanager_partitioncount"},
+    {"moldau_active_controller", "kafka_controller_kafkacontroller_activecontrollercount"},
+    {"moldau_active_brokers", "kafka_controller_kafkacontroller_activebrokercount"},
+    {"moldau_fenced_brokers", "kafka_controller_kafkacontroller_fencedbrokercount"},
+    {"moldau_cluster_topics", "kafka_controller_kafkacontroller_globaltopiccount"},
+    {"moldau_cluster_partitions", "kafka_controller_kafkacontroller_globalpartitioncount"},
+    {"moldau_not_preferred_leaders", "kafka_controller_kafkacontroller_preferredreplicaimbalancecount"},
+    {"moldau_offline_partitions", "kafka_controller_kafkacontroller_offlinepartitionscount"},
+    {"moldau_offline_log_directories", "kafka_log_logmanager_offlinelogdirectorycount"},
+    {"moldau_log_size_bytes", "kafka_log_log_size"},
+    {"moldau_requests_total", "kafka_network_requestmetrics_requests_total", "api", "request"},
+    {"moldau_connections", "kafka_server_socket_server_metrics_connection_count"},
+    {"moldau_disk_read_bytes_total", "kafka_server_kafkaserver_linux_disk_read_bytes"},
+    {"moldau_disk_written_bytes_total", "kafka_server_kafkaserver_linux_disk_write_bytes"},
+    {"moldau_group_members", "kafka_consumergroup_members", "group", "consumergroup"},
+    {"moldau_group_committed_offset", "kafka_consumergroup_current_offset", "group", "consumergroup"},
+    {"moldau_group_lag_records", "kafka_consumergroup_lag", "group", "consumergroup"},
+};
+
+}  // namespace
+
+void add_familiar_names(std::vector<MetricFamily>& families) {
+  std::vector<MetricFamily> added;
+  for (const FamiliarName& name : names) {
+    const auto found = std::ranges::find(families, name.own, &MetricFamily::name);
+    if (found == families.end()) continue;
+    MetricFamily& copy = added.emplace_back(*found);
+    copy.name = name.familiar;
+    if (!copy.name.ends_with("_total")) copy.kind = MetricKind::gauge;  // as the JMX exporter calls it
+    for (MetricSample& sample : copy.samples)
+      for (auto& [label, value] : sample.labels)
+        if (label == name.own_label) label = name.familiar_label;
+    if (name.is_by_topic) {
+      sum_partitions(copy);
+      double sum = 0;
+      for (const MetricSample& sample : copy.samples) sum += sample.value;
+      copy.samples.push_back({.value = sum});
+    }
+  }
+  std::ranges::move(added, std::back_inserter(families));
+}
+
+}  // namespace moldau::admin

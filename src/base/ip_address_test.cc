@@ -1,0 +1,37 @@
+#include "base/ip_address.h"
+
+#include <gtest/gtest.h>
+
+namespace moldau {
+namespace {
+
+bool is_in(std::string_view address, std::string_view subnet) {
+  return parse_subnet(subnet).value().contains(parse_ip_address(address).value());
+}
+
+TEST(Subnet, contains_what_begins_with_its_bits) {
+  EXPECT_TRUE(is_in("10.1.2.3", "10.1.0.0/16"));
+  EXPECT_FALSE(is_in("10.2.2.3", "10.1.0.0/16"));
+  EXPECT_TRUE(is_in("10.1.2.3", "10.1.2.2/31"));
+  EXPECT_FALSE(is_in("10.1.2.4", "10.1.2.2/31"));
+  EXPECT_TRUE(is_in("10.1.2.3", "10.1.2.3/32"));
+  EXPECT_TRUE(is_in("200.1.2.3", "0.0.0.0/0"));
+  EXPECT_TRUE(is_in("fd00:1::5", "fd00::/8"));
+  EXPECT_FALSE(is_in("fe00:1::5", "fd00::/8"));
+  EXPECT_FALSE(is_in("10.1.2.3", "::/0"));
+  EXPECT_FALSE(is_in("::1", "0.0.0.0/0"));
+}
+
+TEST(Subnet, is_an_address_and_its_number_of_bits) {
+  for (const char* text : {"", "/", "10.0.0.0", "10.0.0.0/", "10.0.0.0/33", "10.0.0/8", "10.0.0.0/-1", "10.0.0.0/8/8",
+                           "::/129", "example.com/8", "10.0.0.0/255.0.0.0"})
+    EXPECT_FALSE(parse_subnet(text)) << text;
+}
+
+TEST(IpAddress, in_ipv6_form_stands_for_an_ipv4_address) {
+  EXPECT_EQ(parse_ip_address("::ffff:10.0.0.1")->unmapped(), parse_ip_address("10.0.0.1"));
+  EXPECT_EQ(parse_ip_address("::fffe:10.0.0.1")->unmapped(), parse_ip_address("::fffe:10.0.0.1"));
+}
+
+}  // namespace
+}  // namespace moldau

@@ -1,0 +1,98 @@
+#include "base/readable.h"
+
+#include <fmt/chrono.h>
+#include <fmt/core.h>
+
+#include <array>
+
+namespace moldau {
+
+namespace {
+
+constexpr int64_t second_ms = 1000;
+constexpr int64_t minute_ms = 60 * second_ms;
+constexpr int64_t hour_ms = 60 * minute_ms;
+constexpr int64_t day_ms = 24 * hour_ms;
+
+}  // namespace
+
+std::string instant_text(int64_t ms_since_1970) {
+  constexpr int64_t year_9999_ms = 253'402'300'799'999;
+  if (ms_since_1970 < 0) return "-";
+  if (ms_since_1970 > year_9999_ms) return fmt::format("@{}", ms_since_1970);
+  const auto seconds = static_cast<time_t>(ms_since_1970 / second_ms);
+  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z", fmt::gmtime(seconds), ms_since_1970 % second_ms);
+}
+
+std::string duration_text(int64_t duration_ms) {
+  if (duration_ms < 0) return "-" + duration_text(-duration_ms);
+  if (duration_ms < second_ms) return fmt::format("{} ms", duration_ms);
+  if (duration_ms < minute_ms) return fmt::format("{}.{} s", duration_ms / second_ms, duration_ms % second_ms / 100);
+  if (duration_ms < hour_ms)
+    return fmt::format("{}m {}s", duration_ms / minute_ms, duration_ms % minute_ms / second_ms);
+  if (duration_ms < day_ms) return fmt::format("{}h {}m", duration_ms / hour_ms, duration_ms % hour_ms / minute_ms);
+  return fmt::format("{}d {}h", duration_ms / day_ms, duration_ms % day_ms / hour_ms);
+}
+
+std::string size_text(uint64_t bytes) {
+  if (bytes < 1024) return fmt::format("{} B", bytes);
+  constexpr std::array units{"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+  double value = static_cast<double>(bytes) / 1024;
+  size_t unit = 0;
+  for (; value >= 1023.95 && unit + 1 < units.size(); ++unit) value /= 1024;
+  return fmt::format("{:.1f} {}", value, units[unit]);
+}
+
+std::string count_text(int64_t count) {
+  std::string digits = fmt::format("{}", count);
+  const size_t first = count < 0 ? 1 : 0;
+  for (size_t i = digits.size(); i > first + 3;) {
+    i -= 3;
+    digits.insert(i, 1, ',');
+  }
+  return digits;
+}
+
+std::string counted(size_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count_text(static_cast<int64_t>(count)), noun, count == 1 ? "" : "s");
+}
+
+std::string printable(std::string_view text) {
+  std::string shown;
+  for (const char c : text) {
+    const auto code = static_cast<unsigned char>(c);
+    if (c == '\n')
+      shown += "\\n";
+    else if (c == '\t')
+      shown += "\\t";
+    else if (code < 0x20 || code == 0x7F)
+      shown += fmt::format("\\x{:02x}", code);
+    else
+      shown += c;
+  }
+  return shown;
+}
+
+bool is_utf8(std::string_view text) {
+  for (size_t i = 0; i < text.size();) {
+    const auto lead = static_cast<unsigned char>(text[i]);
+    const size_t length = lead < 0x80                   ? 1
+                          : lead >= 0xC2 && lead < 0xE0 ? 2
+                          : lead >= 0xE0 && lead < 0xF0 ? 3
+                          : lead >= 0xF0 && lead < 0xF5 ? 4
+                                                        : 0;
+    if (length == 0 || i + length > text.size()) return false;
+    uint32_t point = length == 1 ? lead : lead & (0x7FU >> length);
+    for (size_t j = 1; j < length; ++j) {
+      const auto next = static_cast<unsigned char>(text[i + j]);
+      if ((next & 0xC0) != 0x80) return false;
+      point = point << 6 | (next & 0x3F);
+    }
+    const bool is_overlong = (length == 3 && point < 0x800) || (length == 4 && point < 0x10000);
+    if (is_overlong || point > 0x10FFFF || (point >= 0xD800 && point < 0xE000)) return false;
+    i += length;
+  }
+  return true;
+}
+
+}  // namespace moldau

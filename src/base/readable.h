@@ -1,0 +1,24 @@
+// Formats times, durations, sizes, counts and foreign text for people to read.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace moldau {
+
+// "2026-11-22T16:00:00.123Z", or "-" for a negative time.
+[[nodiscard]] std::string instant_text(int64_t ms_since_1970);
+// "850 ms", "12.5 s", "3m 20s", "2h 5m", "4d 3h"; rounded down.
+[[nodiscard]] std::string duration_text(int64_t duration_ms);
+// "512 B", "1.5 KiB", "3.2 GiB".
+[[nodiscard]] std::string size_text(uint64_t bytes);
+// "1,234,567".
+[[nodiscard]] std::string count_text(int64_t count);
+// "1 partition", "1,234 partitions".
+[[nodiscard]] std::string counted(size_t count, std::string_view noun);
+// Replaces control characters by \n, \t or \xNN.
+[[nodiscard]] std::string printable(std::string_view text);
+[[nodiscard]] bool is_utf8(std::string_view text);
+
+}  // namespace moldau

@@ -1,0 +1,29 @@
+#include "base/readable.h"
+
+#include <gtest/gtest.h>
+
+namespace moldau {
+namespace {
+
+TEST(Readable, durations_sizes_and_counts_are_rounded_for_reading) {
+  EXPECT_EQ(duration_text(850), "850 ms");
+  EXPECT_EQ(duration_text(12'560), "12.5 s");
+  EXPECT_EQ(duration_text(200'000), "3m 20s");
+  EXPECT_EQ(duration_text(90'000'000), "1d 1h");
+  EXPECT_EQ(size_text(512), "512 B");
+  EXPECT_EQ(size_text(1536), "1.5 KiB");
+  EXPECT_EQ(size_text(1024ULL * 1024 - 1), "1.0 MiB");
+  EXPECT_EQ(count_text(0), "0");
+  EXPECT_EQ(count_text(999), "999");
+  EXPECT_EQ(count_text(-1'234'567), "-1,234,567");
+  EXPECT_EQ(count_text(-123), "-123");
+}
+
+TEST(Readable, only_valid_utf8_counts_as_text) {
+  for (const char* text : {"", "a", "größer", "€", "\U0001F600"}) EXPECT_TRUE(is_utf8(text)) << text;
+  for (const char* text : {"\xff", "\xc3", "\xc0\x80", "\xe0\x80\x80", "\xed\xa0\x80", "\xf5\x80\x80\x80", "a\x80"})
+    EXPECT_FALSE(is_utf8(text));
+}
+
+}  // namespace
+}  // namespace moldau

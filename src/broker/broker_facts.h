@@ -1,0 +1,78 @@
+// What the shards know of a broker at the time of a scrape: its logs, groups and transactions, as plain values.
+//
+// Measured on the shards in steps of well under a millisecond, with other work in between. broker_metrics.h makes
+// metrics of them, which costs far more and needs no shard.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <ranges>
+#include <string>
+#include <vector>
+
+#include "broker/broker.h"
+#include "metadata/image.h"
+
+namespace moldau::broker {
+
+struct LogFacts {
+  // Of BrokerFacts::image.
+  const metadata::Topic* topic = nullptr;
+  const metadata::Partition* described = nullptr;
+  uint64_t size_bytes = 0;
+  uint64_t segments = 0;
+  int64_t start_offset = 0;
+  int64_t end_offset = 0;
+  int64_t high_watermark = 0;
+  int64_t unstable_records = 0;
+  // If this broker leads the partition.
+  bool is_led = false;
+  bool is_under_replicated = false;
+  bool is_under_min_isr = false;
+  bool is_at_min_isr = false;
+};
+
+struct GroupOffset {
+  std::string group;
+  std::string topic;
+  int32_t partition = 0;
+  int64_t offset = 0;
+  struct Lag {
+    int64_t records = 0;
+    double seconds = 0;
+  };
+  std::optional<Lag> lag;  // null if this broker has no replica of the partition
+};
+
+struct TransactionFacts {
+  std::map<transactions::TransactionState, int> by_state;
+  int64_t oldest_start_ms = INT64_MAX;  // of the open ones
+};
+
+struct DirectoryFacts {
+  std::string path;
+  std::string last_stop;  // how the previous run ended there
+  std::optional<runtime::DiskSpace> space;
+};
+
+struct BrokerFacts {
+  int32_t broker = -1;  // its id
+  metadata::MetadataImagePtr image;
+  bool is_controller = false;
+  bool is_active_controller = false;
+  int64_t clock_ahead_ms = 0;
+  int64_t wall_clock_ms = 0;
+  std::vector<std::vector<LogFacts>> logs;  // of each shard: to copy them into one list would keep shard 0 too long
+  std::vector<GroupOffset> offsets;
+  std::vector<std::pair<std::string, uint64_t>> members;  // of each group
+  groups::GroupStats groups;
+  TransactionFacts transactions;
+  std::vector<DirectoryFacts> directories;
+};
+
+inline auto all_logs(const BrokerFacts& facts) { return std::views::join(facts.logs); }
+
+// Call it on shard 0.
+[[nodiscard]] runtime::task<BrokerFacts> measure_broker(Broker& broker);
+
+}  // namespace moldau::broker

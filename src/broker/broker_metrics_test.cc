@@ -1,0 +1,71 @@
+#include "broker/broker_metrics.h"
+
+#include <gtest/gtest.h>
+
+namespace moldau::broker {
+namespace {
+
+// A cluster of two brokers with the topic `orders`. This broker, 1, leads its first partition, which lacks a replica,
+// and follows the second.
+struct Scene {
+  BrokerFacts facts{.broker = 1};
+
+  Scene() {
+    auto topic = std::make_shared<metadata::Topic>();
+    topic->name = "orders";
+    topic->partitions = {{.index = 0, .replicas = {1, 2}, .isr = {1}, .leader = 1},
+                         {.index = 1, .replicas = {1, 2}, .isr = {1, 2}, .leader = 2}};
+    // Each shard has one of them.
+    facts.logs = {{{.topic = topic.get(),
+                    .described = &topic->partitions[0],
+                    .size_bytes = 100,
+                    .high_watermark = 7,
+                    .is_led = true,
+                    .is_under_replicated = true}},
+                  {{.topic = topic.get(), .described = &topic->partitions[1], .size_bytes = 20, .high_watermark = 5}}};
+    auto image = std::make_shared<metadata::MetadataImage>();
+    image->topics_by_id.insert_or_assign(topic->id, topic);
+    facts.image = std::move(image);
+  }
+  // The samples of a metric, as topic-partition=value, or name=value.
+  std::string series(std::string_view name, SeriesOf of = SeriesOf::partitions) const {
+    std::string text;
+    for (const MetricFamily& family : broker_metrics(facts, of)) {
+      if (family.name != name) continue;
+      for (const MetricSample& sample : family.samples) {
+        for (const auto& [label, value] : sample.labels) text += value + " ";
+        text += std::to_string(static_cast<int64_t>(sample.value)) + "; ";
+      }
+    }
+    return text;
+  }
+};
+
+TEST(BrokerMetrics, tell_of_all_replicas_and_as_kafka_exporter_only_of_leaders) {
+  const Scene scene;
+  EXPECT_EQ(scene.series("moldau_log_size_bytes"), "orders 0 100; orders 1 20; ");
+  EXPECT_EQ(scene.series("moldau_partitions"), "2; ");
+  EXPECT_EQ(scene.series("moldau_under_replicated_partitions"), "1; ");
+  EXPECT_EQ(scene.series("kafka_topic_partition_current_offset"), "orders 0 7; ");
+  EXPECT_EQ(scene.series("kafka_topic_partition_in_sync_replica"), "orders 0 1; ");
+  EXPECT_EQ(scene.series("kafka_topic_partitions"), "orders 2; ") << "told by the leader of the first partition";
+}
+
+TEST(BrokerMetrics, add_up_the_partitions_of_a_topic_on_request) {
+  const Scene scene;
+  EXPECT_EQ(scene.series("moldau_log_size_bytes", SeriesOf::topics), "orders 120; ");
+  EXPECT_EQ(scene.series("kafka_topic_partition_leader", SeriesOf::topics), "") << "ids of brokers have no sum";
+}
+
+TEST(BrokerMetrics, tell_no_lag_of_partitions_that_this_broker_cannot_see) {
+  Scene scene;
+  scene.facts.offsets = {{.group = "billing", .topic = "orders", .partition = 0, .offset = 4, .lag = {{.records = 3}}},
+                         {.group = "billing", .topic = "orders", .partition = 9, .offset = 2}};
+  EXPECT_EQ(scene.series("moldau_group_committed_offset"), "billing orders 0 4; billing orders 9 2; ");
+  EXPECT_EQ(scene.series("moldau_group_lag_records"), "billing orders 0 3; ");
+  EXPECT_EQ(scene.series("kafka_consumergroup_current_offset_sum"), "billing orders 6; ");
+  EXPECT_EQ(scene.series("kafka_consumergroup_lag_sum"), "billing orders 3; ");
+}
+
+}  // namespace
+}  // namespace moldau::broker

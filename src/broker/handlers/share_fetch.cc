@@ -1,0 +1,377 @@
+// ShareFetch and ShareAcknowledge: members of a share group get records, and say what became of them (KIP-932).
+//
+// Both first pass the acknowledgements on. Then ShareFetch asks the member's partitions one after the other until it
+// has records. If there are none it parks, and whoever fires its watch has the partitions asked again.
+#include <algorithm>
+
+#include "broker/api_handlers.h"
+#include "broker/broker.h"
+#include "broker/handlers/set_error.h"
+#include "broker/partition_requests.h"
+#include "broker/reply.h"
+#include "broker/share_groups.h"
+#include "coordinators/share_reader.h"
+#include "metadata/client_view.h"
+#include "protocol/messages/share_acknowledge_request.h"
+#include "protocol/messages/share_acknowledge_response.h"
+#include "protocol/messages/share_fetch_request.h"
+#include "protocol/messages/share_fetch_response.h"
+
+namespace moldau::broker {
+
+using coordinators::ShareRead;
+using protocol::ErrorCode;
+using protocol::ShareAcknowledgeRequest;
+using protocol::ShareAcknowledgeResponse;
+using protocol::ShareFetchRequest;
+using protocol::ShareFetchResponse;
+using replicas::FetchWatch;
+using replicas::Partition;
+using runtime::task;
+using security::Operation;
+using security::ResourceType;
+
+namespace {
+
+constexpr int8_t strict_records = 1;  // ShareAcquireMode
+
+// Acknowledgements for one partition, and what became of them.
+struct Acknowledged {
+  SharePlace place;
+  std::vector<share::Acknowledgement> batches;  // their types are in the request
+  share::Refusal outcome;
+};
+
+struct AcknowledgeCall {
+  static constexpr bool is_concurrent = true;  // each waits until the group's state is stored
+  security::Authorized access;
+  replicas::PartitionKey key;
+  coordinators::ShareReaders* readers = nullptr;
+  const std::string* group = nullptr;
+  share::HolderPtr holder;
+  Acknowledged* asked = nullptr;
+
+  [[nodiscard]] task<void> answer(Partition& partition) const { return pass_on(*this, partition); }
+  void refuse(ErrorCode error) const { asked->outcome = {error, {}}; }
+
+ private:
+  static task<void> pass_on(const AcknowledgeCall& call, Partition& partition) {
+    const std::shared_ptr<coordinators::ShareReader> reader = call.readers->open(*call.group, partition);
+    call.asked->outcome = co_await reader->acknowledge(call.holder, call.asked->batches);
+  }
+};
+
+template <class Request>
+std::vector<Acknowledged> acknowledgements_in(const Request& request) {
+  std::vector<Acknowledged> all;
+  for (const auto& topic : request.topics)
+    for (const auto& partition : topic.partitions) {
+      if (partition.acknowledgement_batches.empty()) continue;
+      Acknowledged& one = all.emplace_back(SharePlace{topic.topic_id, partition.partition_index});
+      for (const auto& batch : partition.acknowledgement_batches)
+        one.batches.push_back({batch.first_offset, batch.last_offset, batch.acknowledge_types});
+    }
+  return all;
+}
+
+template <ApiKey api>
+task<void> acknowledge(RequestContext& context, const Gate<api>& gate, const std::string& group,
+                       const share::HolderPtr& holder, std::vector<Acknowledged>& all) {
+  const metadata::MetadataImagePtr image = context.image();
+  std::vector<AcknowledgeCall> calls;
+  for (Acknowledged& one : all) {
+    const auto topic = resolve_topic<Operation::read>(gate, *image, "", one.place.topic_id);
+    if (!topic)
+      one.outcome = {topic.error(), {}};
+    else if (!topic->has(one.place.partition))
+      one.outcome = {ErrorCode::unknown_topic_or_partition, {}};
+    else
+      calls.push_back({.access = topic->access,
+                       .key = {one.place.topic_id, one.place.partition},
+                       .readers = &context.broker.share_readers,
+                       .group = &group,
+                       .holder = holder,
+                       .asked = &one});
+  }
+  co_await call_partitions(context.broker.replicas, std::move(calls));
+}
+
+struct ReadCall {
+  security::Authorized access;
+  replicas::PartitionKey key;
+  coordinators::ShareReaders* readers = nullptr;
+  const std::string* group = nullptr;
+  share::HolderPtr holder;
+  share::Wish wish;
+  uint64_t max_bytes = 0;
+  std::shared_ptr<FetchWatch> watch;
+  ShareRead* result = nullptr;
+
+  [[nodiscard]] task<void> answer(Partition& partition) const { return read_one(*this, partition); }
+  void refuse(ErrorCode error) const { result->error = error; }
+
+ private:
+  static task<void> read_one(const ReadCall& call, Partition& partition) {
+    const std::shared_ptr<coordinators::ShareReader> reader = call.readers->open(*call.group, partition);
+    *call.result = co_await reader->read(call.holder, call.wish, call.max_bytes, call.watch);
+  }
+};
+
+struct PlaceRead {
+  SharePlace place;
+  ShareRead read;
+};
+
+// Asks each partition for what is still missing. Returns those that had records or an error.
+task<std::vector<PlaceRead>> read_places(RequestContext& context, const Gate<ApiKey::share_fetch>& gate,
+                                         const ShareFetchRequest& request, const std::string& group,
+                                         const ShareSession& session, const std::shared_ptr<FetchWatch>& watch) {
+  const metadata::MetadataImagePtr image = context.image();
+  std::vector<PlaceRead> found;
+  int64_t records_left = request.max_records > 0 ? request.max_records : INT32_MAX;
+  uint64_t bytes_left =
+      static_cast<uint64_t>(std::clamp(request.max_bytes, 1, context.broker.config.fetch.fetch_max_bytes));
+  const std::vector<SharePlace> places = session.places;  // the session may change meanwhile
+  for (const SharePlace& place : places) {
+    if (records_left <= 0 || bytes_left == 0) break;
+    PlaceRead one{place, {}};
+    const auto topic = resolve_topic<Operation::read>(gate, *image, "", place.topic_id);
+    if (!topic) {
+      one.read.error = topic.error();
+    } else if (!topic->has(place.partition)) {
+      one.read.error = ErrorCode::unknown_topic_or_partition;
+    } else {
+      const share::Wish wish{.max_records = static_cast<int32_t>(records_left),
+                             .batch_size = std::max(request.batch_size, 1),
+                             .is_strict = request.share_acquire_mode == strict_records};
+      std::vector<ReadCall> call;
+      call.push_back({.access = topic->access,
+                      .key = {place.topic_id, place.partition},
+                      .readers = &context.broker.share_readers,
+                      .group = &group,
+                      .holder = session.holder,
+                      .wish = wish,
+                      .max_bytes = bytes_left,
+                      .watch = watch,
+                      .result = &one.read});
+      co_await call_partitions(context.broker.replicas, std::move(call), context.payer);
+    }
+    for (const share::AcquiredRange& range : one.read.acquired)
+      records_left -= range.last_offset - range.first_offset + 1;
+    bytes_left -= std::min(bytes_left, one.read.batches.size_bytes());
+    if (one.read.error != ErrorCode::none || !one.read.acquired.empty()) found.push_back(std::move(one));
+  }
+  co_return found;
+}
+
+// Names the partition's leader to a client that has asked the wrong broker.
+template <class Response, class PartitionAnswer>
+void name_leader(const RequestContext& context, const SharePlace& place, ErrorCode error, Response& response,
+                 PartitionAnswer& answer) {
+  if (error != ErrorCode::not_leader_or_follower && error != ErrorCode::fenced_leader_epoch) return;
+  const metadata::MetadataImagePtr image = context.image();
+  const metadata::Topic* topic = image->find_topic(place.topic_id);
+  const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(place.partition);
+  if (partition == nullptr) return;
+  answer.current_leader.leader_id = partition->leader;
+  answer.current_leader.leader_epoch = partition->leader_epoch;
+  const metadata::Endpoint* endpoint =
+      metadata::is_visible(*image, partition->leader, context.connection.listener_name)
+          ? metadata::visible_endpoint(*image, partition->leader, context.connection.listener_name)
+          : nullptr;
+  if (endpoint == nullptr || std::ranges::find(response.node_endpoints, partition->leader, [](const auto& one) {
+                               return one.node_id;
+                             }) != response.node_endpoints.end())
+    return;
+  auto& node = response.node_endpoints.emplace_back();
+  node.node_id = partition->leader;
+  node.host = endpoint->host;
+  node.port = endpoint->port;
+}
+
+// The entry of a partition, made if it is not there yet.
+template <class Response>
+auto& entry_of(Response& response, const SharePlace& place) {
+  auto topic = std::ranges::find(response.responses, place.topic_id, [](const auto& one) { return one.topic_id; });
+  if (topic == response.responses.end()) {
+    topic = response.responses.emplace(topic);
+    topic->topic_id = place.topic_id;
+  }
+  auto partition =
+      std::ranges::find(topic->partitions, place.partition, [](const auto& one) { return one.partition_index; });
+  if (partition == topic->partitions.end()) {
+    partition = topic->partitions.emplace(partition);
+    partition->partition_index = place.partition;
+  }
+  return *partition;
+}
+
+// Whether the request's sender may act as this member.
+template <ApiKey api>
+result<void, share::Refusal> check_member(const RequestContext& context, const Gate<api>& gate,
+                                          const std::string& group, const std::string& member) {
+  const auto refuse = [](ErrorCode error, std::string_view reason) {
+    return fail(share::Refusal{error, std::string(reason)});
+  };
+  if (!serves_share_groups(context)) return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (group.empty() || member.empty())
+    return refuse(ErrorCode::invalid_request, "The group id and the member id must not be empty.");
+  if (!gate.template may<Operation::read, ResourceType::group>(group))
+    return refuse(ErrorCode::group_authorization_failed,
+                  protocol::error_message(ErrorCode::group_authorization_failed));
+  return {};
+}
+
+// Opens the member's session. The connection's end is to end its locks.
+result<ShareSessionPtr, ErrorCode> open_session(RequestContext& context, const std::string& group,
+                                                const std::string& member, int32_t epoch) {
+  const std::shared_ptr<ConnectionWatch>& watch = context.connection.watch;
+  if (watch->closed()) return fail(ErrorCode::share_session_not_found);
+  ShareSessions& sessions = context.shard.share_sessions;
+  const bool is_first = !sessions.knows(watch.get());
+  auto opened = sessions.open(watch.get(), group, member, epoch);
+  if (opened && is_first)
+    watch->on_close(&sessions, [&sessions, key = watch.get(), readers = &context.broker.share_readers] {
+      if (const auto connection = sessions.close(key)) readers->connection_closed(*connection);
+    });
+  return opened;
+}
+
+}  // namespace
+
+task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch> gate) {
+  MOLDAU_DECODE(ShareFetchRequest, request, context);
+  ShareFetchResponse response;
+  const auto refuse = [&](ErrorCode error, std::string reason) {
+    set_error(response, error, std::move(reason));
+    return make_reply(context, response);
+  };
+  const std::string group = request.group_id.value_or("");
+  if (const auto allowed = check_member(context, gate, group, request.member_id.value_or("")); !allowed)
+    co_return refuse(allowed.error().error, allowed.error().message);
+  const bool is_last = request.share_session_epoch == ShareSessions::last_epoch;
+  std::vector<Acknowledged> acknowledged = acknowledgements_in(request);
+  if (request.share_session_epoch == ShareSessions::first_epoch && !acknowledged.empty())
+    co_return refuse(ErrorCode::invalid_request, "The first request of a share session cannot acknowledge records.");
+  const auto opened = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
+  if (!opened) co_return refuse(opened.error(), std::string(protocol::error_message(opened.error())));
+  ShareSession& session = **opened;
+  if (request.share_session_epoch == ShareSessions::first_epoch)
+    co_await context.broker.share_readers.member_arrives(group);
+  for (const auto& topic : request.topics)
+    for (const auto& partition : topic.partitions) session.add({topic.topic_id, partition.partition_index});
+  for (const auto& topic : request.forgotten_topics_data)
+    for (const int32_t partition : topic.partitions) session.remove({topic.topic_id, partition});
+
+  if (!acknowledged.empty()) co_await acknowledge(context, gate, group, session.holder, acknowledged);
+  std::vector<PlaceRead> found;
+  if (is_last) {
+    co_await context.broker.share_readers.release_member(group, session.holder->member);
+  } else if (!request.is_renew_ack) {
+    runtime::Shard& shard = context.shard.shard;
+    const int64_t deadline_us = context.received_us + int64_t{std::max(request.max_wait_ms, 0)} * 1000;
+    while (true) {
+      // Who has acknowledged something wants to know what became of it.
+      const bool may_wait = acknowledged.empty() && shard.now_us() < deadline_us && !session.places.empty() &&
+                            !context.connection.watch->closed();
+      auto watch = may_wait ? std::make_shared<FetchWatch>(shard) : nullptr;
+      found = co_await read_places(context, gate, request, group, session, watch);
+      // Its locks may have ended before these were taken, of which the member will never hear.
+      if (context.connection.watch->closed())
+        context.broker.share_readers.connection_closed(session.holder->connection, false);
+      if (!may_wait) break;
+      if (!found.empty() || context.connection.watch->closed()) {
+        watch->abandon();
+        break;
+      }
+      context.connection.watch->on_close(watch.get(), [watch] { watch->fire(); });
+      co_await watch->wait_until(deadline_us);
+      watch->abandon();
+      if (!context.connection.watch->closed()) context.connection.watch->remove(watch.get());
+    }
+  }
+
+  response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
+  for (const Acknowledged& one : acknowledged) {
+    auto& entry = entry_of(response, one.place);
+    entry.acknowledge_error_code = one.outcome.error;
+    if (one.outcome.error != ErrorCode::none)
+      entry.acknowledge_error_message =
+          one.outcome.message.empty() ? std::string(protocol::error_message(one.outcome.error)) : one.outcome.message;
+    name_leader(context, one.place, one.outcome.error, response, entry);
+  }
+  for (const PlaceRead& one : found) {
+    auto& entry = entry_of(response, one.place);
+    entry.error_code = one.read.error;
+    if (one.read.error != ErrorCode::none)
+      entry.error_message =
+          one.read.message.empty() ? std::string(protocol::error_message(one.read.error)) : one.read.message;
+    name_leader(context, one.place, one.read.error, response, entry);
+    for (const share::AcquiredRange& range : one.read.acquired) {
+      auto& acquired = entry.acquired_records.emplace_back();
+      acquired.first_offset = range.first_offset;
+      acquired.last_offset = range.last_offset;
+      acquired.delivery_count = range.delivery_count;
+    }
+    if (one.read.batches.size_bytes() > 0) {
+      protocol::Records records(one.read.batches.made);
+      records.deferred_bytes = static_cast<uint32_t>(one.read.batches.range_bytes());
+      entry.records = records;
+      context.shard.count_fetched({one.place.topic_id, one.place.partition}, one.read.batches.size_bytes());
+      session.remove(one.place);
+      session.places.push_back(one.place);
+    }
+  }
+  // The reply has one range for each partition with parts of files, in the order in which the response names them.
+  Reply reply = make_reply(context, response);
+  std::vector<Reply::FileRange> ranges;
+  auto whole = reply.ranges.begin();
+  for (const auto& topic : response.responses)
+    for (const auto& partition : topic.partitions) {
+      const auto read =
+          std::ranges::find(found, SharePlace{topic.topic_id, partition.partition_index}, &PlaceRead::place);
+      if (read == found.end() || read->read.batches.ranges.empty()) continue;
+      const coordinators::SharedBatches& batches = read->read.batches;
+      MOLDAU_ASSERT(whole != reply.ranges.end() && whole->size_bytes == batches.range_bytes());
+      const size_t begin = whole->after_bytes - batches.made.size();
+      for (const auto& range : batches.ranges)
+        ranges.push_back({begin + range.after_bytes, range.file, range.position, range.size_bytes});
+      ++whole;
+    }
+  MOLDAU_ASSERT(whole == reply.ranges.end());
+  reply.ranges = std::move(ranges);
+  co_return reply;
+}
+
+task<Reply> handle_share_acknowledge(RequestContext& context, Gate<ApiKey::share_acknowledge> gate) {
+  MOLDAU_DECODE(ShareAcknowledgeRequest, request, context);
+  ShareAcknowledgeResponse response;
+  const auto refuse = [&](ErrorCode error, std::string reason) {
+    set_error(response, error, std::move(reason));
+    return make_reply(context, response);
+  };
+  const std::string group = request.group_id.value_or("");
+  if (const auto allowed = check_member(context, gate, group, request.member_id.value_or("")); !allowed)
+    co_return refuse(allowed.error().error, allowed.error().message);
+  if (request.share_session_epoch == ShareSessions::first_epoch)
+    co_return refuse(ErrorCode::invalid_share_session_epoch, "ShareAcknowledge cannot begin a share session.");
+  const auto opened = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
+  if (!opened) co_return refuse(opened.error(), std::string(protocol::error_message(opened.error())));
+  const share::HolderPtr holder = (*opened)->holder;
+  std::vector<Acknowledged> acknowledged = acknowledgements_in(request);
+  co_await acknowledge(context, gate, group, holder, acknowledged);
+  if (request.share_session_epoch == ShareSessions::last_epoch)
+    co_await context.broker.share_readers.release_member(group, holder->member);
+  response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
+  for (const Acknowledged& one : acknowledged) {
+    auto& entry = entry_of(response, one.place);
+    entry.error_code = one.outcome.error;
+    if (one.outcome.error != ErrorCode::none)
+      entry.error_message =
+          one.outcome.message.empty() ? std::string(protocol::error_message(one.outcome.error)) : one.outcome.message;
+    name_leader(context, one.place, one.outcome.error, response, entry);
+  }
+  co_return make_reply(context, response);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,282 @@
+// ShareGroupHeartbeat and ShareGroupDescribe, and the offsets of share groups (KIP-932).
+#include "broker/share_groups.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "broker/api_handlers.h"
+#include "broker/group_request.h"
+#include "broker/handlers/set_error.h"
+#include "broker/partition_requests.h"
+#include "protocol/messages/alter_share_group_offsets_request.h"
+#include "protocol/messages/alter_share_group_offsets_response.h"
+#include "protocol/messages/delete_share_group_offsets_request.h"
+#include "protocol/messages/delete_share_group_offsets_response.h"
+#include "protocol/messages/describe_share_group_offsets_request.h"
+#include "protocol/messages/describe_share_group_offsets_response.h"
+
+namespace moldau::broker {
+
+using protocol::ErrorCode;
+using runtime::task;
+using security::Operation;
+using security::ResourceType;
+
+task<Reply> handle_share_group_heartbeat(RequestContext& context, Gate<ApiKey::share_group_heartbeat> gate) {
+  MOLDAU_DECODE(ShareGroupHeartbeatRequest, request, context);
+  const auto refuse = [&context](ErrorCode error, std::string reason) {
+    protocol::ShareGroupHeartbeatResponse response;
+    set_error(response, error, std::move(reason));
+    return make_reply(context, response);
+  };
+  if (!serves_share_groups(context)) co_return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
+  const std::string group_id = request.group_id;
+  const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
+  if (!access)
+    co_return refuse(ErrorCode::group_authorization_failed,
+                     std::string(protocol::error_message(ErrorCode::group_authorization_failed)));
+  if (request.subscribed_topic_names)
+    for (const std::string& topic : *request.subscribed_topic_names)
+      if (!gate.may<Operation::describe, ResourceType::topic>(topic))
+        co_return refuse(ErrorCode::topic_authorization_failed, "Not authorized to describe the topic " + topic + ".");
+  auto answer = co_await ask_coordinator(context, *access, std::move(request));
+  if (!answer) co_return refuse(answer.error(), std::string(protocol::error_message(answer.error())));
+  co_return make_reply(context, std::get<protocol::ShareGroupHeartbeatResponse>(*answer));
+}
+
+// A group whose topics the caller may not know is described by an error only.
+static void hide_secret_topics(protocol::ShareGroupDescribeResponse::DescribedGroup& group,
+                               const Gate<ApiKey::share_group_describe>& gate) {
+  const auto may_know = [&](const std::string& topic) {
+    return gate.may<Operation::describe, ResourceType::topic>(topic, false).has_value();
+  };
+  const bool may_see = std::ranges::all_of(group.members, [&](const auto& member) {
+    return std::ranges::all_of(member.subscribed_topic_names, may_know) &&
+           std::ranges::all_of(member.assignment.topic_partitions, may_know,
+                               [](const auto& one) { return one.topic_name; });
+  });
+  if (may_see) return;
+  set_error(group, ErrorCode::topic_authorization_failed,
+            "The described group uses topics that the client is not authorized to describe.");
+  group.members.clear();
+}
+
+task<Reply> handle_share_group_describe(RequestContext& context, Gate<ApiKey::share_group_describe> gate) {
+  MOLDAU_DECODE(ShareGroupDescribeRequest, request, context);
+  protocol::ShareGroupDescribeResponse response;
+  const auto refuse = [&response](const std::string& group_id, ErrorCode error, std::string reason) {
+    auto& group = response.groups.emplace_back();
+    group.group_id = group_id;
+    set_error(group, error, std::move(reason));
+  };
+  if (!serves_share_groups(context)) {
+    for (const std::string& group_id : request.group_ids)
+      refuse(group_id, ErrorCode::unsupported_version, share_groups_not_enabled);
+    co_return make_reply(context, response);
+  }
+  const auto sifted = gate.sift<Operation::describe>(request.group_ids, group_resource);
+  for (const std::string& group_id : sifted.denied)
+    refuse(group_id, ErrorCode::group_authorization_failed,
+           std::string(protocol::error_message(ErrorCode::group_authorization_failed)));
+  const auto part_of = [](const std::vector<std::string>& ids) {
+    protocol::ShareGroupDescribeRequest part;
+    part.group_ids = ids;
+    return groups::Request(std::move(part));
+  };
+  for (auto& part :
+       co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context), request.group_ids, part_of)) {
+    if (!part.answer)
+      for (const std::string& group_id : part.groups)
+        refuse(group_id, part.answer.error(), std::string(protocol::error_message(part.answer.error())));
+    else
+      std::ranges::move(std::get<protocol::ShareGroupDescribeResponse>(*part.answer).groups,
+                        std::back_inserter(response.groups));
+  }
+  for (auto& group : response.groups) {
+    if (group.error_code != ErrorCode::none) continue;
+    hide_secret_topics(group, gate);
+    if (request.include_authorized_operations && group.error_code == ErrorCode::none)
+      group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
+  }
+  co_return make_reply(context, response);
+}
+
+// --- offsets ---
+
+// The partitions in which the share coordinator keeps the group's state, after a change.
+static task<result<groups::SharedTopicMap, ErrorCode>> ask_for_topics(const RequestContext& context,
+                                                                      security::Authorized access,
+                                                                      groups::SharedTopicsRequest request) {
+  auto answer = co_await ask_coordinator(context, access, std::move(request));
+  if (!answer) co_return fail(answer.error());
+  auto& topics = std::get<groups::SharedTopics>(*answer);
+  if (topics.error_code != ErrorCode::none) co_return fail(topics.error_code);
+  co_return std::move(topics.topics);
+}
+
+static std::string reason_of(ErrorCode error) { return std::string(protocol::error_message(error)); }
+
+task<Reply> handle_describe_share_group_offsets(RequestContext& context,
+                                                Gate<ApiKey::describe_share_group_offsets> gate) {
+  MOLDAU_DECODE(DescribeShareGroupOffsetsRequest, request, context);
+  protocol::DescribeShareGroupOffsetsResponse response;
+  const metadata::MetadataImagePtr image = context.image();
+  for (const auto& asked : request.groups) {
+    auto& group = response.groups.emplace_back();
+    group.group_id = asked.group_id;
+    if (!serves_share_groups(context)) {
+      set_error(group, ErrorCode::unsupported_version, share_groups_not_enabled);
+      continue;
+    }
+    const auto access = gate.may<Operation::describe, ResourceType::group>(asked.group_id);
+    if (!access) {
+      set_error(group, ErrorCode::group_authorization_failed);
+      continue;
+    }
+    const auto known = co_await ask_for_topics(context, *access, {.group = asked.group_id, .add = {}, .remove = {}});
+    if (!known) {
+      set_error(group, known.error());
+      continue;
+    }
+    // All partitions that the group reads, or those that the request names.
+    std::map<std::string, std::vector<int32_t>> wanted;
+    if (asked.topics)
+      for (const auto& topic : *asked.topics) wanted[topic.topic_name] = topic.partitions;
+    else
+      for (const auto& [id, topic] : *known)
+        if (image->find_topic(id) != nullptr) wanted[topic.name] = topic.partitions;
+    for (const auto& [name, partitions] : wanted) {
+      if (!gate.may<Operation::describe, ResourceType::topic>(name, asked.topics.has_value())) {
+        if (!asked.topics) continue;
+        auto& topic = group.topics.emplace_back();
+        topic.topic_name = name;
+        for (const int32_t index : partitions) {
+          topic.partitions.emplace_back().partition_index = index;
+          set_error(topic.partitions.back(), ErrorCode::topic_authorization_failed);
+        }
+        continue;
+      }
+      const metadata::Topic* found = image->find_topic(name);
+      auto& topic = group.topics.emplace_back();
+      topic.topic_name = name;
+      if (found != nullptr) topic.topic_id = found->id;
+      for (const int32_t index : partitions) {
+        auto& partition = topic.partitions.emplace_back();
+        partition.partition_index = index;
+        if (found == nullptr || found->find(index) == nullptr) {
+          set_error(partition, ErrorCode::unknown_topic_or_partition);
+          continue;
+        }
+        const share::StateAnswer answer =
+            co_await context.broker.shares.ask(share::SummarizeState{{asked.group_id, found->id, index}});
+        if (answer.error != ErrorCode::none) {
+          set_error(partition, answer.error);
+          continue;
+        }
+        partition.start_offset = answer.state.start_offset;
+        partition.leader_epoch = std::max(answer.state.leader_epoch, 0);
+        const auto end = co_await context.broker.shares.end_offset(name, index);
+        if (end && partition.start_offset >= 0)
+          partition.lag =
+              std::max<int64_t>(*end - partition.start_offset - std::max(answer.state.delivery_complete_count, 0), 0);
+      }
+    }
+  }
+  co_return make_reply(context, response);
+}
+
+task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKey::alter_share_group_offsets> gate) {
+  MOLDAU_DECODE(AlterShareGroupOffsetsRequest, request, context);
+  protocol::AlterShareGroupOffsetsResponse response;
+  const auto refuse = [&](ErrorCode error, std::string reason) {
+    set_error(response, error, std::move(reason));
+    return make_reply(context, response);
+  };
+  if (!serves_share_groups(context)) co_return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (request.group_id.empty()) co_return refuse(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
+  const auto access = gate.may<Operation::read, ResourceType::group>(request.group_id);
+  if (!access)
+    co_return refuse(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+  const metadata::MetadataImagePtr image = context.image();
+  groups::SharedTopicsRequest change{.group = request.group_id, .add = {}, .remove = {}};
+  for (const auto& asked : request.topics) {
+    const auto topic = resolve_topic<Operation::read>(gate, *image, asked.topic_name);
+    if (!topic || topic->topic == nullptr) continue;
+    groups::SharedTopic& added = change.add[topic->topic->id];
+    added.name = asked.topic_name;
+    for (const auto& partition : asked.partitions)
+      if (topic->has(partition.partition_index)) added.partitions.push_back(partition.partition_index);
+    std::ranges::sort(added.partitions);
+  }
+  // This fails if the group has members.
+  const auto changed = co_await ask_for_topics(context, *access, std::move(change));
+  if (!changed) co_return refuse(changed.error(), reason_of(changed.error()));
+  for (const auto& asked : request.topics) {
+    auto& answered = response.responses.emplace_back();
+    answered.topic_name = asked.topic_name;
+    const auto topic = resolve_topic<Operation::read>(gate, *image, asked.topic_name);
+    if (topic && topic->topic != nullptr) answered.topic_id = topic->topic->id;
+    for (const auto& partition : asked.partitions) {
+      auto& result = answered.partitions.emplace_back();
+      result.partition_index = partition.partition_index;
+      if (!topic || !topic->has(partition.partition_index)) {
+        set_error(result, topic ? ErrorCode::unknown_topic_or_partition : topic.error());
+        continue;
+      }
+      const share::StateKey key{request.group_id, topic->topic->id, partition.partition_index};
+      const share::StateAnswer before = co_await context.broker.shares.ask(share::SummarizeState{key});
+      const share::StateAnswer answer = before.error != ErrorCode::none
+                                            ? before
+                                            : co_await context.broker.shares.ask(share::InitializeState{
+                                                  key, before.state.state_epoch + 1, partition.start_offset});
+      if (answer.error != ErrorCode::none) set_error(result, answer.error);
+    }
+  }
+  co_return make_reply(context, response);
+}
+
+task<Reply> handle_delete_share_group_offsets(RequestContext& context, Gate<ApiKey::delete_share_group_offsets> gate) {
+  MOLDAU_DECODE(DeleteShareGroupOffsetsRequest, request, context);
+  protocol::DeleteShareGroupOffsetsResponse response;
+  const auto refuse = [&](ErrorCode error, std::string reason) {
+    set_error(response, error, std::move(reason));
+    return make_reply(context, response);
+  };
+  if (!serves_share_groups(context)) co_return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (request.group_id.empty()) co_return refuse(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
+  const auto access = gate.may<Operation::delete_, ResourceType::group>(request.group_id);
+  if (!access)
+    co_return refuse(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+  const metadata::MetadataImagePtr image = context.image();
+  groups::SharedTopicsRequest change{.group = request.group_id, .add = {}, .remove = {}};
+  for (const auto& asked : request.topics) {
+    auto& answered = response.responses.emplace_back();
+    answered.topic_name = asked.topic_name;
+    const auto topic = resolve_topic<Operation::read>(gate, *image, asked.topic_name);
+    if (!topic || topic->topic == nullptr) {
+      set_error(answered, topic ? ErrorCode::unknown_topic_or_partition : topic.error());
+      continue;
+    }
+    answered.topic_id = topic->topic->id;
+    change.remove.push_back(topic->topic->id);
+  }
+  if (const auto changed = co_await ask_for_topics(context, *access, std::move(change)); !changed) {
+    response.responses.clear();
+    co_return refuse(changed.error(), reason_of(changed.error()));
+  }
+  for (auto& answered : response.responses) {
+    const metadata::Topic* topic = image->find_topic(answered.topic_id);
+    if (answered.error_code != ErrorCode::none || topic == nullptr) continue;
+    // All partitions, because an earlier request may have come only halfway.
+    for (const metadata::Partition& partition : topic->partitions) {
+      const share::StateAnswer answer =
+          co_await context.broker.shares.ask(share::DeleteState{{request.group_id, topic->id, partition.index}});
+      if (answer.error == ErrorCode::none) continue;
+      set_error(answered, answer.error);
+      break;
+    }
+  }
+  co_return make_reply(context, response);
+}
+
+}  // namespace moldau::broker

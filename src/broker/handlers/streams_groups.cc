@@ -1,0 +1,206 @@
+// StreamsGroupHeartbeat and StreamsGroupDescribe (KIP-1071). There is no plugin for descriptions of topologies
+// (KIP-1331).
+#include <algorithm>
+#include <iterator>
+
+#include "base/log.h"
+#include "broker/api_handlers.h"
+#include "broker/group_request.h"
+#include "broker/handlers/set_error.h"
+#include "groups/streams_topology.h"
+#include "protocol/messages/streams_group_topology_description_update_request.h"
+#include "protocol/messages/streams_group_topology_description_update_response.h"
+#include "protocol/topic_name.h"
+
+namespace moldau::broker {
+
+using protocol::ErrorCode;
+using runtime::task;
+using security::Operation;
+using security::ResourceType;
+using HeartbeatGate = Gate<ApiKey::streams_group_heartbeat>;
+using MissingTopics = std::vector<protocol::CreateTopicsRequest::CreatableTopic>;
+
+static constexpr const char* not_enabled =
+    "Streams groups are not enabled. Set the feature streams.version to 1: kafka-features upgrade --feature "
+    "streams.version=1";
+
+static bool serves_streams_groups(const RequestContext& context) {
+  return context.image()->feature_level("streams.version") >= 1 && context.broker.config.groups.streams.is_enabled;
+}
+
+static std::string reason_of(ErrorCode error) { return std::string(protocol::error_message(error)); }
+
+// All topics that a topology names, each once.
+template <class Topology>
+static std::set<std::string> topics_of(const Topology& subtopologies) {
+  std::set<std::string> topics;
+  for (const auto& one : subtopologies) {
+    topics.insert(one.source_topics.begin(), one.source_topics.end());
+    topics.insert(one.repartition_sink_topics.begin(), one.repartition_sink_topics.end());
+    for (const auto& topic : one.repartition_source_topics) topics.insert(topic.name);
+    for (const auto& topic : one.state_changelog_topics) topics.insert(topic.name);
+  }
+  return topics;
+}
+
+struct Refused {
+  ErrorCode error = ErrorCode::none;
+  std::string reason;
+};
+
+static std::optional<Refused> check_topology(const protocol::StreamsGroupHeartbeatRequest& request,
+                                             const HeartbeatGate& gate) {
+  if (!request.topology) return std::nullopt;
+  const std::set<std::string> topics = topics_of(request.topology->subtopologies);
+  const auto those = [&](auto is_bad) {
+    std::vector<std::string> bad;
+    std::ranges::copy_if(topics, std::back_inserter(bad), is_bad);
+    return bad;
+  };
+  if (const auto internal = those(protocol::is_internal_topic); !internal.empty())
+    return Refused{ErrorCode::streams_invalid_topology,
+                   fmt::format("Use of Kafka internal topics {} in a Kafka Streams topology is prohibited.",
+                               fmt::join(internal, ","))};
+  if (const auto invalid =
+          those([](const std::string& name) { return protocol::invalid_topic_name(name).has_value(); });
+      !invalid.empty())
+    return Refused{ErrorCode::streams_invalid_topology,
+                   fmt::format("Topic names {} are not valid topic names.", fmt::join(invalid, ","))};
+  for (const std::string& topic : topics)
+    if (!gate.may<Operation::describe, ResourceType::topic>(topic))
+      return Refused{ErrorCode::topic_authorization_failed, reason_of(ErrorCode::topic_authorization_failed)};
+  return std::nullopt;
+}
+
+// Adds to what the member is told of missing topics.
+static void add_detail(protocol::StreamsGroupHeartbeatResponse& response, const std::string& detail) {
+  const auto code = static_cast<int8_t>(groups::StreamsStatus::missing_internal_topics);
+  for (auto& status : *response.status)
+    if (status.status_code == code) status.status_detail += detail;
+}
+
+// Creates the topics that the application needs for itself. Its member hears of them with the next heartbeat.
+static task<void> create_topics(RequestContext& context, const HeartbeatGate& gate, MissingTopics missing,
+                                protocol::StreamsGroupHeartbeatResponse& response) {
+  std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
+  if (!access) {
+    auto sifted = gate.sift<Operation::create>(missing, [](const auto& topic) -> std::optional<security::Resource> {
+      return security::Resource{ResourceType::topic, topic.name};
+    });
+    if (!sifted.denied.empty()) {
+      std::vector<std::string> names;
+      for (const auto& topic : sifted.denied) names.push_back(topic.name);
+      add_detail(response, fmt::format("; Unauthorized to CREATE on topics {}.", fmt::join(names, ", ")));
+      co_return;
+    }
+    access = sifted.kept;
+  }
+  protocol::CreateTopicsRequest request;
+  request.topics = std::move(missing);
+  constexpr int16_t version = 7;
+  const controller::Requester requester{context.connection.principal.name, context.client_id};
+  const auto created = co_await context.broker.controller.ask(*access, std::move(request), version, &requester);
+  std::vector<std::string> problems;
+  for (const auto& topic : created.topics) {
+    if (topic.error_code == ErrorCode::none)
+      log_info("created topic {} with {} partitions for a streams application", topic.name, topic.num_partitions);
+    else if (topic.error_code != ErrorCode::topic_already_exists)
+      problems.push_back(fmt::format("{} ({})", topic.name, topic.error_message.value_or(reason_of(topic.error_code))));
+  }
+  if (problems.empty()) co_return;
+  constexpr size_t shown = 3;
+  const std::string more = problems.size() > shown ? fmt::format(" and {} more", problems.size() - shown) : "";
+  problems.resize(std::min(problems.size(), shown));
+  add_detail(response, fmt::format("; Creation failed: {}{}.", fmt::join(problems, ", "), more));
+}
+
+task<Reply> handle_streams_group_heartbeat(RequestContext& context, HeartbeatGate gate) {
+  MOLDAU_DECODE(StreamsGroupHeartbeatRequest, request, context);
+  const auto refuse = [&context](ErrorCode error, std::string reason) {
+    protocol::StreamsGroupHeartbeatResponse response;
+    set_error(response, error, std::move(reason));
+    return make_reply(context, response);
+  };
+  if (!serves_streams_groups(context)) co_return refuse(ErrorCode::unsupported_version, not_enabled);
+  const std::string group_id = request.group_id;
+  const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
+  if (!access)
+    co_return refuse(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+  if (auto refused = check_topology(request, gate)) co_return refuse(refused->error, std::move(refused->reason));
+  auto answer = co_await ask_coordinator(context, *access, std::move(request));
+  if (!answer) co_return refuse(answer.error(), reason_of(answer.error()));
+  auto& [response, missing] = std::get<groups::StreamsHeartbeatAnswer>(*answer);
+  if (!missing.empty()) co_await create_topics(context, gate, std::move(missing), response);
+  co_return make_reply(context, response);
+}
+
+// A group whose topics the caller may not know is described by an error only.
+static void hide_secret_topics(protocol::StreamsGroupDescribeResponse::DescribedGroup& group,
+                               const Gate<ApiKey::streams_group_describe>& gate) {
+  if (!group.topology || !group.topology->subtopologies) return;
+  const bool may_see = std::ranges::all_of(topics_of(*group.topology->subtopologies), [&](const std::string& topic) {
+    return gate.may<Operation::describe, ResourceType::topic>(topic, false).has_value();
+  });
+  if (may_see) return;
+  const std::string group_id = group.group_id;
+  group = {};
+  group.group_id = group_id;
+  set_error(group, ErrorCode::topic_authorization_failed,
+            "The described group uses topics that the client is not authorized to describe.");
+}
+
+task<Reply> handle_streams_group_describe(RequestContext& context, Gate<ApiKey::streams_group_describe> gate) {
+  MOLDAU_DECODE(StreamsGroupDescribeRequest, request, context);
+  protocol::StreamsGroupDescribeResponse response;
+  const auto refuse = [&response](const std::string& group_id, ErrorCode error, std::string reason) {
+    auto& group = response.groups.emplace_back();
+    group.group_id = group_id;
+    set_error(group, error, std::move(reason));
+  };
+  if (!serves_streams_groups(context)) {
+    for (const std::string& group_id : request.group_ids) refuse(group_id, ErrorCode::unsupported_version, not_enabled);
+    co_return make_reply(context, response);
+  }
+  const auto sifted = gate.sift<Operation::describe>(request.group_ids, group_resource);
+  for (const std::string& group_id : sifted.denied)
+    refuse(group_id, ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+  const auto part_of = [&request](const std::vector<std::string>& ids) {
+    protocol::StreamsGroupDescribeRequest part;
+    part.group_ids = ids;
+    part.include_topology_description = request.include_topology_description;
+    return groups::Request(std::move(part));
+  };
+  for (auto& part :
+       co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context), request.group_ids, part_of)) {
+    if (!part.answer)
+      for (const std::string& group_id : part.groups)
+        refuse(group_id, part.answer.error(), reason_of(part.answer.error()));
+    else
+      std::ranges::move(std::get<protocol::StreamsGroupDescribeResponse>(*part.answer).groups,
+                        std::back_inserter(response.groups));
+  }
+  for (auto& group : response.groups) {
+    if (group.error_code != ErrorCode::none) continue;
+    hide_secret_topics(group, gate);
+    if (request.include_authorized_operations && group.error_code == ErrorCode::none)
+      group.authorized_operations = gate.operations_on(ResourceType::group, group.group_id);
+  }
+  co_return make_reply(context, response);
+}
+
+task<Reply> handle_streams_group_topology_description_update(
+    RequestContext& context, Gate<ApiKey::streams_group_topology_description_update> gate) {
+  MOLDAU_DECODE(StreamsGroupTopologyDescriptionUpdateRequest, request, context);
+  protocol::StreamsGroupTopologyDescriptionUpdateResponse response;
+  if (!serves_streams_groups(context))
+    set_error(response, ErrorCode::unsupported_version, not_enabled);
+  else if (!gate.may<Operation::read, ResourceType::group>(request.group_id))
+    set_error(response, ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+  else
+    set_error(response, ErrorCode::unsupported_version,
+              "The broker has no streams group topology description plugin configured.");
+  co_return make_reply(context, response);
+}
+
+}  // namespace moldau::broker

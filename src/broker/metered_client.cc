@@ -1,0 +1,87 @@
+#include "broker/metered_client.h"
+
+#include <algorithm>
+
+namespace moldau::broker {
+
+using runtime::task;
+
+static constexpr const char* pauses_name = "moldau_quota_pauses_total";
+static constexpr const char* pause_ms_name = "moldau_quota_pause_ms_total";
+
+int32_t MeteredClient::max_fetch_bytes() const {
+  if (fetch.bucket == nullptr) return INT32_MAX;
+  const double most = fetch.terms.rate_per_s * static_cast<double>(fetch.terms.burst_s);
+  return static_cast<int32_t>(std::min(most, double{INT32_MAX}));
+}
+
+MeteredClients::MeteredClients(SharedBuckets& buckets, const metadata::ConfigMap& config, MetricRegistry& metrics)
+    : buckets_(buckets),
+      window_{.samples = static_cast<int32_t>(metadata::node_integer(config, "quota.window.num")),
+              .sample_s = static_cast<int32_t>(metadata::node_integer(config, "quota.window.size.seconds"))},
+      metrics_(metrics) {}
+
+task<MeteredClientPtr> MeteredClients::find(const quotas::ClientQuotas& quotas, const std::string& user,
+                                            const std::string& client_id) {
+  if (!quotas.shares_all_with(quotas_)) {
+    clients_.clear();
+    quotas_ = quotas;
+  }
+  std::string key = user + '\0' + client_id;
+  if (const auto found = clients_.find(key); found != clients_.end()) return runtime::ready(found->second);
+  return make(quotas, std::move(key), user, client_id);
+}
+
+task<MeteredClientPtr> MeteredClients::make(quotas::ClientQuotas quotas, std::string key, std::string user,
+                                            std::string client_id) {
+  auto client = std::make_shared<MeteredClient>();
+  client->user = std::move(user);
+  client->client_id = std::move(client_id);
+  struct Wanted {
+    MeteredClient::Quota& quota;
+    const char* key;
+    double unit;
+    std::optional<quotas::Limit> limit;
+  };
+  constexpr double us_per_percent = 10'000;
+  Wanted all[] = {{client->produce, quotas::producer_byte_rate, 1, {}},
+                  {client->fetch, quotas::consumer_byte_rate, 1, {}},
+                  {client->time, quotas::request_percentage, us_per_percent, {}}};
+  bool is_limited = false;
+  for (Wanted& wanted : all) {
+    wanted.limit = quotas::find_limit(quotas, wanted.key, client->user, client->client_id);
+    is_limited = is_limited || wanted.limit;
+  }
+  const int64_t burst_s = window_.burst_s();
+  if (is_limited)
+    co_await runtime::call_on(buckets_.home, [&] {
+      for (Wanted& wanted : all)
+        if (wanted.limit)
+          wanted.quota = {
+              .terms = {.rate_per_s = wanted.limit->rate * wanted.unit, .burst_s = burst_s},
+              .bucket = buckets_.table.bucket(wanted.key, wanted.limit->sharers, burst_s, buckets_.home.now_us())};
+      return runtime::ready();
+    });
+  if (quotas.shares_all_with(quotas_)) {  // still
+    if (clients_.size() >= max_clients) clients_.clear();
+    clients_.insert_or_assign(std::move(key), client);
+  }
+  co_return client;
+}
+
+void MeteredClients::count_pause(const MeteredClient& client, const char* quota, int64_t pause_ms) {
+  const MetricLabels labels{{"quota", quota}, {"user", client.user}, {"client_id", client.client_id}};
+  if (shown_.size() >= max_clients && !shown_.contains(labels)) {
+    for (const MetricLabels& old : shown_) {
+      metrics_.retire(pauses_name, old);
+      metrics_.retire(pause_ms_name, old);
+    }
+    shown_.clear();
+  }
+  shown_.insert(labels);
+  metrics_.counter(pauses_name, "Times that a client had to pause because of a quota.", labels).add();
+  metrics_.counter(pause_ms_name, "How long clients had to pause because of quotas, in milliseconds.", labels)
+      .add(static_cast<uint64_t>(pause_ms));
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,59 @@
+#include "broker/metered_request.h"
+
+#include <algorithm>
+
+#include "broker/api_shard.h"
+#include "broker/metered_time.h"
+#include "protocol/api_table.h"
+#include "protocol/throttle_time.h"
+
+namespace moldau::broker {
+
+using protocol::ApiKey;
+using runtime::task;
+
+// Clients whose longer ids begin alike share their quotas, so that ids cannot fill the memory.
+static constexpr size_t max_metered_id_bytes = 256;
+
+// Where the throttle time stands in the frame of a response; null if the response has none, or not at its beginning.
+static std::byte* throttle_time_in(Reply& reply, int16_t api_key, int16_t version) {
+  const int16_t first_version = protocol::first_version_with_throttle_time(api_key);
+  if (first_version < 0 || version < first_version) return nullptr;
+  const bool has_tags = protocol::api_info(static_cast<ApiKey>(api_key)).response_header_version(version) >= 1;
+  const size_t position = 2 * sizeof(int32_t) + (has_tags ? 1 : 0);  // after the size and the correlation id
+  return reply.frame.size() < position + sizeof(int32_t) ? nullptr : &reply.frame[position];
+}
+
+int32_t pause_client(RequestContext& context, const char* quota, int64_t pause_ms) {
+  int64_t& until_us = context.connection.paused_until_us;
+  const int64_t longest_ms = INT32_MAX;
+  until_us = std::max(until_us, context.shard.shard.now_us() + std::min(pause_ms, longest_ms) * 1000);
+  context.shard.metered_clients.count_pause(*context.payer, quota, pause_ms);
+  return quotas::throttle_time_ms(pause_ms);
+}
+
+task<Reply> serve_metered(RequestContext& context, task<Reply> work) {
+  MeteredClients& clients = context.shard.metered_clients;
+  const MeteredClientPtr client =
+      co_await clients.find(context.image()->client_quotas, context.connection.principal.name,
+                            context.client_id.substr(0, max_metered_id_bytes));
+  context.payer = client;
+  const bool is_timed = client->time.bucket != nullptr;
+  Reply reply = co_await (is_timed ? charge_time(client, std::move(work)) : std::move(work));
+  if (context.payer == nullptr) co_return reply;  // it turned out to be another broker
+
+  std::byte* const told = throttle_time_in(reply, context.api_key, context.version);
+  const int32_t told_ms = told == nullptr ? 0 : load_be<int32_t>(told);
+  const bool is_told_by_controller = told_ms > 0 && context.api_key != static_cast<int16_t>(ApiKey::fetch);
+  if (is_told_by_controller) pause_client(context, quotas::controller_mutation_rate, told_ms);
+  const int64_t pause_ms =
+      std::min(client->time.wait_ms(context.shard.shard.now_us()), clients.longest_time_pause_ms());
+  if (pause_ms > told_ms) {
+    const int32_t throttle_time_ms = pause_client(context, quotas::request_percentage, pause_ms);
+    if (told != nullptr) store_be(told, throttle_time_ms);
+  }
+  if (is_timed) reply.payer = client;  // sending the response takes time too
+  co_return reply;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,34 @@
+// Charges work to a client's request_percentage: the time for which the work holds its shard before it first waits.
+// What it does after a wait is not counted; that is little, because requests wait for disks and other brokers last.
+#pragma once
+
+#include <optional>
+#include <utility>
+
+#include "broker/metered_client.h"
+#include "runtime/scope.h"
+
+namespace moldau::broker {
+
+inline runtime::task<void> charge_time(MeteredClientPtr client, runtime::task<void> work) {
+  runtime::Shard& shard = runtime::Shard::current();
+  runtime::Scope scope;
+  const int64_t began_us = shard.read_clock_us();
+  scope.spawn(std::move(work));
+  client->time.take(static_cast<double>(shard.read_clock_us() - began_us), shard.now_us());
+  if (scope.running() > 0) co_await scope.join();
+}
+
+template <class T>
+runtime::task<void> keep_value(runtime::task<T> work, std::optional<T>& value) {
+  value.emplace(co_await std::move(work));
+}
+
+template <class T>
+runtime::task<T> charge_time(MeteredClientPtr client, runtime::task<T> work) {
+  std::optional<T> value;
+  co_await charge_time(std::move(client), keep_value(std::move(work), value));
+  co_return std::move(*value);
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,43 @@
+// NotableWriters: clients that wrote with acks=0 or 1, or batches above the default of max.message.bytes. Neither the
+// log nor the rest of Kafka's protocol tells who they are; `moldau doctor` asks for them.
+//
+// Each shard has its own, of its connections. It keeps those seen last, by topic and client id.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "protocol/messages/describe_producers_response.h"
+
+namespace moldau::broker {
+
+using NotableWriter = protocol::DescribeProducersResponse::NotableWriter;
+
+inline constexpr size_t default_max_message_bytes = 1'048'588;
+
+// What one Produce request brought to a topic.
+struct TopicWrite {
+  int16_t acks = -1;
+  size_t largest_batch_bytes = 0;
+
+  [[nodiscard]] bool is_unsafe() const { return acks == 0 || acks == 1; }
+  [[nodiscard]] bool is_oversized() const { return largest_batch_bytes > default_max_message_bytes; }
+  [[nodiscard]] bool is_notable() const { return is_unsafe() || is_oversized(); }
+};
+
+class NotableWriters {
+ public:
+  static constexpr size_t max_writers = 200;
+
+  // `write` must be notable.
+  void note(std::string_view topic, std::string_view client_id, const TopicWrite& write, int64_t now_ms);
+  [[nodiscard]] const std::vector<NotableWriter>& all() const { return writers_; }
+
+ private:
+  NotableWriter& find_or_add(std::string_view topic, std::string_view client_id);
+
+  std::vector<NotableWriter> writers_;
+};
+
+}  // namespace moldau::broker

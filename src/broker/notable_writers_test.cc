@@ -1,0 +1,47 @@
+#include "broker/notable_writers.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+namespace moldau::broker {
+namespace {
+
+TEST(NotableWritersTest, safe_writes_of_usual_size_are_not_notable) {
+  EXPECT_FALSE((TopicWrite{.acks = -1, .largest_batch_bytes = default_max_message_bytes}.is_notable()));
+  EXPECT_TRUE((TopicWrite{.acks = -1, .largest_batch_bytes = default_max_message_bytes + 1}.is_notable()));
+  EXPECT_TRUE((TopicWrite{.acks = 1}.is_notable()));
+  EXPECT_FALSE((TopicWrite{.acks = 2}.is_notable())) << "it is refused";
+}
+
+TEST(NotableWritersTest, notes_when_a_client_did_what) {
+  NotableWriters writers;
+  writers.note("orders", "shop", {.acks = 1}, 10);
+  writers.note("orders", "shop", {.acks = -1, .largest_batch_bytes = 3'000'000}, 20);
+  writers.note("orders", "shop", {.acks = -1, .largest_batch_bytes = 2'000'000}, 30);
+  writers.note("clicks", "shop", {.acks = 0}, 40);
+  ASSERT_EQ(writers.all().size(), 2);
+  EXPECT_EQ(writers.all()[0], (NotableWriter{.topic = "orders",
+                                             .client_id = "shop",
+                                             .acks = 1,
+                                             .last_unsafe_timestamp = 10,
+                                             .largest_batch_bytes = 3'000'000,
+                                             .last_oversized_timestamp = 30}));
+}
+
+TEST(NotableWritersTest, forgets_the_client_that_was_seen_first) {
+  NotableWriters writers;
+  for (size_t i = 0; i < NotableWriters::max_writers; ++i)
+    writers.note("orders", "client-" + std::to_string(i), {.acks = 1}, static_cast<int64_t>(i));
+  writers.note("orders", "client-0", {.acks = 1}, 1000);
+  writers.note("orders", "new", {.acks = 1}, 1001);
+  const auto is_there = [&](std::string_view id) {
+    return std::ranges::find(writers.all(), id, &NotableWriter::client_id) != writers.all().end();
+  };
+  EXPECT_EQ(writers.all().size(), NotableWriters::max_writers);
+  EXPECT_TRUE(is_there("new") && is_there("client-0"));
+  EXPECT_FALSE(is_there("client-1"));
+}
+
+}  // namespace
+}  // namespace moldau::broker

@@ -1,0 +1,85 @@
+#include "broker/refuse_unusable_configs.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "broker/broker.h"
+#include "metadata/config/alter_configs.h"
+
+namespace moldau::broker {
+
+using metadata::ResourceType;
+using runtime::task;
+
+namespace {
+
+// The records of one resource's change; none if the controller will refuse it anyway.
+metadata::MetadataRecords records_of(const protocol::AlterConfigsRequest& request, const metadata::ConfigContext& node,
+                                     const metadata::MetadataImage& image) {
+  return metadata::alter_configs(request, node, image).records;
+}
+metadata::MetadataRecords records_of(const protocol::IncrementalAlterConfigsRequest& request,
+                                     const metadata::ConfigContext& node, const metadata::MetadataImage& image) {
+  return metadata::incremental_alter_configs(request, node, image).records;
+}
+
+// What the broker would go by after the change of one resource.
+template <class Request>
+metadata::ConfigMap config_after(const RequestContext& context, const Request& change) {
+  const auto& resource = change.resources.front();
+  const metadata::MetadataImage& image = *context.image();
+  const std::string self = std::to_string(context.broker.config.node_id.value());
+  const metadata::ConfigContext node{.node_id = context.broker.config.node_id.value(),
+                                     .fixed = &context.broker.replicas.given_config};
+  metadata::ConfigMap for_all = image.find_configs(ResourceType::broker, "");
+  metadata::ConfigMap for_this = image.find_configs(ResourceType::broker, self);
+  metadata::ConfigMap& changed = resource.resource_name.empty() ? for_all : for_this;
+  for (const auto& record : records_of(change, node, image)) {
+    const auto* setting = std::get_if<protocol::ConfigRecord>(&record.message);
+    if (setting == nullptr) continue;
+    if (setting->value)
+      changed.insert_or_assign(setting->name, *setting->value);
+    else
+      changed.erase(setting->name);
+  }
+  return metadata::effective_broker_config(context.broker.replicas.given_config, for_all, for_this);
+}
+
+template <class Request>
+task<std::vector<ConfigRefusal>> refuse(const RequestContext& context, Request& request) {
+  std::vector<ConfigRefusal> refused;
+  const std::string self = std::to_string(context.broker.config.node_id.value());
+  const auto names_files = [](const auto& setting) { return setting.name.contains("ssl."); };
+  auto kept = request.resources;
+  kept.clear();
+  for (auto& resource : request.resources) {
+    const bool concerns_this_node = static_cast<ResourceType>(resource.resource_type) == ResourceType::broker &&
+                                    (resource.resource_name.empty() || resource.resource_name == self);
+    if (concerns_this_node && std::ranges::any_of(resource.configs, names_files)) {
+      Request change;
+      change.resources.push_back(resource);
+      const auto checked = co_await context.broker.check_config(config_after(context, change));
+      if (!checked) {
+        refused.push_back({resource.resource_name, checked.error()});
+        continue;
+      }
+    }
+    kept.push_back(std::move(resource));
+  }
+  request.resources = std::move(kept);
+  co_return refused;
+}
+
+}  // namespace
+
+task<std::vector<ConfigRefusal>> refuse_unusable(const RequestContext& context,
+                                                 protocol::AlterConfigsRequest& request) {
+  return refuse(context, request);
+}
+task<std::vector<ConfigRefusal>> refuse_unusable(const RequestContext& context,
+                                                 protocol::IncrementalAlterConfigsRequest& request) {
+  return refuse(context, request);
+}
+
+}  // namespace moldau::broker

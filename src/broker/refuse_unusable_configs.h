@@ -1,0 +1,25 @@
+// The part of AlterConfigs that only the broker itself can check: settings that name files of its own, such as key
+// stores. As in Kafka, tools send a change of a broker's settings to that broker.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "broker/request.h"
+#include "protocol/messages/alter_configs_request.h"
+#include "protocol/messages/incremental_alter_configs_request.h"
+
+namespace moldau::broker {
+
+struct ConfigRefusal {
+  std::string resource_name;  // of a broker; empty: all brokers
+  std::string problem;
+};
+
+// Removes the resources from `request` whose change this broker could not go by.
+[[nodiscard]] runtime::task<std::vector<ConfigRefusal>> refuse_unusable(const RequestContext& context,
+                                                                        protocol::AlterConfigsRequest& request);
+[[nodiscard]] runtime::task<std::vector<ConfigRefusal>> refuse_unusable(
+    const RequestContext& context, protocol::IncrementalAlterConfigsRequest& request);
+
+}  // namespace moldau::broker

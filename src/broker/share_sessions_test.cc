@@ -1,0 +1,36 @@
+#include "broker/share_sessions.h"
+
+#include <gtest/gtest.h>
+
+namespace moldau::broker {
+namespace {
+
+using protocol::ErrorCode;
+
+TEST(ShareSessions, continue_in_their_epochs) {
+  ShareSessions sessions(2, 0);
+  const int connection = 0, other = 0;
+  EXPECT_EQ(sessions.open(&connection, "g", "m", 1).error(), ErrorCode::share_session_not_found);
+  const auto first = sessions.open(&connection, "g", "m", 0);
+  ASSERT_TRUE(first);
+  EXPECT_EQ(sessions.open(&connection, "g", "m", 1).value(), *first);
+  EXPECT_EQ(sessions.open(&connection, "g", "m", 1).error(), ErrorCode::invalid_share_session_epoch);
+  EXPECT_EQ(sessions.open(&other, "g", "m", 2).error(), ErrorCode::share_session_not_found);
+  EXPECT_EQ(sessions.open(&connection, "g", "m", -1).value(), *first);
+  EXPECT_EQ(sessions.open(&connection, "g", "m", 2).error(), ErrorCode::share_session_not_found);
+}
+
+TEST(ShareSessions, are_limited_and_end_with_their_connection) {
+  ShareSessions sessions(2, 3);
+  const int a = 0, b = 0;
+  const auto of_a = sessions.open(&a, "g", "m", 0);
+  ASSERT_TRUE(sessions.open(&a, "g", "m", 0));  // a new session in place of the old one
+  ASSERT_TRUE(sessions.open(&b, "g", "m", 0));
+  EXPECT_EQ(sessions.open(&b, "g", "n", 0).error(), ErrorCode::share_session_limit_reached);
+  EXPECT_EQ(sessions.close(&a), (*of_a)->holder->connection);
+  EXPECT_EQ(sessions.close(&a), std::nullopt);
+  EXPECT_TRUE(sessions.open(&b, "g", "n", 0));
+}
+
+}  // namespace
+}  // namespace moldau::broker

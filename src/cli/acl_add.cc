@@ -1,0 +1,34 @@
+#include <memory>
+
+#include "cli/acl_choice.h"
+#include "cli/acl_output.h"
+#include "cli/commands.h"
+#include "cli/session.h"
+
+namespace moldau::cli {
+
+static task<ExitCode> add_acls(const Context& context, std::vector<client::Acl> acls, client::Cluster& cluster) {
+  const auto created = co_await client::create_acls(cluster, acls);
+  if (!created) co_return fail_with(context, created.error());
+  if (context.is_json)
+    print_json(acls_json(acls));
+  else
+    print("Added:\n" + acls_table(std::move(acls)));
+  co_return ExitCode::ok;
+}
+
+void add_acl_add(Command acl, Context& context) {
+  auto choice = std::make_shared<AclChoice>();
+  Command command = acl.add_command("add", "Let somebody do something, or deny it");
+  add_acl_options(command, *choice);
+  command.runs([choice, &context] {
+    const auto acls = acls_of(*choice);
+    if (!acls) {
+      complain(context, acls.error().message, acls.error().advice);
+      return ExitCode::usage;
+    }
+    return run_with_cluster(context, [&](client::Cluster& cluster) { return add_acls(context, *acls, cluster); });
+  });
+}
+
+}  // namespace moldau::cli

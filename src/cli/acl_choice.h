@@ -1,0 +1,41 @@
+// Turns the options of `moldau acl add` and `remove` into ACLs.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "cli/arguments.h"
+#include "client/acls.h"
+
+namespace moldau::cli {
+
+struct AclChoice {
+  std::string principal;  // a user's name, or TYPE:NAME
+  std::vector<std::string> operations;
+  std::vector<std::string> topics;
+  std::vector<std::string> groups;
+  std::vector<std::string> transactional_ids;
+  bool is_cluster = false;
+  bool is_prefix = false;
+  std::vector<std::string> hosts;
+  bool denies = false;
+  bool is_producer = false;
+  bool is_consumer = false;
+};
+
+// Declares the options that both commands have.
+void add_acl_options(Command command, AclChoice& choice);
+
+// A name alone is that of a user.
+[[nodiscard]] std::string principal_of(const std::string& text);
+
+struct AclProblem {
+  std::string message;
+  std::string advice;
+};
+[[nodiscard]] result<std::vector<client::Acl>, AclProblem> acls_of(const AclChoice& choice);
+// Those to remove: without operations, all that the principal has on the resources.
+[[nodiscard]] result<std::vector<client::AclFilter>, AclProblem> filters_of(const AclChoice& choice);
+
+}  // namespace moldau::cli

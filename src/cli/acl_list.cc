@@ -1,0 +1,75 @@
+#include <memory>
+
+#include "cli/acl_choice.h"
+#include "cli/acl_output.h"
+#include "cli/commands.h"
+#include "cli/session.h"
+#include "metadata/acl_terms.h"
+#include "security/access.h"
+
+namespace moldau::cli {
+
+namespace {
+
+struct AclListOptions {
+  std::string principal;
+  std::string topic;
+  std::string group;
+  std::string transactional_id;
+  bool is_cluster = false;
+};
+
+// A named resource is shown with all that applies to it, also by prefix or for `*`.
+std::vector<client::AclFilter> chosen(const AclListOptions& options) {
+  client::AclFilter every = client::every_acl();
+  if (!options.principal.empty()) every.principal_filter = principal_of(options.principal);
+  std::vector<client::AclFilter> filters;
+  const auto add = [&](security::ResourceType type, std::string_view name) {
+    if (name.empty()) return;
+    client::AclFilter filter = every;
+    filter.resource_type_filter = static_cast<int8_t>(type);
+    filter.resource_name_filter = name;
+    filter.pattern_type_filter = static_cast<int8_t>(metadata::AclPattern::match);
+    filters.push_back(std::move(filter));
+  };
+  add(security::ResourceType::topic, options.topic);
+  add(security::ResourceType::group, options.group);
+  add(security::ResourceType::transactional_id, options.transactional_id);
+  if (options.is_cluster) add(security::ResourceType::cluster, security::cluster_name);
+  if (filters.empty()) filters.push_back(std::move(every));
+  return filters;
+}
+
+task<ExitCode> list_acls(const Context& context, std::vector<client::AclFilter> filters, client::Cluster& cluster) {
+  std::vector<client::Acl> all;
+  for (const client::AclFilter& filter : filters) {
+    auto found = co_await client::find_acls(cluster, filter);
+    if (!found) co_return fail_with(context, found.error());
+    all.insert(all.end(), found->begin(), found->end());
+  }
+  if (context.is_json)
+    print_json(acls_json(all));
+  else if (all.empty())
+    print("There are no such ACLs. Add one with: moldau acl add USER read --topic NAME\n");
+  else
+    print(acls_table(std::move(all)));
+  co_return ExitCode::ok;
+}
+
+}  // namespace
+
+void add_acl_list(Command acl, Context& context) {
+  auto options = std::make_shared<AclListOptions>();
+  Command command = acl.add_command("list", "List ACLs: all, or those that apply to a resource");
+  command.add_option("principal", options->principal, "Only those of this user, or TYPE:NAME");
+  command.add_option("--topic", options->topic, "What applies to this topic, also by prefix");
+  command.add_option("--group", options->group, "What applies to this group");
+  command.add_option("--transactional-id", options->transactional_id, "What applies to this transactional id");
+  command.add_flag("--cluster", options->is_cluster, "What applies to the cluster itself");
+  command.runs([options, &context] {
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return list_acls(context, chosen(*options), cluster); });
+  });
+}
+
+}  // namespace moldau::cli

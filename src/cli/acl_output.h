@@ -1,0 +1,16 @@
+// Prints ACLs, as a table or as JSON.
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <string>
+#include <vector>
+
+#include "client/acls.h"
+
+namespace moldau::cli {
+
+[[nodiscard]] boost::json::array acls_json(const std::vector<client::Acl>& acls);
+// Sorted by resource, one line each.
+[[nodiscard]] std::string acls_table(std::vector<client::Acl> acls);
+
+}  // namespace moldau::cli

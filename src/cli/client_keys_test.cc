@@ -1,0 +1,24 @@
+#include "cli/client_keys.h"
+
+#include <gtest/gtest.h>
+
+namespace moldau::cli {
+namespace {
+
+TEST(ClientKeys, finds_misspelt_keys_and_those_of_librdkafka) {
+  EXPECT_EQ(find_fault_with_client_key("sasl.mechanisms"),
+            "unknown setting 'sasl.mechanisms'; did you mean 'sasl.mechanism'?");
+  EXPECT_EQ(find_fault_with_client_key("ssl.trustore.location"),
+            "unknown setting 'ssl.trustore.location'; did you mean 'ssl.truststore.location'?");
+  EXPECT_EQ(find_fault_with_client_key("sasl.username"),
+            "unknown setting 'sasl.username'; did you mean 'sasl.jaas.config'?");
+  EXPECT_EQ(find_fault_with_client_key("favourite.colour"), "unknown setting 'favourite.colour'");
+}
+
+TEST(ClientKeys, accepts_keys_that_have_no_effect_here) {
+  for (const char* key : {"acks", "linger.ms", "security.protocol", "sasl.oauthbearer.scope", "value.serializer"})
+    EXPECT_EQ(find_fault_with_client_key(key), std::nullopt) << key;
+}
+
+}  // namespace
+}  // namespace moldau::cli

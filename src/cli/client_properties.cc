@@ -1,0 +1,79 @@
+#include "cli/client_properties.h"
+
+#include <fmt/format.h>
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+#include <sstream>
+
+#include "base/letter_case.h"
+#include "cli/client_keys.h"
+#include "client/make_credentials.h"
+#include "metadata/config/properties.h"
+#include "sasl/jaas.h"
+#include "tls/context.h"
+
+namespace moldau::cli {
+
+using client::client_result;
+using client::Error;
+using runtime::task;
+
+static Error invalid(std::string message, std::string advice = {}) {
+  return {.kind = Error::Kind::invalid, .message = std::move(message), .advice = std::move(advice)};
+}
+
+client_result<ClientProperties> ClientProperties::read(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::ostringstream whole;
+  whole << file.rdbuf();
+  if (!file) return fail(invalid(fmt::format("cannot read {}: {}", path, std::strerror(errno))));
+  const auto properties = metadata::parse_properties(whole.str());
+  if (!properties)
+    return fail(invalid(fmt::format("{}:{}: {}", path, properties.error().line, properties.error().message)));
+  ClientProperties read;
+  read.path_ = path;
+  for (const metadata::Property& property : *properties) {
+    read.given_.insert_or_assign(property.key, property.value);
+    if (const auto fault = find_fault_with_client_key(property.key))
+      read.faults_.push_back(fmt::format("{}:{}: {}", path, property.line, *fault));
+  }
+  if (const std::string* name = read.find("security.protocol")) {
+    const auto protocol = metadata::find_security_protocol(upper_case(*name));
+    if (!protocol)
+      return fail(invalid(fmt::format(
+          "{}: security.protocol: {} is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL", path, *name)));
+    read.protocol_ = *protocol;
+  }
+  return read;
+}
+
+result<client::Credentials, std::string> ClientProperties::load_credentials() const {
+  const std::string* mechanism = find("sasl.mechanism");
+  const std::string* text = find("sasl.jaas.config");
+  if (mechanism == nullptr)
+    return fail(std::string("sasl.mechanism: not set; name the one that the broker expects, such as SCRAM-SHA-512"));
+  if (text == nullptr) return fail(std::string("sasl.jaas.config: not set, so there is no username and password"));
+  const auto login = sasl::parse_jaas_config(*text);
+  if (!login) return fail("sasl.jaas.config: " + login.error());
+  return client::make_credentials(*mechanism, *login, given_);
+}
+
+task<client_result<client::SecurityPtr>> ClientProperties::load_security(runtime::Environment& environment) const {
+  if (protocol_ == metadata::SecurityProtocol::plaintext) co_return client::SecurityPtr();
+  client::Security security;
+  if (uses_tls(protocol_)) {
+    security.tls = std::make_shared<tls::Context>(tls::Side::client);
+    if (const auto loaded = co_await security.tls->load(environment, tls::Settings(given_)); !loaded)
+      co_return fail(invalid(fmt::format("{}: {}", path_, loaded.error())));
+  }
+  if (uses_sasl(protocol_)) {
+    auto credentials = load_credentials();
+    if (!credentials) co_return fail(invalid(fmt::format("{}: {}", path_, credentials.error())));
+    security.credentials = std::make_shared<client::Credentials>(std::move(*credentials));
+  }
+  co_return std::make_shared<const client::Security>(std::move(security));
+}
+
+}  // namespace moldau::cli

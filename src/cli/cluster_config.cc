@@ -1,0 +1,101 @@
+#include <fmt/core.h>
+
+#include <boost/json/object.hpp>
+#include <memory>
+
+#include "cli/commands.h"
+#include "cli/session.h"
+#include "cli/settings.h"
+#include "cli/table.h"
+#include "cli/units.h"
+#include "client/configs.h"
+#include "metadata/config/config_tables.h"
+
+namespace moldau::cli {
+
+namespace {
+
+struct ClusterConfigOptions {
+  int32_t broker = -1;  // all of them
+  std::vector<std::string> set;
+  std::vector<std::string> unset;
+  bool with_defaults = false;
+  bool is_dry_run = false;
+
+  [[nodiscard]] std::optional<int32_t> chosen() const { return broker < 0 ? std::nullopt : std::optional(broker); }
+};
+
+// Brokers take any name, because plug-ins of Apache Kafka have settings of their own.
+bool are_known(const Context& context, const std::vector<client::ConfigChange>& changes) {
+  for (const client::ConfigChange& change : changes) {
+    const bool is_known = metadata::find_node_key(change.name) != nullptr ||
+                          metadata::find_config_key(metadata::ConfigTable::broker_dynamic, change.name) != nullptr;
+    if (is_known || !change.value) continue;
+    const std::string_view nearest = metadata::nearest_node_key(change.name);
+    complain(context, fmt::format("unknown setting '{}'", printable(change.name)),
+             nearest.empty() ? "The manual lists them in configuration.md" : fmt::format("Did you mean {}?", nearest));
+    return false;
+  }
+  return true;
+}
+
+void show_settings(const Context& context, const ClusterConfigOptions& options, const client::ConfigEntries& entries) {
+  Table table({{"SETTING"}, {"VALUE"}, {"FROM"}});
+  boost::json::object json;
+  for (const auto& [name, entry] : entries) {
+    if (entry.source == client::ConfigEntry::Source::fallback && !options.with_defaults) continue;
+    table.add({name, value_of(entry), std::string(source_name(entry.source))});
+    json[name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
+                                     {"source", source_name(entry.source)}};
+  }
+  if (context.is_json)
+    print_json(json);
+  else if (!table.is_empty())
+    print(table.to_string());
+  else if (options.chosen())
+    print(fmt::format("Broker {} has only defaults (--all lists them).\n", options.broker));
+  else
+    print("The cluster has no settings of its own. Those of a single broker: --broker ID\n");
+}
+
+task<ExitCode> config_command(const Context& context, const ClusterConfigOptions& options,
+                              std::vector<client::ConfigChange> changes, client::Cluster& cluster) {
+  if (changes.empty()) {
+    const auto entries = co_await client::configs_of_broker(cluster, options.chosen(), std::nullopt);
+    if (!entries) co_return fail_with(context, entries.error());
+    show_settings(context, options, *entries);
+    co_return ExitCode::ok;
+  }
+  const size_t count = changes.size();
+  const auto altered =
+      co_await client::alter_broker_configs(cluster, options.chosen(), std::move(changes), options.is_dry_run);
+  if (!altered) co_return fail_with(context, altered.error());
+  if (context.is_json)
+    print_json(boost::json::object{{"changed_settings", count}, {"dry_run", options.is_dry_run}});
+  else
+    print(fmt::format("{} {} of {}.\n", options.is_dry_run ? "Would change" : "Changed", counted(count, "setting"),
+                      options.chosen() ? fmt::format("broker {}", options.broker) : "all brokers"));
+  co_return ExitCode::ok;
+}
+
+}  // namespace
+
+void add_cluster_config(Command cluster, Context& context) {
+  auto options = std::make_shared<ClusterConfigOptions>();
+  Command command = cluster.add_command(
+      "config", "Show or change settings that apply at once: those of all brokers, or with --broker of one");
+  command.add_option("--broker", options->broker, "Id of a broker").not_negative();
+  command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
+  command.add_option("--unset", options->unset, "Remove a setting, so that server.properties or the default counts");
+  command.add_flag("--all", options->with_defaults, "Also list defaults");
+  command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
+  command.runs([options, &context] {
+    auto changes = config_changes(context, options->set, options->unset);
+    if (!changes || !are_known(context, *changes)) return ExitCode::usage;
+    return run_with_cluster(context, [&](client::Cluster& connected) {
+      return config_command(context, *options, std::move(*changes), connected);
+    });
+  });
+}
+
+}  // namespace moldau::cli

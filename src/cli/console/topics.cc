@@ -1,0 +1,171 @@
+#include "client/topics.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/array.hpp>
+#include <map>
+
+#include "cli/console/handlers.h"
+#include "cli/settings.h"
+#include "client/log_directories.h"
+#include "client/nodes.h"
+#include "client/offsets.h"
+
+namespace moldau::cli::console {
+
+namespace {
+
+using client::TopicMetadata;
+using client::TopicPartition;
+
+struct PartitionSize {
+  int64_t start = -1;
+  int64_t end = -1;
+  int64_t bytes = -1;  // on the leader's disk
+};
+using Sizes = std::map<TopicPartition, PartitionSize>;
+
+task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
+  cluster.remember(topics);  // partitions without a leader are not waited for
+  std::vector<client::OffsetQuery> queries;
+  for (const TopicMetadata& topic : topics)
+    for (size_t i = 0; i < topic.partitions.size(); ++i) {
+      if (topic.partitions[i].leader_id < 0) continue;
+      const TopicPartition partition{topic.name, static_cast<int32_t>(i)};
+      queries.push_back({partition, client::earliest_offset});
+      queries.push_back({partition, client::latest_offset});
+    }
+  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster, queries));
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (found[i].error) continue;
+    PartitionSize& size = sizes[found[i].partition];
+    (queries[i].timestamp == client::earliest_offset ? size.start : size.end) = found[i].offset;
+  }
+  co_return client_result<>{};
+}
+
+// Needs a right on the cluster, and every broker: what is missing stays unknown.
+task<void> add_bytes(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
+  std::map<int32_t, std::vector<TopicPartition>> led;
+  for (const TopicMetadata& topic : topics)
+    for (size_t i = 0; i < topic.partitions.size(); ++i)
+      led[topic.partitions[i].leader_id].push_back({topic.name, static_cast<int32_t>(i)});
+  for (const auto& [broker, partitions] : led) {
+    if (broker < 0) continue;
+    const auto directories = co_await client::log_directories_of(cluster, broker);
+    if (!directories) continue;
+    std::map<TopicPartition, int64_t> bytes;
+    for (const auto& directory : *directories)
+      for (const auto& replica : directory.replicas)
+        if (!replica.is_future) bytes[{replica.topic, replica.partition}] = replica.size_bytes;
+    for (const TopicPartition& partition : partitions)
+      if (const auto found = bytes.find(partition); found != bytes.end()) sizes[partition].bytes = found->second;
+  }
+}
+
+boost::json::array list_of(const std::vector<int32_t>& ids) { return boost::json::array(ids.begin(), ids.end()); }
+
+boost::json::object topic_json(const TopicMetadata& topic, const Sizes& sizes) {
+  boost::json::array partitions;
+  for (size_t i = 0; i < topic.partitions.size(); ++i) {
+    const auto& partition = topic.partitions[i];
+    const auto found = sizes.find({topic.name, static_cast<int32_t>(i)});
+    const PartitionSize size = found == sizes.end() ? PartitionSize{} : found->second;
+    partitions.push_back(boost::json::object{{"partition", i},
+                                             {"leader", known(partition.leader_id)},
+                                             {"replicas", list_of(partition.replicas)},
+                                             {"isr", list_of(partition.isr)},
+                                             {"start_offset", known(size.start)},
+                                             {"end_offset", known(size.end)},
+                                             {"size_bytes", known(size.bytes)}});
+  }
+  return {{"topic", topic.name},
+          {"id", topic.id.to_string()},
+          {"internal", topic.is_internal},
+          {"partitions", std::move(partitions)}};
+}
+
+// {"retention.ms": "1000"}; null goes back to the default.
+client_result<std::vector<client::ConfigChange>> changes_in(const Question& question) {
+  std::vector<client::ConfigChange> changes;
+  const auto* settings = question.body.if_contains("settings");
+  if (settings == nullptr) return changes;
+  if (!settings->is_object()) return fail(invalid_question("settings is not an object"));
+  for (const auto& [name, value] : settings->get_object()) {
+    if (!value.is_string() && !value.is_null())
+      return fail(invalid_question(fmt::format("the value of {} is not a text", std::string_view(name))));
+    changes.push_back({.name = std::string(name),
+                       .value = value.is_null() ? std::nullopt : std::optional(std::string(value.get_string()))});
+  }
+  return changes;
+}
+
+int64_t whole_number(const Question& question, std::string_view name, int64_t otherwise) {
+  const auto* found = question.body.if_contains(name);
+  return found != nullptr && found->is_int64() ? found->get_int64() : otherwise;
+}
+
+}  // namespace
+
+task<Reply> list_topics(client::Cluster& cluster, const Question&) {
+  MOLDAU_CO_TRY(const auto topics, co_await cluster.all_topics());
+  Sizes sizes;
+  MOLDAU_CO_CHECK(co_await add_offsets(cluster, topics, sizes));
+  co_await add_bytes(cluster, topics, sizes);
+  boost::json::array list;
+  for (const TopicMetadata& topic : topics) list.push_back(topic_json(topic, sizes));
+  co_return boost::json::value(std::move(list));
+}
+
+task<Reply> show_topic(client::Cluster& cluster, const Question& question) {
+  const std::string name = question.path[1];
+  MOLDAU_CO_TRY(const auto topic, co_await cluster.topic(name, false, false));
+  Sizes sizes;
+  const std::vector<TopicMetadata> topics{*topic};
+  MOLDAU_CO_CHECK(co_await add_offsets(cluster, topics, sizes));
+  co_await add_bytes(cluster, topics, sizes);
+  boost::json::object json = topic_json(*topic, sizes);
+  const auto configs = co_await client::topic_configs(cluster, name);
+  if (!configs) {
+    // Who may read a topic may not always see its settings.
+    if (configs.error().code != protocol::ErrorCode::topic_authorization_failed)
+      co_return fail(client::Error(configs.error()));
+    json["settings"] = nullptr;
+    co_return boost::json::value(std::move(json));
+  }
+  boost::json::object settings;
+  for (const client::ConfigEntry& entry : *configs)
+    settings[entry.name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
+                                               {"source", source_name(entry.source)}};
+  json["settings"] = std::move(settings);
+  co_return boost::json::value(std::move(json));
+}
+
+task<Reply> create_topic(client::Cluster& cluster, const Question& question) {
+  const auto name = question.text("topic");
+  if (!name || name->empty()) co_return fail(invalid_question("the topic has no name"));
+  client::NewTopic topic{.name = *name,
+                         .partitions = static_cast<int32_t>(whole_number(question, "partitions", -1)),
+                         .replication_factor = static_cast<int16_t>(whole_number(question, "replication_factor", -1))};
+  MOLDAU_CO_TRY(const auto changes, changes_in(question));
+  for (const client::ConfigChange& change : changes)
+    if (change.value) topic.configs.emplace_back(change.name, *change.value);
+  MOLDAU_CO_CHECK(co_await client::create_topic(cluster, std::move(topic)));
+  co_return boost::json::value(boost::json::object{{"topic", *name}});
+}
+
+task<Reply> change_topic(client::Cluster& cluster, const Question& question) {
+  const std::string name = question.path[1];
+  MOLDAU_CO_TRY(auto changes, changes_in(question));
+  if (!changes.empty()) MOLDAU_CO_CHECK(co_await client::alter_topic_configs(cluster, name, std::move(changes), false));
+  if (const int64_t total = whole_number(question, "partitions", -1); total >= 0)
+    MOLDAU_CO_CHECK(co_await client::set_partition_count(cluster, name, static_cast<int32_t>(total), false));
+  co_return boost::json::value(boost::json::object{{"topic", name}});
+}
+
+task<Reply> delete_topic(client::Cluster& cluster, const Question& question) {
+  MOLDAU_CO_CHECK(co_await client::delete_topic(cluster, question.path[1]));
+  co_return boost::json::value(boost::json::object{{"topic", question.path[1]}});
+}
+
+}  // namespace moldau::cli::console

@@ -1,0 +1,57 @@
+#include "cli/dead_letters.h"
+
+#include <algorithm>
+
+#include "client/groups.h"
+
+namespace moldau::cli {
+
+using client::client_result;
+using client::DeadLetter;
+using client::task;
+using client::TopicPartition;
+
+task<client_result<>> DeadLetterReader::begin(bool from_first) {
+  MOLDAU_CO_TRY(const auto topic, co_await cluster_.topic(topic_));
+  std::vector<client::OffsetQuery> queries;
+  for (size_t i = 0; i < topic->partitions.size(); ++i) {
+    queries.push_back({{topic_, static_cast<int32_t>(i)}, client::earliest_offset});
+    queries.push_back({{topic_, static_cast<int32_t>(i)}, client::latest_offset});
+  }
+  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, queries));
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (found[i].error) co_return fail(*found[i].error);
+    (i % 2 == 0 ? positions_ : ends_)[found[i].partition] = found[i].offset;
+  }
+  if (!from_first) {
+    MOLDAU_CO_TRY(const auto resent,
+                  co_await client::committed_offsets(cluster_, std::string(client::resending_group)));
+    for (const client::CommittedOffset& one : resent)
+      if (const auto at = positions_.find(one.partition); at != positions_.end())
+        at->second = std::max(at->second, one.offset);
+  }
+  for (const auto& [partition, offset] : positions_)
+    if (offset < ends_[partition]) fetcher_.assign(partition, offset);
+  co_return client_result<>{};
+}
+
+task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read() {
+  std::vector<DeadLetter> letters;
+  while (letters.empty() && !fetcher_.positions().empty()) {
+    MOLDAU_CO_TRY(const auto fetched, co_await fetcher_.poll(500));
+    for (const client::FetchedPartition& one : fetched) {
+      const int64_t end = ends_[one.partition];
+      for (const client::FetchedRecord& record : one.records) {
+        if (record.offset >= end) break;
+        MOLDAU_CO_TRY(auto letter, client::read_dead_letter(one.partition, record));
+        letters.push_back(std::move(letter));
+      }
+      if (one.error && !client::is_worth_retrying(*one.error)) co_return fail(*one.error);
+      positions_[one.partition] = std::min(one.next_offset, end);
+      if (one.next_offset >= end) fetcher_.unassign(one.partition);
+    }
+  }
+  co_return letters;
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,33 @@
+// The dead letters of a topic.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "client/dead_letter.h"
+
+namespace moldau::cli {
+
+// Reads the letters of a topic, up to its end at the time of begin().
+class DeadLetterReader {
+ public:
+  DeadLetterReader(client::Cluster& cluster, std::string topic)
+      : cluster_(cluster), topic_(std::move(topic)), fetcher_(cluster, {}) {}
+
+  // Skips those that have been sent back, unless it is to begin `from_first`.
+  client::task<client::client_result<>> begin(bool from_first);
+  // Returns some of them; none at the end.
+  client::task<client::client_result<std::vector<client::DeadLetter>>> read();
+  // Where each partition goes on after what read() has returned.
+  [[nodiscard]] const std::map<client::TopicPartition, int64_t>& positions() const { return positions_; }
+
+ private:
+  client::Cluster& cluster_;
+  std::string topic_;
+  client::Fetcher fetcher_;
+  std::map<client::TopicPartition, int64_t> positions_;
+  std::map<client::TopicPartition, int64_t> ends_;
+};
+
+}  // namespace moldau::cli

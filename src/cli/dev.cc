@@ -1,0 +1,149 @@
+// `moldau dev`: a throw-away broker for a test suite, on a free port, with its data in memory. It ends with the process
+// that has started it.
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdio>
+#include <filesystem>
+#include <memory>
+#include <mutex>
+#include <stop_token>
+#include <thread>
+
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/config_file.h"
+#include "server/run_server.h"
+
+namespace moldau::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+struct DevOptions {
+  int32_t port = 0;
+  std::vector<std::string> overrides;
+};
+
+constexpr std::string_view folder_prefix = "moldau-dev-";
+constexpr uintmax_t least_memory_bytes = 1 << 30;
+
+// Where files are kept in memory, if there is room: containers often have 64 MB.
+fs::path place_for_data() {
+  const fs::path memory = "/dev/shm";
+  std::error_code error;
+  const fs::space_info space = fs::space(memory, error);
+  return !error && space.available >= least_memory_bytes && access(memory.c_str(), W_OK) == 0
+             ? memory
+             : fs::temp_directory_path();
+}
+
+// Whoever holds the lock is alive; a broker that was killed has left its folder. Returns the descriptor that holds it,
+// or -1 if somebody else does.
+int lock_folder(const fs::path& folder) {
+  const int file = open((folder / "lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  if (file >= 0 && flock(file, LOCK_EX | LOCK_NB) == 0) return file;
+  if (file >= 0) close(file);
+  return -1;
+}
+
+void remove_left_folders(const fs::path& place) {
+  std::error_code error;
+  // A younger one may belong to a broker that is just about to lock it.
+  const auto youngest = fs::file_time_type::clock::now() - std::chrono::minutes(1);
+  for (const fs::directory_entry& entry : fs::directory_iterator(place, error)) {
+    if (!entry.path().filename().string().starts_with(folder_prefix)) continue;
+    if (const auto changed = entry.last_write_time(error); error || changed > youngest) continue;
+    if (const int lock = lock_folder(entry.path()); lock >= 0) {
+      fs::remove_all(entry.path(), error);
+      close(lock);
+    }
+  }
+}
+
+// Whether the process that has started this one had ended before we could see it, so that another has adopted this one.
+// A process begins in its parent's session, and leaves it only to lead one of its own.
+bool is_adopted(pid_t parent) {
+  const pid_t session = getsid(0);
+  const pid_t session_of_parent = getsid(parent);
+  return parent > 0 && session_of_parent >= 0 && session != getpid() && session != session_of_parent;
+}
+
+// A thread, because the signal that Linux can send at a parent's death comes when the parent's thread ends.
+std::jthread end_with_parent(fs::path folder, pid_t parent) {
+  return std::jthread([folder = std::move(folder), parent](const std::stop_token& stop) {
+    std::mutex mutex;
+    std::condition_variable_any never;
+    std::unique_lock lock(mutex);
+    while (getppid() == parent) {
+      never.wait_for(lock, stop, std::chrono::milliseconds(100), [] { return false; });
+      if (stop.stop_requested()) return;
+    }
+    std::error_code ignored;
+    fs::remove_all(folder, ignored);
+    _exit(0);
+  });
+}
+
+ExitCode run_dev(const DevOptions& options) {
+  const pid_t parent = getppid();
+  if (is_adopted(parent)) {
+    fmt::print(stderr, "moldau: the process that has started this broker has ended, so the broker ends too\n");
+    return ExitCode::failed;
+  }
+  const fs::path place = place_for_data();
+  remove_left_folders(place);
+  std::string folder = place / (std::string(folder_prefix) + "XXXXXX");
+  // The lock stays until this process ends.
+  if (mkdtemp(folder.data()) == nullptr || lock_folder(folder) < 0) {
+    fmt::print(stderr, "moldau: cannot create a folder in {}\n", place.string());
+    return ExitCode::failed;
+  }
+  ConfigSource source;
+  source.overrides = {fmt::format("listeners=PLAINTEXT://127.0.0.1:{}", options.port),
+                      "log.dirs=" + folder + "/data",
+                      "moldau.http.listener=",
+                      "offsets.topic.num.partitions=1",
+                      "transaction.state.log.num.partitions=1",
+                      "group.initial.rebalance.delay.ms=0"};
+  source.overrides.insert(source.overrides.end(), options.overrides.begin(), options.overrides.end());
+  std::error_code ignored;
+  auto config = load_config(source);
+  if (!config) {
+    fs::remove_all(folder, ignored);
+    return ExitCode::usage;
+  }
+  set_log_level(LogLevel::error);
+  server::RunOptions run;
+  // Not earlier: the thread must not take the signals that the node waits for.
+  run.on_starting = [folder, parent](server::Node&) -> std::shared_ptr<void> {
+    return std::make_shared<std::jthread>(end_with_parent(folder, parent));
+  };
+  run.on_ready = [](server::Node& node) {
+    fmt::print("{}\n", node.addresses().front().to_string());
+    std::fflush(stdout);
+  };
+  const auto outcome = server::run_server(std::move(*config), std::move(run));
+  fs::remove_all(folder, ignored);
+  if (outcome) return ExitCode::ok;
+  fmt::print(stderr, "moldau: {}\n", outcome.error());
+  return ExitCode::failed;
+}
+
+}  // namespace
+
+void add_dev(Command app) {
+  const auto options = std::make_shared<DevOptions>();
+  Command command = app.add_command(
+      "dev", "Run a throw-away broker for tests: prints its address, keeps its data in memory, ends with its parent");
+  command.add_option("--port", options->port, "Its port (default: a free one)").between(0, 65535);
+  command.add_option("--override", options->overrides, "Set KEY=VALUE of the node's configuration; may be repeated");
+  command.runs([options] { return run_dev(*options); });
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,54 @@
+#include "cli/doctor_metrics.h"
+
+#include <utility>
+
+namespace moldau::cli {
+
+static MetricFamily gauge(std::string name, std::string help, double value) {
+  return {.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {{.value = value}}};
+}
+
+void DoctorMetrics::set(const doctor::Facts& facts, const doctor::Findings& findings) {
+  MetricFamily found{.name = "moldau_doctor_finding",
+                     .help = "1 for each thing that moldau doctor has found.",
+                     .kind = MetricKind::gauge};
+  std::vector<std::string> problems;
+  for (const doctor::Finding& one : findings) {
+    MetricLabels labels{{"severity", std::string(name_of(one.severity))}, {"pitfall", std::string(one.pitfall)}};
+    if (!one.subject.topic.empty()) labels.emplace_back("topic", one.subject.topic);
+    if (one.subject.partition >= 0) labels.emplace_back("partition", std::to_string(one.subject.partition));
+    if (!one.subject.group.empty()) labels.emplace_back("group", one.subject.group);
+    found.samples.push_back({.labels = std::move(labels), .value = 1});
+    if (one.severity != doctor::Severity::notice) problems.push_back(one.summary);
+  }
+  size_t unseen = 0;
+  for (const auto& [reason, names] : facts.unseen) unseen += names.size();
+  std::vector<MetricFamily> families;
+  // Several findings may be about the same, such as two settings of many topics.
+  merge_metrics(families, {std::move(found)});
+  families.push_back(gauge("moldau_doctor_examination_timestamp_seconds", "When the last examination ended.",
+                           static_cast<double>(facts.now_ms) / 1000));
+  families.push_back(gauge("moldau_doctor_not_examined",
+                           "Brokers, topics and groups that did not answer or may not be read.",
+                           static_cast<double>(unseen)));
+  const std::lock_guard lock(mutex_);
+  families_ = std::move(families);
+  problems_ = std::move(problems);
+}
+
+std::vector<MetricFamily> DoctorMetrics::collect(admin::Detail) {
+  const std::lock_guard lock(mutex_);
+  return families_;
+}
+
+admin::MetricsSource::Readiness DoctorMetrics::readiness() {
+  const std::lock_guard lock(mutex_);
+  return families_.empty() ? Readiness{.reason = "no examination has ended yet"} : Readiness{.is_ready = true};
+}
+
+std::vector<std::string> DoctorMetrics::problems() {
+  const std::lock_guard lock(mutex_);
+  return problems_;
+}
+
+}  // namespace moldau::cli

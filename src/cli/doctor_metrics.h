@@ -1,0 +1,30 @@
+// Serves the doctor's findings as Prometheus metrics.
+//
+// The doctor's shard sets them; the HTTP server's thread reads them.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "admin/http_server.h"
+#include "doctor/detectors.h"
+
+namespace moldau::cli {
+
+class DoctorMetrics final : public admin::MetricsSource {
+ public:
+  void set(const doctor::Facts& facts, const doctor::Findings& findings);
+
+  std::vector<MetricFamily> collect(admin::Detail detail) override;
+  Readiness readiness() override;
+  std::vector<std::string> problems() override;
+
+ private:
+  std::mutex mutex_;
+  std::vector<MetricFamily> families_;  // empty before the first examination
+  std::vector<std::string> problems_;
+};
+
+}  // namespace moldau::cli

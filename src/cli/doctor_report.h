@@ -1,0 +1,14 @@
+// Prints what the doctor found, as text or JSON.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <string>
+
+#include "doctor/detectors.h"
+
+namespace moldau::cli {
+
+[[nodiscard]] std::string doctor_report(const doctor::Facts& facts, const doctor::Findings& findings);
+[[nodiscard]] boost::json::object doctor_json(const doctor::Facts& facts, const doctor::Findings& findings);
+
+}  // namespace moldau::cli

@@ -1,0 +1,16 @@
+// Formats the log directories of a node, as `moldau storage format` does.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/storage_choice.h"
+
+namespace moldau::cli {
+
+// Returns the directories that were formatted. Unless told to ignore them, formatted directories are an error.
+[[nodiscard]] result<std::vector<std::string>, std::string> format_storage(const metadata::NodeConfig& config,
+                                                                           const replicas::StorageFormat& format,
+                                                                           bool ignores_formatted);
+
+}  // namespace moldau::cli

@@ -1,0 +1,58 @@
+#include <fmt/core.h>
+
+#include <boost/json/object.hpp>
+#include <memory>
+
+#include "cli/commands.h"
+#include "cli/session.h"
+#include "cli/settings.h"
+#include "client/configs.h"
+
+namespace moldau::cli {
+
+namespace {
+
+struct GroupAlterOptions {
+  std::string name;
+  std::vector<std::string> set;
+  std::vector<std::string> unset;
+  bool is_dry_run = false;
+};
+
+task<ExitCode> alter(const Context& context, const GroupAlterOptions& options,
+                     std::vector<client::ConfigChange> changes, client::Cluster& cluster) {
+  const size_t count = changes.size();
+  const auto altered =
+      co_await client::alter_group_configs(cluster, options.name, std::move(changes), options.is_dry_run);
+  if (!altered) co_return fail_with(context, altered.error());
+  if (context.is_json)
+    print_json(
+        boost::json::object{{"group", options.name}, {"changed_settings", count}, {"dry_run", options.is_dry_run}});
+  else
+    print(fmt::format("{} {} setting{} of group {}.\n", options.is_dry_run ? "Would change" : "Changed", count,
+                      count == 1 ? "" : "s", options.name));
+  co_return ExitCode::ok;
+}
+
+}  // namespace
+
+void add_group_alter(Command group, Context& context) {
+  auto options = std::make_shared<GroupAlterOptions>();
+  Command command = group.add_command("alter", "Change a group's settings, also before it exists");
+  command.add_option("name", options->name, "The group").required();
+  command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
+  command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
+  command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
+  command.runs([options, &context] {
+    const auto changes = config_changes(context, options->set, options->unset);
+    if (!changes) return ExitCode::usage;
+    if (changes->empty()) {
+      complain(context, "nothing to change", "Give --set key=value or --unset key");
+      return ExitCode::usage;
+    }
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return alter(context, *options, *changes, cluster); });
+  });
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,67 @@
+#include "cli/node_certificates.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+#include <sstream>
+
+#include "tls/issue_certificate.h"
+
+namespace moldau::cli {
+
+namespace fs = std::filesystem;
+
+static constexpr int authority_days = 3650;
+
+static result<std::string, std::string> read_text(const fs::path& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::ostringstream whole;
+  whole << file.rdbuf();
+  if (!file) return fail(fmt::format("cannot read {}: {}", path.string(), std::strerror(errno)));
+  return std::move(whole).str();
+}
+
+result<void, std::string> write_secret(const fs::path& path, std::string_view text) {
+  const std::string unfinished = path.string() + ".tmp";
+  (void)unlink(unfinished.c_str());  // perhaps readable by others
+  const int file = open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  bool is_written =
+      file >= 0 && write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(file) == 0;
+  int error = errno;
+  if (file >= 0) close(file);
+  if (is_written && rename(unfinished.c_str(), path.c_str()) != 0) {
+    is_written = false;
+    error = errno;
+  }
+  if (is_written) return {};
+  return fail(fmt::format("cannot write {}: {}", path.string(), std::strerror(error)));
+}
+
+result<void, std::string> make_authority(const fs::path& folder, const std::string& host) {
+  const tls::IssuedCertificate authority =
+      tls::issue_authority({.common_name = "Moldau on " + host, .unit = {}, .hosts = {}, .days = authority_days});
+  MOLDAU_CHECK(write_secret(folder / "ca.key.pem", authority.key));
+  return write_secret(folder / "ca.pem", authority.certificate);
+}
+
+result<std::vector<std::string>, std::string> issue_node_certificate(const fs::path& folder, const std::string& name,
+                                                                     std::vector<std::string> hosts) {
+  const fs::path path = folder / (name + ".pem");
+  MOLDAU_TRY(const std::string key, read_text(folder / "ca.key.pem"));
+  MOLDAU_TRY(const std::string certificate, read_text(folder / "ca.pem"));
+  if (hosts.empty())
+    if (const auto former = read_text(path)) hosts = tls::hosts_of(*former);
+  if (hosts.empty()) hosts.push_back(name);
+  const auto issued = tls::issue_certificate(
+      {.common_name = name, .unit = std::string(node_unit), .hosts = hosts, .days = certificate_days},
+      {.key = key, .certificate = certificate});
+  if (!issued) return fail(fmt::format("{}: {}", folder.string(), issued.error()));
+  MOLDAU_CHECK(write_secret(path, issued->key + issued->certificate));
+  return hosts;
+}
+
+}  // namespace moldau::cli

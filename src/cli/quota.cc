@@ -1,0 +1,145 @@
+#include "cli/quota.h"
+
+#include <fmt/core.h>
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <charconv>
+#include <cmath>
+#include <memory>
+
+#include "cli/key_value.h"
+#include "cli/session.h"
+#include "cli/table.h"
+#include "cli/units.h"
+#include "metadata/config/config_tables.h"
+
+namespace moldau::cli {
+
+namespace {
+
+boost::json::object to_json(const client::QuotaEntity& entity) {
+  boost::json::object json;
+  for (const auto& [type, name] : entity) json[type] = name ? boost::json::value(*name) : nullptr;
+  return json;
+}
+
+bool is_byte_rate(std::string_view key) { return key.ends_with("_byte_rate"); }
+
+std::string value_text(const std::string& key, double value) {
+  if (is_byte_rate(key)) return count_text(static_cast<int64_t>(value)) + " B/s";
+  return fmt::format("{}{}", value, key == "request_percentage" ? "%" : "/s");
+}
+
+task<ExitCode> list_quotas(const Context& context, client::Cluster& cluster) {
+  const auto found = co_await client::quotas(cluster);
+  if (!found) co_return fail_with(context, found.error());
+  Table table({{"FOR"}, {"QUOTA"}, {"VALUE", Table::Align::right}});
+  boost::json::array json;
+  for (const auto& [entity, values] : *found) {
+    boost::json::object shown;
+    for (const auto& [key, value] : values) {
+      table.add({describe_quota_entity(entity), key, value_text(key, value)});
+      const bool is_whole = value < 1e15 && std::floor(value) == value;
+      shown[key] = is_whole ? boost::json::value(static_cast<int64_t>(value)) : boost::json::value(value);
+    }
+    json.push_back(boost::json::object{{"entity", to_json(entity)}, {"quotas", std::move(shown)}});
+  }
+  if (context.is_json)
+    print_json(json);
+  else if (table.is_empty())
+    print("There are no quotas. Set one: moldau quota set --client ID producer_byte_rate=10MB\n");
+  else
+    print(table.to_string());
+  co_return ExitCode::ok;
+}
+
+task<ExitCode> change_quotas(const Context& context, const client::QuotaEntity& entity,
+                             std::vector<client::QuotaChange> changes, bool is_dry_run, client::Cluster& cluster) {
+  if (changes.empty()) {  // remove all
+    const auto found = co_await client::quotas(cluster);
+    if (!found) co_return fail_with(context, found.error());
+    if (const auto present = found->find(entity); present != found->end())
+      for (const auto& [key, value] : present->second) changes.push_back({key, std::nullopt});
+  }
+  if (!changes.empty()) {
+    const auto changed = co_await client::change_quotas(cluster, entity, changes, is_dry_run);
+    if (!changed) co_return fail_with(context, changed.error());
+  }
+  if (context.is_json)
+    print_json(
+        boost::json::object{{"entity", to_json(entity)}, {"changed_quotas", changes.size()}, {"dry_run", is_dry_run}});
+  else
+    print(fmt::format("{} {} of {}.\n", is_dry_run ? "Would change" : "Changed", counted(changes.size(), "quota"),
+                      describe_quota_entity(entity)));
+  co_return ExitCode::ok;
+}
+
+std::optional<double> parse_value(const std::string& key, const std::string& text) {
+  if (is_byte_rate(key)) {
+    const auto bytes = parse_size(text);
+    return bytes ? std::optional(static_cast<double>(*bytes)) : std::nullopt;
+  }
+  double value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc{} && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
+}
+
+bool check_key(const Context& context, const client::QuotaEntity& entity, const std::string& key) {
+  const auto table = entity.contains("ip") ? metadata::ConfigTable::ip_quota : metadata::ConfigTable::user_client_quota;
+  if (metadata::find_config_key(table, key) != nullptr) return true;
+  std::string known;
+  for (const metadata::ConfigKey& one : metadata::config_keys(table))
+    known += fmt::format("{}{}", known.empty() ? "" : ", ", one.name);
+  complain(context, fmt::format("{} has no quota '{}'", describe_quota_entity(entity), printable(key)),
+           "Available: " + known);
+  return false;
+}
+
+struct QuotaOptions {
+  QuotaEntityOptions entity;
+  std::vector<std::string> words;
+  bool is_dry_run = false;
+};
+
+ExitCode run_change(const Context& context, const QuotaOptions& options, bool sets) {
+  const auto entity = quota_entity(context, options.entity);
+  if (!entity) return ExitCode::usage;
+  std::vector<client::QuotaChange> changes;
+  for (const std::string& word : options.words) {
+    const auto pair = sets ? parse_key_value(word) : std::pair(word, std::string());
+    if (pair && !check_key(context, *entity, pair->first)) return ExitCode::usage;
+    const auto value = pair && sets ? parse_value(pair->first, pair->second) : std::nullopt;
+    if (sets && !value) {
+      complain(context, fmt::format("invalid quota '{}'", printable(word)),
+               "Write KEY=VALUE, such as producer_byte_rate=10MB or request_percentage=50");
+      return ExitCode::usage;
+    }
+    changes.push_back({pair->first, value});
+  }
+  return run_with_cluster(context, [&](client::Cluster& cluster) {
+    return change_quotas(context, *entity, std::move(changes), options.is_dry_run, cluster);
+  });
+}
+
+}  // namespace
+
+void add_quota(Command app, Context& context) {
+  Command quota = app.add_command("quota", "Limit how much users, clients and addresses may ask of each broker");
+  quota.add_command("list", "List quotas").runs([&context] {
+    return run_with_cluster(context, [&](client::Cluster& cluster) { return list_quotas(context, cluster); });
+  });
+  const auto add_change = [&](std::string_view name, std::string_view description, std::string_view words, bool sets) {
+    auto options = std::make_shared<QuotaOptions>();
+    Command command = quota.add_command(name, description);
+    add_quota_entity(command, options->entity);
+    Argument argument = command.add_option("quotas", options->words, words);
+    if (sets) argument.required();
+    command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
+    command.runs([options, sets, &context] { return run_change(context, *options, sets); });
+  };
+  add_change("set", "Set quotas", "KEY=VALUE, such as producer_byte_rate=10MB", true);
+  add_change("remove", "Remove quotas", "Their keys; all of them if none is named", false);
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,86 @@
+#include "cli/scram_user.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <optional>
+
+#include "base/base64.h"
+#include "metadata/config/config_value.h"
+#include "sasl/scram.h"
+
+namespace moldau::cli {
+
+namespace {
+
+using Parts = std::map<std::string, std::string, std::less<>>;
+
+// name=alice,password="secret"
+std::optional<Parts> split_parts(std::string_view text) {
+  Parts parts;
+  while (!text.empty()) {
+    const std::string_view part = text.substr(0, text.find(','));
+    text.remove_prefix(std::min(part.size() + 1, text.size()));
+    const size_t equals = part.find('=');
+    if (equals == std::string_view::npos) return std::nullopt;
+    std::string_view value = part.substr(equals + 1);
+    if (value.size() >= 2 && value.starts_with('"') && value.ends_with('"')) value = value.substr(1, value.size() - 2);
+    parts.insert_or_assign(std::string(part.substr(0, equals)), std::string(value));
+  }
+  return parts;
+}
+
+std::string take(Parts& parts, std::string_view key) {
+  const auto found = parts.find(key);
+  if (found == parts.end()) return {};
+  std::string value = std::move(found->second);
+  parts.erase(found);
+  return value;
+}
+
+}  // namespace
+
+result<metadata::MetadataRecord, std::string> parse_scram_user(const std::string& text) {
+  const auto refuse = [](std::string_view why) {
+    return fail(fmt::format("--add-scram: {}: write 'SCRAM-SHA-512=[name=alice,password=SECRET]'", why));
+  };
+  const size_t equals = text.find('=');
+  const auto mechanism = sasl::find_scram_mechanism(std::string_view(text).substr(0, equals));
+  if (!mechanism) return refuse("the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
+  const std::string_view list = std::string_view(text).substr(equals + 1);
+  if (!list.starts_with('[') || !list.ends_with(']')) return refuse("the user must stand in brackets");
+  auto parts = split_parts(list.substr(1, list.size() - 2));
+  if (!parts) return refuse("each part must have the form KEY=VALUE");
+
+  protocol::UserScramCredentialRecord record;
+  record.name = take(*parts, "name");
+  record.mechanism = static_cast<int8_t>(*mechanism);
+  const std::string iterations = take(*parts, "iterations");
+  const std::string salt_text = take(*parts, "salt");
+  const std::string password = take(*parts, "password");
+  const std::string salted_text = take(*parts, "saltedpassword");
+  if (!parts->empty()) return refuse("only name, password, salt, saltedpassword and iterations are known");
+  if (record.name.empty()) return refuse("the name is missing");
+  const auto count = iterations.empty()
+                         ? std::optional<int64_t>(sasl::min_scram_iterations)
+                         : metadata::parse_integer(iterations, sasl::min_scram_iterations, sasl::max_scram_iterations);
+  if (!count)
+    return refuse(
+        fmt::format("iterations must be from {} to {}", sasl::min_scram_iterations, sasl::max_scram_iterations));
+  const auto salt = salt_text.empty() ? std::optional(sasl::scram_salt()) : from_base64(salt_text);
+  if (!salt) return refuse("salt must be in base 64");
+  if (password.empty() && (salted_text.empty() || salt_text.empty()))
+    return refuse("the password is missing, or salt and saltedpassword");
+  const auto salted = password.empty()
+                          ? from_base64(salted_text)
+                          : std::optional(sasl::salt_password(*mechanism, password, *salt, static_cast<int>(*count)));
+  if (!salted) return refuse("saltedpassword must be in base 64");
+  sasl::ScramKeys keys = sasl::scram_keys(*mechanism, *salted, *salt, static_cast<int32_t>(*count));
+  record.salt = std::move(keys.salt);
+  record.stored_key = std::move(keys.stored_key);
+  record.server_key = std::move(keys.server_key);
+  record.iterations = keys.iterations;
+  return metadata::MetadataRecord{std::move(record), 0};
+}
+
+}  // namespace moldau::cli

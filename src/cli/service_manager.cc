@@ -1,0 +1,52 @@
+#include "cli/service_manager.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdlib>
+#include <cstring>
+#include <mutex>
+#include <stop_token>
+#include <thread>
+
+namespace moldau::cli {
+
+void tell_service_manager(std::string_view state) {
+  const char* given = std::getenv("NOTIFY_SOCKET");
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  const std::string_view path = given == nullptr ? "" : given;
+  if (path.empty() || path.size() >= sizeof address.sun_path) return;
+  std::memcpy(address.sun_path, path.data(), path.size());
+  if (path.front() == '@') address.sun_path[0] = '\0';  // a name that is no file
+  const int sender = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  if (sender < 0) return;
+  const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
+  (void)sendto(sender, state.data(), state.size(), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&address), size);
+  close(sender);
+}
+
+std::shared_ptr<void> feed_watchdog(server::Node& node) {
+  const char* limit_us = std::getenv("WATCHDOG_USEC");
+  if (limit_us == nullptr) return nullptr;
+  const auto pause = std::chrono::microseconds(std::strtoll(limit_us, nullptr, 10)) / 3;
+  if (pause.count() <= 0) return nullptr;
+  return std::make_shared<std::jthread>([&node, pause](const std::stop_token& stop) {
+    std::mutex mutex;
+    std::condition_variable_any never;
+    std::unique_lock lock(mutex);
+    while (!stop.stop_requested()) {
+      // A node that starts or stops has its own limits in the unit.
+      if (node.is_ready())
+        node.visit_shards([] { tell_service_manager("WATCHDOG=1"); });
+      else
+        tell_service_manager("WATCHDOG=1\nSTATUS=" + node.obstacle());
+      never.wait_for(lock, stop, pause, [] { return false; });
+    }
+  });
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,48 @@
+#include "cli/settings.h"
+
+#include <fmt/core.h>
+
+#include "cli/key_value.h"
+
+namespace moldau::cli {
+
+std::optional<std::vector<client::ConfigChange>> config_changes(const Context& context,
+                                                                const std::vector<std::string>& set,
+                                                                const std::vector<std::string>& unset) {
+  std::vector<client::ConfigChange> changes;
+  for (const std::string& setting : set) {
+    auto parsed = parse_key_value(setting);
+    if (!parsed) {
+      complain(context, fmt::format("invalid setting '{}'", setting),
+               "Write --set key=value, such as --set retention.ms=60000");
+      return std::nullopt;
+    }
+    changes.push_back({std::move(parsed->first), std::move(parsed->second)});
+  }
+  for (const std::string& name : unset) changes.push_back({name, std::nullopt});
+  return changes;
+}
+
+std::string_view source_name(client::ConfigEntry::Source source) {
+  using Source = client::ConfigEntry::Source;
+  switch (source) {
+    case Source::topic:
+      return "topic";
+    case Source::broker_dynamic:
+      return "broker";
+    case Source::cluster_dynamic:
+      return "cluster";
+    case Source::file:
+      return "server.properties";
+    case Source::fallback:
+      return "default";
+    default:
+      return "unknown";
+  }
+}
+
+std::string value_of(const client::ConfigEntry& entry) {
+  return entry.is_sensitive ? "(hidden)" : entry.value.value_or("(none)");
+}
+
+}  // namespace moldau::cli

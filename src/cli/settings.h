@@ -1,0 +1,23 @@
+// Settings of topics and brokers on the command line: changes that the user asks for, and how settings are shown.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/context.h"
+#include "client/topics.h"
+
+namespace moldau::cli {
+
+// Converts the arguments of --set (key=value) and --unset (key). Complains about an invalid one and returns null.
+[[nodiscard]] std::optional<std::vector<client::ConfigChange>> config_changes(const Context& context,
+                                                                              const std::vector<std::string>& set,
+                                                                              const std::vector<std::string>& unset);
+
+// Who has set the value: "topic", "broker", "cluster", "server.properties" or "default".
+[[nodiscard]] std::string_view source_name(client::ConfigEntry::Source source);
+[[nodiscard]] std::string value_of(const client::ConfigEntry& entry);
+
+}  // namespace moldau::cli

@@ -1,0 +1,139 @@
+#include <fmt/core.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <cstdio>
+#include <memory>
+
+#include "base/readable.h"
+#include "cli/commands.h"
+#include "cli/context.h"
+#include "cli/session.h"
+#include "cli/table.h"
+#include "client/scram_users.h"
+
+namespace moldau::cli {
+
+namespace {
+
+struct UserOptions {
+  std::string name;
+  std::string mechanism;  // empty: both
+};
+
+std::vector<sasl::ScramMechanism> mechanisms_of(const UserOptions& options) {
+  if (const auto one = sasl::find_scram_mechanism(options.mechanism)) return {*one};
+  return {sasl::ScramMechanism::sha256, sasl::ScramMechanism::sha512};
+}
+
+// One line of standard input, which a terminal does not show. Options would be visible to everybody on this machine.
+std::string read_password() {
+  const bool is_terminal = isatty(STDIN_FILENO) != 0;
+  termios shown{};
+  if (is_terminal) {
+    std::fputs("Password: ", stderr);
+    tcgetattr(STDIN_FILENO, &shown);
+    termios hidden = shown;
+    hidden.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden);
+  }
+  std::string password;
+  for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar()) password += static_cast<char>(c);
+  if (is_terminal) {
+    tcsetattr(STDIN_FILENO, TCSAFLUSH, &shown);
+    std::fputs("\n", stderr);
+  }
+  if (password.ends_with('\r')) password.pop_back();
+  return password;
+}
+
+task<ExitCode> list_users(const Context& context, client::Cluster& cluster) {
+  const auto users = co_await client::scram_users(cluster);
+  if (!users) co_return fail_with(context, users.error());
+  Table table({{"USER"}, {"MECHANISMS"}});
+  for (const auto& [user, logins] : *users) {
+    boost::json::array names;
+    std::string text;
+    for (const client::ScramLogin& login : logins) {
+      names.emplace_back(sasl::name_of(login.mechanism));
+      text.append(text.empty() ? "" : ", ").append(sasl::name_of(login.mechanism));
+    }
+    if (context.is_json) print_json(boost::json::object{{"user", user}, {"mechanisms", std::move(names)}});
+    table.add({printable(user), text});
+  }
+  if (!context.is_json) print(users->empty() ? "There are no users with a password.\n" : table.to_string());
+  co_return ExitCode::ok;
+}
+
+void report_user(const Context& context, std::string_view name, std::string_view done) {
+  if (context.is_json)
+    print_json(boost::json::object{{"user", name}, {"result", done}});
+  else
+    print(fmt::format("User {} {}.\n", printable(name), done));
+}
+
+task<ExitCode> add_one(const Context& context, const UserOptions& options, const std::string& password,
+                       client::Cluster& cluster) {
+  for (const sasl::ScramMechanism mechanism : mechanisms_of(options)) {
+    const auto put = co_await client::put_scram_user(cluster, options.name, password, {.mechanism = mechanism});
+    if (!put) co_return fail_with(context, put.error());
+  }
+  report_user(context, options.name, "can log in");
+  co_return ExitCode::ok;
+}
+
+task<ExitCode> remove_one(const Context& context, const UserOptions& options, client::Cluster& cluster) {
+  const auto users = co_await client::scram_users(cluster);
+  if (!users) co_return fail_with(context, users.error());
+  const auto found = users->find(options.name);
+  bool is_removed = false;
+  for (const sasl::ScramMechanism mechanism : mechanisms_of(options)) {
+    if (found == users->end() ||
+        std::ranges::find(found->second, mechanism, &client::ScramLogin::mechanism) == found->second.end())
+      continue;
+    const auto removed = co_await client::remove_scram_user(cluster, options.name, mechanism);
+    if (!removed) co_return fail_with(context, removed.error());
+    is_removed = true;
+  }
+  if (!is_removed) {
+    complain(context, fmt::format("there is no such password of user {}", printable(options.name)),
+             "See who has one with: moldau user list");
+    co_return ExitCode::failed;
+  }
+  report_user(context, options.name, "can no longer log in with this password");
+  co_return ExitCode::ok;
+}
+
+}  // namespace
+
+void add_user(Command app, Context& context) {
+  Command user = app.add_command("user", "List, add and remove users that log in with a password (SCRAM)");
+  user.add_command("list", "List the users").runs([&context] {
+    return run_with_cluster(context, [&context](client::Cluster& cluster) { return list_users(context, cluster); });
+  });
+
+  const auto options = std::make_shared<UserOptions>();
+  const auto declare = [&](Command command) {
+    command.add_option("name", options->name, "The user's name").required();
+    command.add_option("--mechanism", options->mechanism, "Only for this mechanism (default: both)")
+        .one_of({"SCRAM-SHA-256", "SCRAM-SHA-512"});
+    return command;
+  };
+  declare(user.add_command("add", "Add a user, or change its password, which is read from standard input"))
+      .runs([options, &context] {
+        const std::string password = read_password();
+        if (password.empty()) {
+          complain(context, "the password is empty", "Type it, or write it to standard input");
+          return ExitCode::usage;
+        }
+        return run_with_cluster(
+            context, [&](client::Cluster& cluster) { return add_one(context, *options, password, cluster); });
+      });
+  declare(user.add_command("remove", "Remove a user's password")).runs([options, &context] {
+    return run_with_cluster(context, [&](client::Cluster& cluster) { return remove_one(context, *options, cluster); });
+  });
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,96 @@
+#include "client/credentials.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "client/connection.h"
+#include "protocol/messages/sasl_authenticate_request.h"
+#include "protocol/messages/sasl_authenticate_response.h"
+#include "protocol/messages/sasl_handshake_request.h"
+#include "protocol/messages/sasl_handshake_response.h"
+#include "sasl/plain.h"
+#include "sasl/scram.h"
+
+namespace moldau::client {
+
+using protocol::ErrorCode;
+using runtime::task;
+using ExchangePtr = std::unique_ptr<sasl::ClientExchange>;
+
+result<Credentials, std::string> make_credentials(const std::string& mechanism, const sasl::LoginModule& login) {
+  const auto begin_with = [&mechanism](auto make) {
+    return Credentials{.mechanism = mechanism, .begin = [make](runtime::Environment&, const std::string&) {
+                         return runtime::ready(client_result<ExchangePtr>(make()));
+                       }};
+  };
+  const auto scram = sasl::find_scram_mechanism(mechanism);
+  if (!scram && mechanism != sasl::plain_mechanism)
+    return fail(fmt::format(
+        "sasl.mechanism: {} is not known; set PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", mechanism));
+  const std::string_view module = scram ? "ScramLoginModule" : "PlainLoginModule";
+  const auto user = login.option("username");
+  const auto password = login.option("password");
+  if (!login.is(module) || !user || !password)
+    return fail(
+        fmt::format("sasl.jaas.config: {} needs {} with username=\"...\" and password=\"...\"", mechanism, module));
+  if (!scram)
+    return begin_with([user = std::string(*user), password = std::string(*password)]() -> ExchangePtr {
+      return std::make_unique<sasl::PlainClient>(user, password);
+    });
+  const bool is_token = login.option("tokenauth") == "true";
+  return begin_with([=, user = std::string(*user), password = std::string(*password)]() -> ExchangePtr {
+    return std::make_unique<sasl::ScramClient>(*scram, user, password, is_token);
+  });
+}
+
+static Error refused(const BrokerConnection& connection, const Credentials& credentials, std::string_view why,
+                     std::string advice) {
+  return {.kind = Error::Kind::server,
+          .code = ErrorCode::sasl_authentication_failed,
+          .message = fmt::format("cannot log in at {} with {}: {}", connection.address(), credentials.mechanism, why),
+          .advice = std::move(advice)};
+}
+
+static task<client_result<>> choose_mechanism(BrokerConnection& connection, const Credentials& credentials) {
+  protocol::SaslHandshakeRequest handshake;
+  handshake.mechanism = credentials.mechanism;
+  MOLDAU_CO_TRY(const auto shaken, co_await connection.call<protocol::SaslHandshakeResponse>(std::move(handshake)));
+  if (shaken.message.error_code == ErrorCode::none) co_return client_result<>{};
+  if (shaken.message.error_code == ErrorCode::unsupported_sasl_mechanism)
+    co_return fail(
+        refused(connection, credentials, "the broker does not offer this mechanism",
+                fmt::format("Set sasl.mechanism to one of these: {}", fmt::join(shaken.message.mechanisms, ", "))));
+  co_return fail(refused(connection, credentials, "this listener has no SASL",
+                         fmt::format("Set security.protocol={}, or connect to another port",
+                                     connection.uses_tls() ? "SSL" : "PLAINTEXT")));
+}
+
+task<client_result<int64_t>> log_in(BrokerConnection& connection, runtime::Environment& environment,
+                                    const Credentials& credentials, std::string host) {
+  MOLDAU_CO_CHECK(co_await choose_mechanism(connection, credentials));
+  MOLDAU_CO_TRY(const ExchangePtr exchange, co_await credentials.begin(environment, std::move(host)));
+  Bytes challenge;
+  int64_t lifetime_ms = 0;
+  while (true) {
+    std::optional<result<sasl::ClientStep, std::string>> step;
+    if (exchange->may_block())
+      co_await environment.run_off_shard([&] { step = exchange->step(challenge); });
+    else
+      step = exchange->step(challenge);
+    if (!*step) co_return fail(refused(connection, credentials, step->error(), ""));
+    if ((*step)->is_done && (*step)->answer.empty()) co_return lifetime_ms;
+    protocol::SaslAuthenticateRequest request;
+    request.auth_bytes = std::move((*step)->answer);
+    MOLDAU_CO_TRY(auto answer, co_await connection.call<protocol::SaslAuthenticateResponse>(std::move(request)));
+    if (answer.message.error_code != ErrorCode::none)
+      co_return fail(refused(
+          connection, credentials,
+          answer.message.error_message.value_or(std::string(protocol::error_message(answer.message.error_code))),
+          "Check username and password in sasl.jaas.config"));
+    lifetime_ms = answer.message.session_lifetime_ms;
+    if ((*step)->is_done) co_return lifetime_ms;
+    challenge = std::move(answer.message.auth_bytes);
+  }
+}
+
+}  // namespace moldau::client

@@ -1,0 +1,49 @@
+#include "client/dead_letter.h"
+
+#include <fmt/core.h>
+
+#include <charconv>
+#include <map>
+#include <optional>
+
+namespace moldau::client {
+
+constexpr std::string_view header_prefix = "__dlq.errors.";
+constexpr std::string_view delay_header_prefix = "moldau.delayed.";  // of a delay of the letter itself
+
+template <class Number>
+static std::optional<Number> parse_number(std::string_view text) {
+  Number number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc() && end == text.data() + text.size() && number >= 0 ? std::optional(number) : std::nullopt;
+}
+
+client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, const FetchedRecord& record) {
+  DeadLetter letter{.topic = partition, .offset = record.offset, .timestamp_ms = record.timestamp_ms};
+  std::map<std::string, std::string, std::less<>> said;
+  for (const auto& [name, value] : record.headers) {
+    if (name.starts_with(header_prefix))
+      said.emplace(name.substr(header_prefix.size()), value ? as_text(*value) : std::string_view());
+    else if (!name.starts_with(delay_header_prefix))
+      letter.record.headers.emplace_back(name, value);
+  }
+  const auto source_partition = parse_number<int32_t>(said["partition"]);
+  const auto source_offset = parse_number<int64_t>(said["offset"]);
+  if (said["topic"].empty() || !source_partition || !source_offset)
+    return fail(Error{.kind = Error::Kind::invalid,
+                      .message = fmt::format("the record at offset {} of {}-{} is not a dead letter", record.offset,
+                                             partition.topic, partition.partition),
+                      .advice = "Name a topic that a share group has as its errors.deadletterqueue.topic.name"});
+  letter.source = {said["topic"], *source_partition};
+  letter.source_offset = *source_offset;
+  letter.group = said["group"];
+  letter.deliveries = said["delivery.count"];
+  letter.reason = said["message"];
+  letter.record.topic = letter.source.topic;
+  letter.record.partition = letter.source.partition;
+  letter.record.key = record.key;
+  letter.record.value = record.value;
+  return letter;
+}
+
+}  // namespace moldau::client

@@ -1,0 +1,130 @@
+#include "client/explain_refusal.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <optional>
+
+#include "protocol/messages/sasl_handshake_request.h"
+#include "protocol/messages/sasl_handshake_response.h"
+#include "tls/connection.h"
+
+namespace moldau::client {
+
+namespace {
+
+using protocol::ErrorCode;
+using protocol::SaslHandshakeRequest;
+using protocol::SaslHandshakeResponse;
+
+constexpr int64_t patience_ms = 2000;
+constexpr int16_t version = 1;
+constexpr size_t size_prefix = 4;
+constexpr size_t answer_max_bytes = 10'000;
+
+Bytes ask_for_mechanisms() {
+  protocol::Writer writer;
+  writer.skip(size_prefix);
+  writer.int16(static_cast<int16_t>(protocol::ApiKey::sasl_handshake));
+  writer.int16(version);
+  writer.int32(0);
+  writer.nullable_string("moldau", false, true);
+  SaslHandshakeRequest request;
+  request.mechanism = "?";
+  write(writer, request, version);
+  writer.patch_int32(0, static_cast<int32_t>(writer.size() - size_prefix));
+  return writer.take();
+}
+
+// Encrypts, and trusts everybody: it sends nothing but the question above.
+std::unique_ptr<tls::Connection> encrypt(std::unique_ptr<runtime::Connection> connection) {
+  const tls::SslContextPtr context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
+  tls::SslPtr ssl(SSL_new(context.get()));
+  SSL_set_connect_state(ssl.get());
+  return std::make_unique<tls::Connection>(std::move(connection), std::move(ssl));
+}
+
+// Null if the listener did not answer as a broker does.
+task<std::optional<SaslHandshakeResponse>> ask(runtime::Connection& connection) {
+  const Bytes question = ask_for_mechanisms();
+  const runtime::OutputPart part{.bytes = question};
+  if (!co_await connection.write(std::span(&part, 1))) co_return std::nullopt;
+  Bytes answer(answer_max_bytes);
+  size_t filled = 0;
+  size_t wanted = size_prefix;
+  while (filled < wanted) {
+    const auto got = co_await connection.read(MutableByteView(answer).subspan(filled));
+    if (!got || *got == 0) co_return std::nullopt;
+    filled += *got;
+    if (filled >= size_prefix) wanted = size_prefix + load_be<uint32_t>(answer.data());
+    if (wanted > answer.size()) co_return std::nullopt;
+  }
+  protocol::Reader reader(ByteView(answer).subspan(size_prefix, wanted - size_prefix));
+  reader.int32();  // the correlation id
+  auto response = protocol::decode<SaslHandshakeResponse>(reader, version);
+  co_return response ? std::optional(std::move(*response)) : std::nullopt;
+}
+
+struct Listener {
+  bool has_tls = false;
+  // Those that it offers; empty without SASL.
+  std::vector<std::string> mechanisms;
+};
+
+task<std::optional<Listener>> examine(runtime::Environment& environment, const runtime::Address& address,
+                                      bool with_tls) {
+  auto opened = co_await environment.network().connect(address, patience_ms);
+  if (!opened) co_return std::nullopt;
+  std::unique_ptr<runtime::Connection> connection = std::move(*opened);
+  runtime::Shard& shard = runtime::Shard::current();
+  tls::Connection* encrypted = nullptr;
+  if (with_tls) {
+    auto wrapped = encrypt(std::move(connection));
+    encrypted = wrapped.get();
+    connection = std::move(wrapped);
+  }
+  const runtime::TimerId timer =
+      shard.call_at(shard.now_us() + patience_ms * 1000, [&connection] { connection->close(); });
+  std::optional<Listener> found;
+  const bool is_ready = encrypted == nullptr || (co_await encrypted->handshake()).has_value();
+  if (is_ready) {
+    if (const auto answer = co_await ask(*connection))
+      found = Listener{.has_tls = with_tls, .mechanisms = answer->mechanisms};
+  }
+  shard.cancel(timer);
+  connection->close();
+  co_return found;
+}
+
+std::string_view protocol_name(bool has_tls, bool has_sasl) {
+  if (has_sasl) return has_tls ? "SASL_SSL" : "SASL_PLAINTEXT";
+  return has_tls ? "SSL" : "PLAINTEXT";
+}
+
+}  // namespace
+
+task<Error> explain_refusal(runtime::Environment& environment, runtime::Address address,
+                            const ConnectionOptions& options, Error refused) {
+  if (!options.examines_refusals) co_return refused;
+  const bool uses_tls = options.security != nullptr && options.security->tls != nullptr;
+  const bool uses_sasl = options.security != nullptr && options.security->credentials != nullptr;
+  auto listener = co_await examine(environment, address, uses_tls);
+  if (!listener) listener = co_await examine(environment, address, !uses_tls);
+  if (!listener) co_return refused;
+  const std::string_view expected = protocol_name(listener->has_tls, !listener->mechanisms.empty());
+  const std::string_view used = protocol_name(uses_tls, uses_sasl);
+  if (expected == used) co_return refused;
+  refused = {.kind = Error::Kind::cannot_connect,
+             .message = fmt::format("cannot connect to {}: it expects security.protocol={}, but this client uses {}",
+                                    address.to_string(), expected, used)};
+  refused.advice =
+      options.security == nullptr
+          ? fmt::format("Write security.protocol={} into a file, and give it with --command-config FILE", expected)
+          : fmt::format("Set security.protocol={} in the file of --command-config", expected);
+  if (!listener->mechanisms.empty() && !uses_sasl)
+    refused.advice += fmt::format("; it also needs sasl.jaas.config, and sasl.mechanism, one of: {}",
+                                  fmt::join(listener->mechanisms, ", "));
+  co_return refused;
+}
+
+}  // namespace moldau::client

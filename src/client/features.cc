@@ -1,0 +1,45 @@
+#include "client/features.h"
+
+#include <fmt/core.h>
+
+#include "protocol/messages/update_features_request.h"
+#include "protocol/messages/update_features_response.h"
+
+namespace moldau::client {
+
+using protocol::ErrorCode;
+
+task<client_result<std::map<std::string, FeatureState>>> features(Cluster& cluster) {
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.any_broker());
+  std::map<std::string, FeatureState> known;
+  for (const auto& one : broker->api_versions().supported_features)
+    known[one.name].supported = {one.min_version, one.max_version};
+  for (const auto& one : broker->api_versions().finalized_features) known[one.name].level = one.max_version_level;
+  co_return known;
+}
+
+task<client_result<>> change_features(Cluster& cluster, const std::vector<FeatureChange>& changes, bool is_dry_run) {
+  constexpr int8_t upgrade = 1;
+  constexpr int8_t safe_downgrade = 2;
+  protocol::UpdateFeaturesRequest request;
+  request.validate_only = is_dry_run;
+  for (const FeatureChange& change : changes) {
+    auto& update = request.feature_updates.emplace_back();
+    update.feature = change.name;
+    update.max_version_level = change.level;
+    update.allow_downgrade = change.lowers;
+    update.upgrade_type = change.lowers ? safe_downgrade : upgrade;
+  }
+  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::UpdateFeaturesResponse>(std::move(request)));
+  // Since version 2 there is one result for all.
+  for (const auto& one : reply.message.results)
+    if (one.error_code != ErrorCode::none)
+      co_return fail(
+          server_error(one.error_code, fmt::format("cannot change {}", one.feature), one.error_message.value_or("")));
+  if (reply.message.error_code != ErrorCode::none)
+    co_return fail(
+        server_error(reply.message.error_code, "cannot change the features", reply.message.error_message.value_or("")));
+  co_return client_result<>{};
+}
+
+}  // namespace moldau::client

@@ -1,0 +1,185 @@
+#include "client/group_consumer.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace moldau::client {
+
+using protocol::ErrorCode;
+
+namespace {
+
+bool is_out_of_group(const Error& error) {
+  return error.code == ErrorCode::illegal_generation || error.code == ErrorCode::unknown_member_id ||
+         error.code == ErrorCode::rebalance_in_progress;
+}
+
+std::string name_of(const TopicPartition& partition) {
+  return fmt::format("{}-{}", partition.topic, partition.partition);
+}
+
+}  // namespace
+
+GroupConsumer::GroupConsumer(Cluster& cluster, GroupConsumerOptions options)
+    : cluster_(cluster),
+      options_(std::move(options)),
+      membership_(cluster, {.group_id = options_.group_id,
+                            .instance_id = std::nullopt,
+                            .topics = {options_.topic},
+                            .heartbeat_interval_ms = options_.heartbeat_interval_ms}),
+      fetcher_(cluster, {.isolation = options_.isolation}) {}
+
+task<client_result<std::vector<FetchedPartition>>> GroupConsumer::poll(int32_t max_wait_ms) {
+  if (positions().empty()) {
+    co_await runtime::sleep_ms(max_wait_ms);
+    co_return std::vector<FetchedPartition>{};
+  }
+  MOLDAU_CO_TRY(std::vector<FetchedPartition> fetched, co_await fetcher_.poll(max_wait_ms));
+  MOLDAU_CO_CHECK(co_await restart_out_of_range(fetched));
+  co_return fetched;
+}
+
+void GroupConsumer::done(const TopicPartition& partition, int64_t next_offset) {
+  const auto committed = committed_.find(partition);
+  if (committed == committed_.end() || committed->second < next_offset) uncommitted_[partition] = {next_offset, true};
+}
+
+task<client_result<>> GroupConsumer::stay() {
+  if (must_join_) co_return co_await join();
+  if (!has_positions_) co_return co_await take_up_partitions();
+  MOLDAU_CO_TRY(const bool is_member, co_await membership_.keep_alive());
+  if (!is_member) co_return co_await join();
+  const int64_t now_us = runtime::Shard::current().now_us();
+  if (now_us - last_commit_us_ >= options_.commit_interval_ms * 1000) {
+    const auto committed = co_await commit(cluster_);
+    if (!committed) co_return is_out_of_group(committed.error()) ? co_await join() : committed;
+  }
+  if (membership_.is_leader() && now_us - last_look_us_ >= options_.new_partitions_interval_ms * 1000) {
+    MOLDAU_CO_TRY(const bool has_new, co_await has_new_partitions());
+    if (has_new) co_return co_await join();
+  }
+  co_return client_result<>{};
+}
+
+task<client_result<bool>> GroupConsumer::has_new_partitions() {
+  last_look_us_ = runtime::Shard::current().now_us();
+  cluster_.forget_topic(options_.topic);
+  MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster_.topic(options_.topic, false, false));
+  co_return topic->partitions.size() > partition_count_;
+}
+
+task<client_result<>> GroupConsumer::join() {
+  must_join_ = true;
+  has_positions_ = false;
+  // While the coordinator waits for the members, it still takes offsets of the generation that ends.
+  if (const auto committed = co_await commit(cluster_); !committed && !is_out_of_group(committed.error()))
+    co_return committed;
+  // Asked before the leader of the new generation asks, so that a partition that comes meanwhile is seen later.
+  cluster_.forget_topic(options_.topic);
+  MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster_.topic(options_.topic));
+  partition_count_ = topic->partitions.size();
+  if (first_partition_count_ == 0) first_partition_count_ = partition_count_;
+  MOLDAU_CO_CHECK(co_await membership_.join());
+  must_join_ = false;
+  last_look_us_ = runtime::Shard::current().now_us();
+  co_return co_await take_up_partitions();
+}
+
+task<client_result<>> GroupConsumer::take_up_partitions() {
+  while (!positions().empty()) fetcher_.unassign(TopicPartition(positions().begin()->first));
+  cluster_.forget_topic(options_.topic);  // the leader may know of more partitions
+  MOLDAU_CO_TRY(const auto committed, co_await committed_offsets(cluster_, options_.group_id, options_.isolation));
+  std::map<TopicPartition, int64_t> offsets;
+  for (const CommittedOffset& one : committed) offsets[one.partition] = one.offset;
+  std::map<TopicPartition, Uncommitted> kept;
+  std::vector<TopicPartition> new_to_group;
+  for (const TopicPartition& partition : assignment()) {
+    // What this member is done with counts even if the group refused to hear of it.
+    if (auto own = uncommitted_.extract(partition)) {
+      int64_t& offset = offsets[partition];
+      offset = std::max(offset, own.mapped().next_offset);
+      kept.insert(std::move(own));
+    }
+    const auto known = offsets.find(partition);
+    if (known == offsets.end())
+      new_to_group.push_back(partition);
+    else
+      fetcher_.assign(partition, known->second);
+  }
+  for (const auto& [partition, lost] : uncommitted_) {
+    const auto known = offsets.find(partition);
+    if (lost.has_records && (known == offsets.end() || known->second < lost.next_offset))
+      options_.tell(fmt::format("{} went to another member before offset {} was committed; some records are read again",
+                                name_of(partition), lost.next_offset));
+  }
+  uncommitted_ = std::move(kept);
+  committed_ = std::move(offsets);
+  if (!new_to_group.empty()) {
+    MOLDAU_CO_CHECK(co_await begin_anew(std::move(new_to_group)));
+    // Otherwise the next owner would begin later, and nobody would read what came between.
+    if (const auto noted = co_await commit(cluster_); !noted && !is_out_of_group(noted.error())) co_return noted;
+  }
+  has_positions_ = true;
+  ++assignments_;
+  co_return client_result<>{};
+}
+
+task<client_result<>> GroupConsumer::begin_anew(std::vector<TopicPartition> partitions) {
+  std::vector<OffsetQuery> queries;
+  for (TopicPartition& partition : partitions) {
+    // All records of a partition that came later are new.
+    const bool is_later = std::cmp_greater_equal(partition.partition, first_partition_count_);
+    const bool from_first = options_.begins_at_first_record || is_later;
+    queries.push_back({std::move(partition), from_first ? earliest_offset : latest_offset});
+  }
+  MOLDAU_CO_TRY(const auto found, co_await find_offsets(cluster_, std::move(queries), options_.isolation));
+  for (const FoundOffset& one : found) {
+    if (one.error) co_return fail(Error(*one.error));
+    fetcher_.assign(one.partition, one.offset);
+    uncommitted_[one.partition] = {one.offset, false};
+    committed_.erase(one.partition);
+  }
+  co_return client_result<>{};
+}
+
+task<client_result<>> GroupConsumer::restart_out_of_range(std::vector<FetchedPartition>& fetched) {
+  std::vector<TopicPartition> lost;
+  std::erase_if(fetched, [&lost](const FetchedPartition& one) {
+    const bool is_lost = one.error && one.error->code == ErrorCode::offset_out_of_range;
+    if (is_lost) lost.push_back(one.partition);
+    return is_lost;
+  });
+  if (lost.empty()) co_return client_result<>{};
+  std::map<TopicPartition, int64_t> before = positions();
+  if (auto begun = co_await begin_anew(lost); !begun) {
+    // They are found again by the next poll. What came of other partitions must not be lost.
+    if (fetched.empty()) co_return begun;
+    co_return client_result<>{};
+  }
+  for (const TopicPartition& partition : lost)
+    options_.tell(fmt::format("{} has no record at offset {} any more; reading goes on at {}", name_of(partition),
+                              before[partition], positions().at(partition)));
+  co_return client_result<>{};
+}
+
+task<client_result<>> GroupConsumer::commit(Cluster& cluster) {
+  last_commit_us_ = runtime::Shard::current().now_us();
+  if (uncommitted_.empty()) co_return client_result<>{};
+  std::vector<CommittedOffset> offsets;
+  for (const auto& [partition, one] : uncommitted_) offsets.push_back({partition, one.next_offset});
+  MOLDAU_CO_CHECK(co_await commit_offsets(cluster, options_.group_id, std::move(offsets), membership_.self()));
+  for (const auto& [partition, one] : uncommitted_) committed_[partition] = one.next_offset;
+  uncommitted_.clear();
+  co_return client_result<>{};
+}
+
+task<void> GroupConsumer::keep_alive() { (void)co_await membership_.keep_alive(); }
+
+task<client_result<>> GroupConsumer::leave(Cluster& cluster) {
+  auto committed = co_await commit(cluster);
+  (void)co_await membership_.leave_through(cluster);  // otherwise its session ends by itself
+  co_return committed;
+}
+
+}  // namespace moldau::client

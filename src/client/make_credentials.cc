@@ -1,0 +1,83 @@
+#include "client/make_credentials.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+
+#include "oauth/access_tokens.h"
+#include "sasl/gssapi.h"
+#include "sasl/oauthbearer.h"
+
+namespace moldau::client {
+
+using runtime::task;
+using TokenExchange = client_result<std::unique_ptr<sasl::ClientExchange>>;
+
+// Connections of all shards share the tokens, which live on the first one.
+struct SharedTokens {
+  explicit SharedTokens(oauth::TokenSettings with) : settings(std::move(with)) {}
+
+  const oauth::TokenSettings settings;
+  std::optional<oauth::AccessTokens> tokens;
+
+  task<result<std::string, std::string>> token(runtime::Environment& environment) {
+    return runtime::call_on(*environment.shards().front(), [this, &environment] {
+      if (!tokens) tokens.emplace(environment, settings);
+      return tokens->token();
+    });
+  }
+};
+
+static task<TokenExchange> begin_with_token(runtime::Environment& environment, std::shared_ptr<SharedTokens> tokens,
+                                            std::map<std::string, std::string> extensions) {
+  auto token = co_await tokens->token(environment);
+  if (!token)
+    co_return fail(Error{.kind = Error::Kind::server,
+                         .code = protocol::ErrorCode::sasl_authentication_failed,
+                         .message = "cannot get an OAuth token: " + token.error()});
+  co_return sasl::make_oauthbearer_client(std::move(*token), std::move(extensions));
+}
+
+static result<Credentials, std::string> make_oauthbearer_credentials(const sasl::LoginModule& login,
+                                                                     const oauth::Settings::Map& settings) {
+  if (!login.is("OAuthBearerLoginModule"))
+    return fail(std::string("sasl.jaas.config: OAUTHBEARER needs OAuthBearerLoginModule"));
+  MOLDAU_TRY(oauth::TokenSettings token, oauth::read_token_settings(settings, login));
+  constexpr std::string_view prefix = "extension_";
+  std::map<std::string, std::string> extensions;
+  for (const auto& [name, value] : login.options)
+    if (name.starts_with(prefix)) extensions.emplace(name.substr(prefix.size()), value);
+  auto tokens = std::make_shared<SharedTokens>(std::move(token));
+  return Credentials{.mechanism = std::string(sasl::oauthbearer_mechanism),
+                     .begin = [=](runtime::Environment& environment, const std::string&) {
+                       return begin_with_token(environment, tokens, extensions);
+                     }};
+}
+
+static result<Credentials, std::string> make_gssapi_credentials(const sasl::LoginModule& login,
+                                                                const oauth::Settings::Map& settings) {
+  if (!login.is("Krb5LoginModule")) return fail(std::string("sasl.jaas.config: GSSAPI needs Krb5LoginModule"));
+  const auto kerberos = sasl::read_kerberos_login(login, false);
+  if (!kerberos) return fail("sasl.jaas.config: " + kerberos.error());
+  const std::string service =
+      oauth::Settings(settings).text_or("sasl.kerberos.service.name", login.option("serviceName").value_or(""));
+  if (service.empty())
+    return fail(
+        std::string("sasl.kerberos.service.name: GSSAPI needs the name of the brokers' principal, often kafka"));
+  return Credentials{.mechanism = std::string(sasl::gssapi_mechanism),
+                     .begin = [kerberos = *kerberos, service](runtime::Environment&, const std::string& host) {
+                       return runtime::ready(TokenExchange(sasl::make_gssapi_client(kerberos, service, host)));
+                     }};
+}
+
+result<Credentials, std::string> make_credentials(const std::string& mechanism, const sasl::LoginModule& login,
+                                                  const oauth::Settings::Map& settings) {
+  const std::string handler = oauth::Settings(settings).text_or("sasl.login.callback.handler.class", "");
+  if (!handler.empty() && !handler.ends_with(".OAuthBearerLoginCallbackHandler"))
+    return fail(fmt::format("sasl.login.callback.handler.class: {} cannot run here; remove the key", handler));
+  if (mechanism == sasl::oauthbearer_mechanism) return make_oauthbearer_credentials(login, settings);
+  if (mechanism == sasl::gssapi_mechanism) return make_gssapi_credentials(login, settings);
+  return make_credentials(mechanism, login);
+}
+
+}  // namespace moldau::client

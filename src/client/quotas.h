@@ -1,0 +1,26 @@
+// Quotas of users, client ids and addresses (KIP-546). The calling shard's cluster.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/cluster.h"
+
+namespace moldau::client {
+
+// Maps "user", "client-id" or "ip" to a name; null: each that has no quota of its own.
+using QuotaEntity = std::map<std::string, std::optional<std::string>>;
+using QuotaValues = std::map<std::string, double>;  // by key, such as producer_byte_rate
+
+task<client_result<std::map<QuotaEntity, QuotaValues>>> quotas(Cluster& cluster);
+
+struct QuotaChange {
+  std::string key;
+  std::optional<double> value;  // null: remove the quota
+};
+task<client_result<>> change_quotas(Cluster& cluster, const QuotaEntity& entity,
+                                    const std::vector<QuotaChange>& changes, bool is_dry_run = false);
+
+}  // namespace moldau::client

@@ -1,0 +1,25 @@
+// The users of a cluster that log in with SCRAM (KIP-554).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "client/cluster.h"
+#include "sasl/scram.h"
+
+namespace moldau::client {
+
+struct ScramLogin {
+  sasl::ScramMechanism mechanism;
+  int32_t iterations = sasl::min_scram_iterations;
+};
+
+// By name.
+task<client_result<std::map<std::string, std::vector<ScramLogin>>>> scram_users(Cluster& cluster);
+// Creates the user, or replaces its password. The password does not leave this process.
+task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::string password, ScramLogin login);
+task<client_result<>> remove_scram_user(Cluster& cluster, std::string user, sasl::ScramMechanism mechanism);
+
+}  // namespace moldau::client

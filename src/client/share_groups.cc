@@ -1,0 +1,161 @@
+#include "client/share_groups.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "protocol/messages/alter_share_group_offsets_request.h"
+#include "protocol/messages/alter_share_group_offsets_response.h"
+#include "protocol/messages/describe_share_group_offsets_request.h"
+#include "protocol/messages/describe_share_group_offsets_response.h"
+#include "protocol/messages/share_group_describe_request.h"
+#include "protocol/messages/share_group_describe_response.h"
+
+namespace moldau::client {
+
+using protocol::AlterShareGroupOffsetsResponse;
+using protocol::DescribeShareGroupOffsetsResponse;
+using protocol::ErrorCode;
+using protocol::ShareGroupDescribeResponse;
+
+namespace {
+
+GroupDescription description_of(ShareGroupDescribeResponse::DescribedGroup& group) {
+  GroupDescription description{.id = group.group_id,
+                               .state = group.group_state,
+                               .type = std::string(share_group_type),
+                               .protocol = group.assignor_name,
+                               .epoch = group.group_epoch,
+                               .target_epoch = group.assignment_epoch};
+  for (auto& member : group.members) {
+    std::ranges::sort(member.subscribed_topic_names);
+    std::vector<TopicPartition> assignment;
+    for (const auto& topic : member.assignment.topic_partitions)
+      for (const int32_t partition : topic.partitions) assignment.push_back({topic.topic_name, partition});
+    std::ranges::sort(assignment);
+    description.members.push_back({.id = member.member_id,
+                                   .client_id = member.client_id,
+                                   .host = member.client_host,
+                                   .topics = member.subscribed_topic_names,
+                                   .assignment = assignment,
+                                   .target = assignment,
+                                   .epoch = member.member_epoch,
+                                   .has_classic_protocol = false});
+  }
+  return description;
+}
+
+protocol::DescribeShareGroupOffsetsRequest ask_for_all_offsets(const std::vector<std::string>& ids) {
+  protocol::DescribeShareGroupOffsetsRequest request;
+  for (const std::string& id : ids) {
+    auto& group = request.groups.emplace_back();
+    group.group_id = id;
+    group.topics.reset();
+  }
+  return request;
+}
+
+std::vector<CommittedOffset> offsets_in(
+    const DescribeShareGroupOffsetsResponse::DescribeShareGroupOffsetsResponseGroup& group) {
+  std::vector<CommittedOffset> offsets;
+  for (const auto& topic : group.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != ErrorCode::none || partition.start_offset < 0) continue;
+      offsets.push_back({.partition = {topic.topic_name, partition.partition_index},
+                         .offset = partition.start_offset,
+                         .leader_epoch = partition.leader_epoch,
+                         .left = partition.lag});
+    }
+  }
+  std::ranges::sort(offsets, {}, &CommittedOffset::partition);
+  return offsets;
+}
+
+template <class Response>
+ErrorCode error_of_only_group(const Response& response) {
+  return response.groups.empty() ? ErrorCode::group_id_not_found : response.groups.front().error_code;
+}
+
+}  // namespace
+
+task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std::string group_id) {
+  protocol::ShareGroupDescribeRequest request;
+  request.group_ids = {group_id};
+  MOLDAU_CO_TRY(auto reply, co_await cluster.call_coordinator<ShareGroupDescribeResponse>(
+                                group_id, std::move(request), error_of_only_group<ShareGroupDescribeResponse>));
+  if (const ErrorCode code = error_of_only_group(reply.message); code != ErrorCode::none)
+    co_return fail(server_error(code, "cannot describe group " + group_id));
+  co_return description_of(reply.message.groups.front());
+}
+
+task<client_result<std::vector<CommittedOffset>>> share_group_offsets(Cluster& cluster, std::string group_id) {
+  MOLDAU_CO_TRY(const auto reply,
+                co_await cluster.call_coordinator<DescribeShareGroupOffsetsResponse>(
+                    group_id, ask_for_all_offsets({group_id}), error_of_only_group<DescribeShareGroupOffsetsResponse>));
+  if (const ErrorCode code = error_of_only_group(reply.message); code != ErrorCode::none)
+    co_return fail(server_error(code, "offsets of group " + group_id));
+  co_return offsets_in(reply.message.groups.front());
+}
+
+task<client_result<std::vector<CommittedOffset>>> offsets_of(Cluster& cluster, std::string group_id, std::string type) {
+  if (type == share_group_type) co_return co_await share_group_offsets(cluster, std::move(group_id));
+  co_return co_await committed_offsets(cluster, std::move(group_id));
+}
+
+task<client_result<>> set_share_group_offsets(Cluster& cluster, std::string group_id,
+                                              std::vector<CommittedOffset> offsets) {
+  protocol::AlterShareGroupOffsetsRequest request;
+  request.group_id = group_id;
+  std::ranges::sort(offsets, {}, &CommittedOffset::partition);
+  for (const auto& [partition, offset, leader_epoch, metadata, left] : offsets) {
+    if (request.topics.empty() || request.topics.back().topic_name != partition.topic)
+      request.topics.emplace_back().topic_name = partition.topic;
+    auto& wanted = request.topics.back().partitions.emplace_back();
+    wanted.partition_index = partition.partition;
+    wanted.start_offset = offset;
+  }
+  const auto code_of = [](const AlterShareGroupOffsetsResponse& response) { return response.error_code; };
+  MOLDAU_CO_TRY(const auto reply, co_await cluster.call_coordinator<AlterShareGroupOffsetsResponse>(
+                                      group_id, std::move(request), code_of));
+  if (reply.message.error_code != ErrorCode::none)
+    co_return fail(server_error(reply.message.error_code, "cannot set the offsets of group " + group_id,
+                                reply.message.error_message.value_or("")));
+  for (const auto& topic : reply.message.responses) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code == ErrorCode::none) continue;
+      co_return fail(server_error(partition.error_code,
+                                  fmt::format("cannot set the offset of group {} for {}-{}", group_id, topic.topic_name,
+                                              partition.partition_index),
+                                  partition.error_message.value_or("")));
+    }
+  }
+  co_return client_result<>{};
+}
+
+task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(BrokerPtr broker,
+                                                                               std::vector<std::string> ids) {
+  std::map<std::string, CoordinatedGroup> groups;
+  protocol::ShareGroupDescribeRequest describe;
+  describe.group_ids = ids;
+  MOLDAU_CO_TRY(auto described, co_await broker->call<ShareGroupDescribeResponse>(std::move(describe)));
+  for (auto& group : described.message.groups) {
+    CoordinatedGroup& one = groups[group.group_id];
+    one.description = description_of(group);
+    one.description.coordinator = broker->address();
+    if (group.error_code != ErrorCode::none)
+      one.error = server_error(group.error_code, "cannot describe group " + group.group_id);
+  }
+  MOLDAU_CO_TRY(const auto offsets, co_await broker->call<DescribeShareGroupOffsetsResponse>(ask_for_all_offsets(ids)));
+  for (const auto& group : offsets.message.groups) {
+    CoordinatedGroup& one = groups[group.group_id];
+    one.offsets = offsets_in(group);
+    if (group.error_code != ErrorCode::none)
+      one.error = server_error(group.error_code, "offsets of group " + group.group_id);
+  }
+  std::vector<CoordinatedGroup> all;
+  for (auto& [id, group] : groups) all.push_back(std::move(group));
+  co_return all;
+}
+
+}  // namespace moldau::client

@@ -1,0 +1,188 @@
+// CreateAcls and DeleteAcls (KIP-140): each ACL is a record of its own.
+#include <fmt/format.h>
+
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "base/ip_address.h"
+#include "controller/controller.h"
+#include "metadata/acl_filter.h"
+
+namespace moldau::controller {
+
+using metadata::Acl;
+using metadata::AclPattern;
+using metadata::AclPermission;
+using metadata::ApiError;
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr int8_t cluster_type = 4;
+constexpr std::string_view cluster_resource = "kafka-cluster";
+
+// Everything but the id.
+auto content_of(const Acl& acl) {
+  return std::tie(acl.resource_type, acl.resource_name, acl.pattern_type, acl.principal, acl.host, acl.operation,
+                  acl.permission_type);
+}
+
+struct LessByContent {
+  bool operator()(const Acl& a, const Acl& b) const { return content_of(a) < content_of(b); }
+};
+
+bool is_known(std::span<const metadata::AclTerm> terms, int8_t code) {
+  return std::ranges::find(terms, code, &metadata::AclTerm::code) != terms.end();
+}
+
+std::optional<ApiError> problem_of_host(const std::string& host, const metadata::MetadataVersion& version) {
+  const auto invalid = [](std::string why) { return ApiError{ErrorCode::invalid_request, std::move(why)}; };
+  if (host.empty()) return invalid("The host is empty: give an address, a subnet, or * for all.");
+  if (host.find('/') == std::string::npos) return std::nullopt;
+  if (!version.has_subnets_in_acls())
+    return ApiError{ErrorCode::unsupported_version,
+                    fmt::format("A subnet as the host ({}) needs metadata.version 4.4-IV1, and the cluster has {}: "
+                                "upgrade the feature first.",
+                                host, version.name)};
+  if (!parse_subnet(host))
+    return invalid(fmt::format("{} is not a subnet: write it like 10.1.0.0/16 or fd00::/8.", host));
+  return std::nullopt;
+}
+
+std::optional<ApiError> problem_of(const Acl& acl, const metadata::MetadataVersion& version) {
+  const auto invalid = [](std::string why) { return ApiError{ErrorCode::invalid_request, std::move(why)}; };
+  if (!is_known(metadata::acl_resource_types(), acl.resource_type))
+    return invalid(fmt::format("An ACL cannot be for the resource type {}: name one type.", acl.resource_type));
+  if (acl.pattern_type != static_cast<int8_t>(AclPattern::literal) &&
+      acl.pattern_type != static_cast<int8_t>(AclPattern::prefixed))
+    return invalid(fmt::format("An ACL cannot have the pattern type {}: it is LITERAL or PREFIXED.", acl.pattern_type));
+  if (!is_known(metadata::acl_operations(), acl.operation))
+    return invalid(fmt::format("An ACL cannot be for the operation {}: name one, or ALL.", acl.operation));
+  if (acl.permission_type != static_cast<int8_t>(AclPermission::allow) &&
+      acl.permission_type != static_cast<int8_t>(AclPermission::deny))
+    return invalid(fmt::format("An ACL cannot have the permission type {}: it is ALLOW or DENY.", acl.permission_type));
+  if (acl.resource_name.empty()) return invalid("The resource has no name: give one, or * for all.");
+  if (acl.resource_type == cluster_type && acl.resource_name != cluster_resource)
+    return invalid(fmt::format("There is no cluster {}: the only resource of this type is {}.", acl.resource_name,
+                               cluster_resource));
+  if (acl.principal.find(':') == std::string::npos)
+    return invalid(
+        fmt::format("{} is not a principal: write it as TYPE:NAME, such as User:{}.", acl.principal, acl.principal));
+  return problem_of_host(acl.host, version);
+}
+
+Acl acl_of(const protocol::CreateAclsRequest::AclCreation& asked) {
+  return {.id = {},
+          .resource_type = asked.resource_type,
+          .resource_name = asked.resource_name,
+          .pattern_type = asked.resource_pattern_type,
+          .principal = asked.principal,
+          .host = asked.host,
+          .operation = asked.operation,
+          .permission_type = asked.permission_type};
+}
+
+using AclSet = std::set<Acl, LessByContent>;
+
+// Those of the request that exist already.
+AclSet existing(const protocol::CreateAclsRequest& request, const metadata::MetadataImage& image) {
+  AclSet asked;
+  for (const auto& creation : request.creations) asked.insert(acl_of(creation));
+  AclSet found;
+  for (const auto& [id, acl] : image.acls)
+    if (asked.contains(acl)) found.insert(acl);
+  return found;
+}
+
+protocol::AccessControlEntryRecord record_of(const Acl& acl) {
+  protocol::AccessControlEntryRecord record;
+  record.id = acl.id;
+  record.resource_type = acl.resource_type;
+  record.resource_name = acl.resource_name;
+  record.pattern_type = acl.pattern_type;
+  record.principal = acl.principal;
+  record.host = acl.host;
+  record.operation = acl.operation;
+  record.permission_type = acl.permission_type;
+  return record;
+}
+
+protocol::DeleteAclsResponse::DeleteAclsMatchingAcl shown(const Acl& acl) {
+  protocol::DeleteAclsResponse::DeleteAclsMatchingAcl matching;
+  matching.error_message = std::nullopt;
+  matching.resource_type = acl.resource_type;
+  matching.resource_name = acl.resource_name;
+  matching.pattern_type = acl.pattern_type;
+  matching.principal = acl.principal;
+  matching.host = acl.host;
+  matching.operation = acl.operation;
+  matching.permission_type = acl.permission_type;
+  return matching;
+}
+
+}  // namespace
+
+Answer<protocol::CreateAclsResponse> Controller::handle(const protocol::CreateAclsRequest& request,
+                                                        const RequestContext&) {
+  Answer<protocol::CreateAclsResponse> answer;
+  const metadata::MetadataImage& now = *image();
+  AclSet known = existing(request, now);
+  for (const auto& asked : request.creations) {
+    Acl acl = acl_of(asked);
+    auto& result = answer.response.results.emplace_back();
+    result.error_message = std::nullopt;
+    std::optional<ApiError> problem = problem_of(acl, now.metadata_version());
+    if (!problem && known.contains(acl)) continue;
+    if (!problem && answer.records.size() == max_records_per_request)
+      problem = ApiError{ErrorCode::policy_violation,
+                         fmt::format("One request creates at most {} ACLs.", max_records_per_request)};
+    if (problem) {
+      result.error_code = problem->code;
+      result.error_message = std::move(problem->message);
+      continue;
+    }
+    do {
+      acl.id = options_.random_uuid();
+    } while (now.acls.find(acl.id) != nullptr);
+    answer.records.push_back({record_of(acl), 0});
+    known.insert(std::move(acl));
+  }
+  return answer;
+}
+
+Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAclsRequest& request,
+                                                        const RequestContext&) {
+  Answer<protocol::DeleteAclsResponse> answer;
+  std::set<Uuid> removed;
+  for (const auto& asked : request.filters) {
+    const metadata::AclFilter filter = metadata::filter_of(asked);
+    auto& result = answer.response.filter_results.emplace_back();
+    result.error_message = filter.problem();
+    if (result.error_message) {
+      result.error_code = ErrorCode::invalid_request;
+      continue;
+    }
+    for (const auto& [id, acl] : image()->acls) {
+      if (!filter.matches(acl)) continue;
+      result.matching_acls.push_back(shown(acl));
+      if (!removed.insert(id).second) continue;
+      protocol::RemoveAccessControlEntryRecord record;
+      record.id = id;
+      answer.records.push_back({std::move(record), 0});
+    }
+  }
+  if (removed.size() > max_records_per_request) {
+    answer.records.clear();
+    for (auto& result : answer.response.filter_results) {
+      result.matching_acls.clear();
+      result.error_code = ErrorCode::invalid_request;
+      result.error_message =
+          fmt::format("This would delete {} ACLs, and one request deletes at most {}: narrow the filter.",
+                      removed.size(), max_records_per_request);
+    }
+  }
+  return answer;
+}
+
+}  // namespace moldau::controller

@@ -1,0 +1,90 @@
+#include <gmock/gmock.h>
+
+#include "controller/world_for_test.h"
+
+namespace moldau::controller::test {
+namespace {
+
+using protocol::CreateAclsRequest;
+using protocol::DeleteAclsRequest;
+using protocol::ErrorCode;
+using ::testing::HasSubstr;
+
+CreateAclsRequest::AclCreation reading(std::string topic) {
+  return {.resource_type = 2,
+          .resource_name = std::move(topic),
+          .resource_pattern_type = 3,
+          .principal = "User:alice",
+          .host = "*",
+          .operation = 3,
+          .permission_type = 3};
+}
+
+CreateAclsRequest creating(std::vector<CreateAclsRequest::AclCreation> acls) {
+  CreateAclsRequest request;
+  request.creations = std::move(acls);
+  return request;
+}
+
+TEST(Acls, are_created_once) {
+  World world;
+  const auto answer = world.send(creating({reading("a"), reading("b"), reading("a")}));
+  EXPECT_EQ(answer.records.size(), 2U);
+  for (const auto& result : answer.response.results) {
+    EXPECT_EQ(result.error_code, ErrorCode::none);
+    EXPECT_EQ(result.error_message, std::nullopt);
+  }
+  EXPECT_EQ(world.image().acls.size(), 2U);
+  EXPECT_TRUE(world.send(creating({reading("b")})).records.empty());
+}
+
+TEST(Acls, that_can_never_apply_are_refused_with_advice) {
+  World world;
+  const auto refusal = [&](const std::function<void(CreateAclsRequest::AclCreation&)>& change) {
+    auto acl = reading("t");
+    change(acl);
+    const auto answer = world.send(creating({acl, reading("kept")})).response;
+    EXPECT_EQ(answer.results.at(0).error_code, ErrorCode::invalid_request);
+    EXPECT_EQ(answer.results.at(1).error_code, ErrorCode::none);
+    return answer.results.at(0).error_message.value_or("");
+  };
+  EXPECT_THAT(refusal([](auto& acl) { acl.resource_type = 1; }), HasSubstr("resource type 1"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.resource_type = 99; }), HasSubstr("resource type 99"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.resource_type = 4; }), HasSubstr("kafka-cluster"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.resource_name = ""; }), HasSubstr("* for all"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.resource_pattern_type = 2; }), HasSubstr("LITERAL or PREFIXED"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.operation = 1; }), HasSubstr("operation 1"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.permission_type = 0; }), HasSubstr("ALLOW or DENY"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.principal = "alice"; }), HasSubstr("User:alice"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.host = ""; }), HasSubstr("* for all"));
+  EXPECT_THAT(refusal([](auto& acl) { acl.host = "10.0.0.0/33"; }), HasSubstr("10.1.0.0/16"));
+}
+
+TEST(Acls, are_deleted_by_filters_that_may_overlap) {
+  World world;
+  auto all_of_them = reading("pre");
+  all_of_them.resource_pattern_type = 4;
+  world.send(creating({reading("prefix"), reading("*"), reading("other"), all_of_them}));
+
+  DeleteAclsRequest request;
+  request.filters.push_back({.resource_type_filter = 2,
+                             .resource_name_filter = "prefix",
+                             .pattern_type_filter = 2,  // MATCH
+                             .principal_filter = std::nullopt,
+                             .host_filter = std::nullopt,
+                             .operation = 1,
+                             .permission_type = 1});
+  request.filters.push_back(request.filters.front());
+  request.filters.back().pattern_type_filter = 3;
+  request.filters.push_back(request.filters.front());
+  request.filters.back().operation = 77;
+  const auto answer = world.send(request);
+  EXPECT_EQ(answer.records.size(), 3U);
+  EXPECT_EQ(answer.response.filter_results.at(0).matching_acls.size(), 3U);
+  EXPECT_EQ(answer.response.filter_results.at(1).matching_acls.size(), 1U);
+  EXPECT_EQ(answer.response.filter_results.at(2).error_code, ErrorCode::invalid_request);
+  EXPECT_EQ(world.image().acls.size(), 1U);
+}
+
+}  // namespace
+}  // namespace moldau::controller::test

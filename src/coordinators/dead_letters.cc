@@ -1,0 +1,201 @@
+#include "coordinators/dead_letters.h"
+
+#include <fmt/format.h>
+
+#include "delivery/record_times.h"
+#include "metadata/group_settings.h"
+#include "protocol/batch_builder.h"
+#include "protocol/messages/produce_request.h"
+#include "protocol/messages/produce_response.h"
+
+namespace moldau::coordinators {
+
+using protocol::ErrorCode;
+using protocol::RecordHeader;
+using runtime::task;
+
+namespace {
+
+constexpr uint64_t read_bytes = 1 << 20;
+constexpr size_t batch_bytes = 512 << 10;
+constexpr int32_t produce_timeout_ms = 10'000;
+
+struct Destination {
+  std::string topic;
+  Uuid topic_id;
+  int32_t partition = 0;
+  int32_t leader = -1;
+  bool copies_records = false;
+};
+
+std::string broker_setting(const replicas::Replicas& replicas, const metadata::MetadataImage& image,
+                           const std::string& name, std::string otherwise) {
+  for (const metadata::ConfigMap* configs :
+       {&image.find_configs(metadata::ResourceType::broker, ""), &replicas.given_config}) {
+    const auto set = configs->find(name);
+    if (set != configs->end()) return set->second;
+  }
+  return otherwise;
+}
+
+// Where the group's letters go, or what is wrong with its settings. Kafka loses the records in all these cases.
+result<Destination, std::string> destination(const replicas::Replicas& replicas, const std::string& group,
+                                             int32_t source) {
+  const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
+  const auto setting = [&](const std::string& name) { return metadata::group_setting(*image, group, name, ""); };
+  const std::string topic = setting("errors.deadletterqueue.topic.name");
+  const std::string prefix = broker_setting(replicas, *image, "errors.deadletterqueue.topic.name.prefix", "dlq.");
+  if (!topic.starts_with(prefix) || topic.starts_with("__"))
+    return fail(
+        fmt::format("errors.deadletterqueue.topic.name={}: the name must begin with '{}' "
+                    "(errors.deadletterqueue.topic.name.prefix)",
+                    topic, prefix));
+  const metadata::Topic* found = image->find_topic(topic);
+  if (found == nullptr || found->partitions.empty())
+    return fail(
+        fmt::format("topic {0} does not exist. Create it: moldau topic create {0} --set "
+                    "errors.deadletterqueue.group.enable=true",
+                    topic));
+  const metadata::ConfigMap& configs = image->find_configs(metadata::ResourceType::topic, topic);
+  const auto enabled = configs.find("errors.deadletterqueue.group.enable");
+  if (enabled == configs.end() || enabled->second != "true")
+    return fail(
+        fmt::format("topic {0} takes no dead letters. Allow it: moldau topic alter {0} --set "
+                    "errors.deadletterqueue.group.enable=true",
+                    topic));
+  const metadata::Partition& partition = found->partitions[static_cast<size_t>(source) % found->partitions.size()];
+  if (partition.leader < 0) return fail(fmt::format("{}-{} has no leader", topic, partition.index));
+  return Destination{topic, found->id, partition.index, partition.leader,
+                     setting("errors.deadletterqueue.copy.record.enable") == "true"};
+}
+
+std::optional<std::string> topic_to_create(const replicas::Replicas& replicas, const std::string& group) {
+  const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
+  const std::string topic = metadata::group_setting(*image, group, "errors.deadletterqueue.topic.name", "");
+  const std::string prefix = broker_setting(replicas, *image, "errors.deadletterqueue.topic.name.prefix", "dlq.");
+  const bool may_create =
+      broker_setting(replicas, *image, "errors.deadletterqueue.auto.create.topics.enable", "false") == "true";
+  if (!may_create || !topic.starts_with(prefix) || topic.starts_with("__") || image->find_topic(topic) != nullptr)
+    return std::nullopt;
+  return topic;
+}
+
+task<ErrorCode> produce(const replicas::Replicas& replicas, PeerConnections& peers, const Destination& to,
+                        Bytes batch) {
+  if (to.leader == replicas.config.node_id.value()) {
+    replicas::ReplicaShard& home = replicas.home_of(to.topic_id, to.partition);
+    co_return co_await runtime::call_on(home.shard, [&]() -> task<ErrorCode> {
+      replicas::Partition* const partition = home.find(to.topic_id, to.partition);
+      if (partition == nullptr || !partition->is_leader()) co_return ErrorCode::not_leader_or_follower;
+      const auto held = partition->shared_from_this();
+      const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{produce_timeout_ms} * 1000;
+      const replicas::AppendAnswer answer =
+          co_await held->append(batch, {.produce_version = 12, .deadline_us = deadline_us});
+      co_return answer.error;
+    });
+  }
+  protocol::ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = produce_timeout_ms;
+  auto& topic = request.topic_data.emplace_back();
+  topic.name = to.topic;
+  topic.topic_id = to.topic_id;
+  auto& partition = topic.partition_data.emplace_back();
+  partition.index = to.partition;
+  partition.records = protocol::Records(batch);
+  const auto response =
+      co_await peers.ask<protocol::ProduceResponse>(to.leader, std::move(request), produce_timeout_ms);
+  if (!response || response->responses.size() != 1 || response->responses.front().partition_responses.size() != 1)
+    co_return ErrorCode::network_exception;
+  co_return response->responses.front().partition_responses.front().error_code;
+}
+
+// The headers of a letter, and the texts that they refer to.
+struct LetterHeaders {
+  LetterHeaders(const std::string& group, const replicas::Partition& source, const share::StateBatch& records,
+                bool was_rejected, const protocol::Record& record)
+      : texts{{"__dlq.errors.topic", source.topic()},
+              {"__dlq.errors.partition", std::to_string(source.index())},
+              {"__dlq.errors.offset", std::to_string(record.offset.value())},
+              {"__dlq.errors.group", group},
+              {"__dlq.errors.delivery.count", std::to_string(records.delivery_count)},
+              {"__dlq.errors.message",
+               was_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold."}} {
+    for (const auto& [key, value] : texts) headers.push_back({key, as_bytes(value)});
+  }
+  std::vector<std::pair<std::string_view, std::string>> texts;
+  std::vector<RecordHeader> headers;
+};
+
+// Letters for the records from `at` on that `bytes` has, about `max_bytes` of them. Moves `at` behind the last one.
+result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const Destination& to,
+                                                         const std::string& group, const replicas::Partition& source,
+                                                         const share::StateBatch& records, bool was_rejected,
+                                                         size_t max_bytes, int64_t& at) {
+  protocol::BatchBuilder letters(protocol::BatchOptions{});
+  protocol::BatchCursor cursor(bytes);
+  while (at <= records.last_offset) {
+    const auto batch = cursor.next();
+    if (!batch || !*batch) break;
+    if ((*batch)->magic < 2) return fail(std::string("the record is in a format of before Kafka 0.11"));
+    const protocol::RecordBatchHeader header = protocol::read_batch_header((*batch)->bytes);
+    protocol::RecordIterator iterator((*batch)->bytes);
+    while (!header.is_control()) {
+      const auto record = iterator.next();
+      if (!record || *record == nullptr) break;
+      const int64_t offset = (*record)->offset.value();
+      if (offset < at || offset > records.last_offset) continue;
+      if (letters.count() > 0 && letters.uncompressed_size_bytes() >= max_bytes) return letters;
+      at = offset + 1;
+      LetterHeaders letter(group, source, records, was_rejected, **record);
+      if (!to.copies_records) {
+        letters.append((*record)->timestamp_ms, std::nullopt, std::nullopt, letter.headers);
+        continue;
+      }
+      // A letter must not expire before anybody has seen it.
+      for (const RecordHeader& own : (*record)->headers.decode())
+        if (own.key != delivery::expire_after_header && own.key != delivery::expire_at_header)
+          letter.headers.push_back(own);
+      letters.append((*record)->timestamp_ms, (*record)->key, (*record)->value, letter.headers);
+    }
+    at = std::max(at, header.next_offset().value());
+  }
+  return letters;
+}
+
+}  // namespace
+
+task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& replicas, PeerConnections& peers,
+                                                      const CreateTopic& create_topic, std::string group,
+                                                      std::shared_ptr<replicas::Partition> partition,
+                                                      share::StateBatch records, bool was_rejected) {
+  if (const auto missing = topic_to_create(replicas, group)) co_await create_topic(*missing);
+  MOLDAU_CO_TRY(const Destination to, destination(replicas, group, partition->index()));
+  const replicas::ReadAnswer read =
+      co_await partition->read(Offset(records.first_offset), {.max_bytes = read_bytes, .at_least_one = true});
+  const int64_t log_start = partition->log().log_start_offset().value();
+  if (read.error == ErrorCode::offset_out_of_range && records.first_offset < log_start)
+    co_return std::min(log_start, records.last_offset + 1);  // they have been deleted
+  if (read.error != ErrorCode::none || read.size_bytes == 0)
+    co_return fail(fmt::format("cannot read {}-{} at offset {}: {}", partition->topic(), partition->index(),
+                               records.first_offset, protocol::error_name(read.error)));
+  Bytes bytes(read.size_bytes);
+  const auto filled = co_await read.file->read_at(read.position, bytes);
+  if (!filled) co_return fail(std::string("cannot read the records"));
+  for (size_t max_bytes = batch_bytes;; max_bytes /= 4) {
+    int64_t next = records.first_offset;
+    MOLDAU_CO_TRY(protocol::BatchBuilder letters, make_letters(ByteView(bytes).first(*filled), to, group, *partition,
+                                                               records, was_rejected, max_bytes, next));
+    if (next == records.first_offset) co_return fail(std::string("the records cannot be read"));
+    next = std::min(next, records.last_offset + 1);
+    const int count = static_cast<int>(letters.count());
+    if (count == 0) co_return next;  // compaction has removed them
+    const ErrorCode error = co_await produce(replicas, peers, to, letters.finish());
+    if (error == ErrorCode::none) co_return next;
+    if (error == ErrorCode::message_too_large && count > 1) continue;
+    co_return fail(fmt::format("cannot write to {}-{}: {}{}", to.topic, to.partition, protocol::error_name(error),
+                               error == ErrorCode::message_too_large ? ". Raise its max.message.bytes" : ""));
+  }
+}
+
+}  // namespace moldau::coordinators

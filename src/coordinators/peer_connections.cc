@@ -1,0 +1,39 @@
+#include "coordinators/peer_connections.h"
+
+#include <fmt/format.h>
+
+#include "coordinators/coordinator_places.h"
+
+namespace moldau::coordinators {
+
+using runtime::task;
+
+PeerConnections::PeerConnections(const replicas::Replicas& replicas, client::ConnectionOptions options)
+    : replicas_(replicas),
+      options_(std::move(options)),
+      connections_(replicas.environment.shards(),
+                   [](const runtime::Shard&) { return std::make_unique<Connections>(); }) {}
+
+task<result<std::shared_ptr<client::BrokerConnection>, std::string>> PeerConnections::connect(int32_t broker) {
+  if (is_stopped_) co_return fail(std::string("the node is stopping"));
+  const std::optional<runtime::Address> address = inter_broker_address(replicas_, broker);
+  if (!address) co_return fail(fmt::format("broker {} has no address", broker));
+  Connections& here = connections_.of(runtime::Shard::current());
+  const runtime::Mutex::Held turn = co_await here.connecting.lock();
+  const auto known = here.by_address.find(address->to_string());
+  if (known != here.by_address.end() && known->second->is_open()) co_return known->second;
+  auto opened = co_await client::BrokerConnection::open(replicas_.environment, here.tasks, *address, options_);
+  if (!opened) co_return fail(opened.error().message);
+  if (is_stopped_) (*opened)->close();
+  co_return here.by_address[address->to_string()] = *opened;
+}
+
+task<void> PeerConnections::stop() {
+  is_stopped_ = true;
+  co_await connections_.on_all([](Connections& here) -> task<void> {
+    for (const auto& [address, connection] : here.by_address) connection->close();
+    co_await here.tasks.join();
+  });
+}
+
+}  // namespace moldau::coordinators

@@ -1,0 +1,50 @@
+// PeerConnections: the connections over which this node's coordinators ask other brokers, one for each broker and
+// shard.
+//
+// Call stop() before it is destroyed.
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "client/connection.h"
+#include "replicas/replicas.h"
+#include "runtime/per_shard.h"
+
+namespace moldau::coordinators {
+
+class PeerConnections {
+ public:
+  PeerConnections(const replicas::Replicas& replicas, client::ConnectionOptions options);
+
+  // Sends a request to this broker and returns its response, or why there is none. `extra_timeout_ms`: see
+  // client::BrokerConnection::call.
+  template <class Response>
+  [[nodiscard]] runtime::task<result<Response, std::string>> ask(int32_t broker, client::AnyRequest request,
+                                                                 int64_t extra_timeout_ms = 0) {
+    MOLDAU_CO_TRY(const std::shared_ptr<client::BrokerConnection> connection, co_await connect(broker));
+    auto reply = co_await connection->call<Response>(std::move(request), extra_timeout_ms);
+    if (!reply) co_return fail(reply.error().message);
+    co_return std::move(reply->message);
+  }
+  // Closes the connections. Requests under way fail, and so do later ones.
+  [[nodiscard]] runtime::task<void> stop();
+
+ private:
+  struct Connections {
+    std::map<std::string, std::shared_ptr<client::BrokerConnection>> by_address;
+    runtime::Mutex connecting;
+    runtime::Scope tasks;
+  };
+
+  [[nodiscard]] runtime::task<result<std::shared_ptr<client::BrokerConnection>, std::string>> connect(int32_t broker);
+
+  const replicas::Replicas& replicas_;
+  client::ConnectionOptions options_;
+  runtime::PerShard<Connections> connections_;
+  std::atomic<bool> is_stopped_{false};
+};
+
+}  // namespace moldau::coordinators

@@ -1,0 +1,263 @@
+#include "coordinators/share_coordinators.h"
+
+#include "base/log.h"
+#include "coordinators/share_state_messages.h"
+#include "protocol/batch_builder.h"
+#include "protocol/messages/delete_share_group_state_response.h"
+#include "protocol/messages/initialize_share_group_state_response.h"
+#include "protocol/messages/list_offsets_request.h"
+#include "protocol/messages/list_offsets_response.h"
+#include "protocol/messages/read_share_group_state_response.h"
+#include "protocol/messages/read_share_group_state_summary_response.h"
+#include "protocol/messages/share_acknowledge_request.h"
+#include "protocol/messages/share_acknowledge_response.h"
+#include "protocol/messages/share_fetch_request.h"
+#include "protocol/messages/share_fetch_response.h"
+#include "protocol/messages/write_share_group_state_response.h"
+#include "protocol/topic_name.h"
+#include "replicas/partition.h"
+
+namespace moldau::coordinators {
+
+using protocol::ErrorCode;
+using replicas::Partition;
+using replicas::ReplicaShard;
+using runtime::task;
+using share::StateAnswer;
+using share::StateRequest;
+
+static constexpr int64_t state_retry_ms = 50;
+
+static EpochAppends::Batch encode_share_state(const share::StateCoordinator::Append& append, int64_t now_ms) {
+  protocol::BatchBuilder builder(protocol::BatchOptions{});
+  for (const share::StateRecord& record : append.records)
+    builder.append(now_ms, ByteView(record.key), record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
+  return {append.id, builder.finish(), {}};
+}
+
+static const share::StateKey& key_of(const StateRequest& request) {
+  return std::visit([](const auto& one) -> const share::StateKey& { return one.key; }, request);
+}
+
+static StateAnswer refusal_of_state(ErrorCode error, std::string message = "") {
+  return {.error = error, .message = std::move(message), .state = {}};
+}
+
+// A coordinator answers within share.coordinator.write.timeout.ms. After that it is frozen or cut off.
+static client::ConnectionOptions with_short_timeout(client::ConnectionOptions options, int32_t write_timeout_ms) {
+  constexpr int64_t travel_ms = 1'000;
+  options.request_timeout_ms = write_timeout_ms + travel_ms;
+  return options;
+}
+
+ShareCoordinators::ShareCoordinators(replicas::Replicas& replicas, CreateTopic create_topic,
+                                     client::ConnectionOptions options)
+    : replicas_(replicas),
+      create_topic_(std::move(create_topic)),
+      hosts_(replicas, protocol::share_group_state_topic),
+      peers_(replicas, with_short_timeout(std::move(options), replicas.config.groups.share.write_timeout_ms)),
+      background_(replicas.environment.shards(),
+                  [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
+
+// --- changes of partitions ---
+
+static task<void> delete_superfluous(std::shared_ptr<Partition> partition, int64_t before) {
+  const auto deleted = co_await partition->delete_records_before(Offset(before));
+  if (!deleted)
+    log_warning("cannot shorten {}-{}: {}", partition->topic(), partition->index(), deleted.error().message);
+}
+
+task<void> ShareCoordinators::became_leader(ReplicaShard&, Partition& partition) {
+  if (partition.topic() != protocol::share_group_state_topic || is_stopped_) return runtime::ready();
+  const metadata::ShareGroupsConfig& config = replicas_.config.groups.share;
+  const auto make = [&partition, &config] {
+    return share::StateCoordinator(config.updates_per_snapshot,
+                                   [&partition] { return partition.log().log_end_offset().value(); });
+  };
+  const auto perform = [this, &partition](share::StateCoordinator::Output& output) {
+    runtime::Scope& background = background_.of(runtime::Shard::current());
+    if (output.delete_before) background.spawn(delete_superfluous(partition.shared_from_this(), *output.delete_before));
+    for (share::StateKey& key : output.with_letters) background.spawn(wake_leader(std::move(key)));
+  };
+  hosts_.start(std::make_unique<Hosts::Host>(replicas_.environment, partition, config.write_timeout_ms,
+                                             encode_share_state, make, perform));
+  return runtime::ready();
+}
+
+task<void> ShareCoordinators::resigned(ReplicaShard&, Partition& partition) {
+  return partition.topic() == protocol::share_group_state_topic ? hosts_.stop(partition.index()) : runtime::ready();
+}
+
+void ShareCoordinators::topics_deleted(ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) {
+  std::set<Uuid> deleted;
+  for (const metadata::TopicPtr& topic : topics) deleted.insert(topic->id);
+  for (const auto& [partition, host] : hosts_.of(shard.shard))
+    host->handle([deleted](share::StateCoordinator& coordinator, int64_t now_ms) {
+      return coordinator.on_topics_deleted(deleted, now_ms);
+    });
+}
+
+task<void> ShareCoordinators::stop() {
+  is_stopped_ = true;  // metadata may still make this node a leader
+  co_await hosts_.stop_all();
+  co_await peers_.stop();
+  co_await background_.on_all([](runtime::Scope& tasks) { return tasks.join(); });
+}
+
+// --- requests ---
+
+task<StateAnswer> ShareCoordinators::ask_here(security::Authorized, StateRequest request) {
+  const std::string id = key_of(request).to_string();
+  const Hosts::Answer answer = co_await hosts_.ask(id, {}, std::move(request));
+  co_return answer ? *answer : refusal_of_state(answer.error());
+}
+
+namespace {
+
+// Asks another broker's coordinator.
+struct AskPeer {
+  PeerConnections& peers;
+  int32_t broker;
+
+  template <class Response, class Request, class Fill>
+  task<StateAnswer> ask(const share::StateKey& key, Fill fill) const {
+    const auto response = co_await peers.ask<Response>(broker, message_about<Request>(key, fill));
+    co_return response ? answer_of(*response) : refusal_of_state(ErrorCode::network_exception, response.error());
+  }
+
+  task<StateAnswer> operator()(const share::InitializeState& one) const {
+    return ask<protocol::InitializeShareGroupStateResponse, protocol::InitializeShareGroupStateRequest>(
+        one.key, [&one](auto& partition) {
+          partition.state_epoch = one.state_epoch;
+          partition.start_offset = one.start_offset;
+        });
+  }
+  task<StateAnswer> operator()(const share::ReadState& one) const {
+    return ask<protocol::ReadShareGroupStateResponse, protocol::ReadShareGroupStateRequest>(
+        one.key, [&one](auto& partition) { partition.leader_epoch = one.leader_epoch; });
+  }
+  task<StateAnswer> operator()(const share::WriteState& one) const {
+    return ask<protocol::WriteShareGroupStateResponse, protocol::WriteShareGroupStateRequest>(
+        one.key, [&one](auto& partition) {
+          partition.state_epoch = one.state_epoch;
+          partition.leader_epoch = one.update.leader_epoch;
+          partition.start_offset = one.update.start_offset;
+          partition.delivery_complete_count = one.update.delivery_complete_count;
+          for (const share::StateBatch& batch : one.update.batches) {
+            auto& written = partition.state_batches.emplace_back();
+            written.first_offset = batch.first_offset;
+            written.last_offset = batch.last_offset;
+            written.delivery_state = static_cast<int8_t>(batch.state);
+            written.delivery_count = batch.delivery_count;
+          }
+        });
+  }
+  task<StateAnswer> operator()(const share::DeleteState& one) const {
+    return ask<protocol::DeleteShareGroupStateResponse, protocol::DeleteShareGroupStateRequest>(one.key, [](auto&) {});
+  }
+  task<StateAnswer> operator()(const share::SummarizeState& one) const {
+    return ask<protocol::ReadShareGroupStateSummaryResponse, protocol::ReadShareGroupStateSummaryRequest>(one.key,
+                                                                                                          [](auto&) {});
+  }
+};
+
+// Whether another try may succeed: the coordinator moves or starts, or cannot be reached now.
+bool passes(ErrorCode error) {
+  switch (error) {
+    case ErrorCode::not_coordinator:
+    case ErrorCode::coordinator_not_available:
+    case ErrorCode::coordinator_load_in_progress:
+    case ErrorCode::network_exception:
+      return true;
+    default:
+      return false;
+  }
+}
+
+}  // namespace
+
+task<std::optional<int64_t>> ShareCoordinators::end_offset(std::string name, int32_t index) {
+  const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
+  const metadata::Topic* topic = image->find_topic(name);
+  const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(index);
+  if (described == nullptr || described->leader < 0) co_return std::nullopt;
+  if (described->leader == replicas_.config.node_id.value()) {
+    ReplicaShard& home = replicas_.home_of(topic->id, index);
+    co_return co_await runtime::call_on(home.shard, [&home, id = topic->id, index] {
+      Partition* const partition = home.find(id, index);
+      return runtime::ready(partition == nullptr ? std::nullopt
+                                                 : std::optional(partition->log().high_watermark().value()));
+    });
+  }
+  protocol::ListOffsetsRequest request;
+  request.replica_id = -1;
+  auto& asked = request.topics.emplace_back();
+  asked.name = name;
+  auto& partition = asked.partitions.emplace_back();
+  partition.partition_index = index;
+  partition.timestamp = storage::latest_timestamp;
+  const auto response = co_await peers_.ask<protocol::ListOffsetsResponse>(described->leader, std::move(request));
+  if (!response || response->topics.size() != 1 || response->topics.front().partitions.size() != 1)
+    co_return std::nullopt;
+  const auto& answer = response->topics.front().partitions.front();
+  co_return answer.error_code == ErrorCode::none ? std::optional(answer.offset) : std::nullopt;
+}
+
+// There is no request for this, but a leader loads the group's state for any acknowledgement. This one is without
+// effect, because its member has no record.
+static task<void> wake_remotely(PeerConnections& peers, int32_t leader, share::StateKey key) {
+  protocol::ShareFetchRequest open;
+  open.group_id = key.group;
+  open.member_id = "dead-letters";
+  open.share_session_epoch = 0;
+  open.is_renew_ack = true;  // asks for no records
+  const auto opened = co_await peers.ask<protocol::ShareFetchResponse>(leader, std::move(open));
+  if (!opened || opened->error_code != ErrorCode::none) co_return;
+  protocol::ShareAcknowledgeRequest close;
+  close.group_id = key.group;
+  close.member_id = "dead-letters";
+  close.share_session_epoch = -1;
+  auto& topic = close.topics.emplace_back();
+  topic.topic_id = key.topic_id;
+  auto& partition = topic.partitions.emplace_back();
+  partition.partition_index = key.partition;
+  partition.acknowledgement_batches.emplace_back().acknowledge_types = {0};
+  (void)co_await peers.ask<protocol::ShareAcknowledgeResponse>(leader, std::move(close));
+}
+
+task<void> ShareCoordinators::wake_leader(share::StateKey key) {
+  const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
+  const metadata::Topic* topic = image->find_topic(key.topic_id);
+  const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(key.partition);
+  if (partition == nullptr || partition->leader < 0 || is_stopped_) co_return;
+  if (partition->leader == replicas_.config.node_id.value())
+    co_await wake_reader(std::move(key));
+  else
+    co_await wake_remotely(peers_, partition->leader, std::move(key));
+}
+
+task<StateAnswer> ShareCoordinators::ask_once(StateRequest request) {
+  const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
+  if (image->find_topic(protocol::share_group_state_topic) == nullptr) {
+    co_await create_topic_(std::string(protocol::share_group_state_topic));
+    co_return refusal_of_state(ErrorCode::coordinator_not_available);
+  }
+  const metadata::Broker* coordinator =
+      coordinator_of(*image, protocol::share_group_state_topic, key_of(request).to_string());
+  if (coordinator == nullptr) co_return refusal_of_state(ErrorCode::coordinator_not_available);
+  if (coordinator->id == replicas_.config.node_id.value())
+    co_return co_await ask_here(security::Authorized::as_node(), std::move(request));
+  co_return co_await std::visit(AskPeer{peers_, coordinator->id}, request);
+}
+
+task<StateAnswer> ShareCoordinators::ask(StateRequest request) {
+  const runtime::Shard& shard = runtime::Shard::current();
+  const int64_t deadline_us = shard.now_us() + int64_t{replicas_.config.groups.share.write_timeout_ms} * 1000;
+  while (true) {
+    StateAnswer answer = co_await ask_once(request);
+    if (!passes(answer.error) || is_stopped_ || shard.now_us() >= deadline_us) co_return answer;
+    co_await runtime::sleep_ms(state_retry_ms);
+  }
+}
+
+}  // namespace moldau::coordinators

@@ -1,0 +1,61 @@
+// ShareCoordinators: the share coordinators of this node, one for each partition of __share_group_state that it leads,
+// and the way to those of other brokers.
+//
+// Owned by the node. Call stop() before it is destroyed.
+#pragma once
+
+#include <atomic>
+#include <functional>
+
+#include "coordinators/coordinator_hosts.h"
+#include "coordinators/dead_letters.h"
+#include "coordinators/peer_connections.h"
+#include "security/gate.h"
+#include "share/state_coordinator.h"
+
+namespace moldau::coordinators {
+
+class ShareCoordinators final : public replicas::Subscriber {
+ public:
+  using Hosts = CoordinatorHosts<share::StateCoordinator>;
+  ShareCoordinators(replicas::Replicas& replicas, CreateTopic create_topic, client::ConnectionOptions options);
+
+  runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
+  runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
+  void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
+  [[nodiscard]] runtime::task<void> stop();
+
+  // For this node's own purposes: asks the coordinator of the request's group and partition, wherever it is. Waits for
+  // one, and tries again after errors that pass, for as long as share.coordinator.write.timeout.ms.
+  [[nodiscard]] runtime::task<share::StateAnswer> ask(share::StateRequest request);
+  // For another broker. NOT_COORDINATOR if the coordinator is not here.
+  [[nodiscard]] runtime::task<share::StateAnswer> ask_here(security::Authorized access, share::StateRequest request);
+
+  // See dead_letters.h.
+  [[nodiscard]] runtime::task<result<int64_t, std::string>> write_letters(
+      std::string group, std::shared_ptr<replicas::Partition> partition, share::StateBatch records, bool was_rejected) {
+    return write_dead_letters(replicas_, peers_, create_topic_, std::move(group), std::move(partition), records,
+                              was_rejected);
+  }
+  // The end of a partition as consumers see it, from its leader; null if that cannot be asked now.
+  [[nodiscard]] runtime::task<std::optional<int64_t>> end_offset(std::string topic, int32_t partition);
+
+  // Has the leader of a group's partition, if that is here, write the dead letters that wait. Set by ShareReaders.
+  std::function<runtime::task<void>(share::StateKey)> wake_reader;
+
+  // The coordinators on one shard, by partition of __share_group_state.
+  [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
+
+ private:
+  [[nodiscard]] runtime::task<share::StateAnswer> ask_once(share::StateRequest request);
+  [[nodiscard]] runtime::task<void> wake_leader(share::StateKey key);
+
+  replicas::Replicas& replicas_;
+  CreateTopic create_topic_;
+  Hosts hosts_;
+  PeerConnections peers_;
+  runtime::PerShard<runtime::Scope> background_;  // deletes the superfluous part of each log, and wakes leaders
+  std::atomic<bool> is_stopped_{false};
+};
+
+}  // namespace moldau::coordinators

@@ -1,0 +1,45 @@
+#include "coordinators/share_log.h"
+
+#include <gmock/gmock.h>
+
+#include "protocol/batch_builder.h"
+
+namespace moldau::coordinators {
+namespace {
+
+TEST(ShareLog, the_hash_of_a_key_stays_the_same_forever) {
+  EXPECT_EQ(hash_of_key(as_bytes("order 4711")), 0x2412050884ccf9aaU);
+}
+
+// Else a batch with many records of one key would be sent as often as it has records.
+TEST(ShareLog, members_get_few_records_of_a_large_batch_without_the_others) {
+  protocol::BatchBuilder builder({.codec = protocol::Codec::lz4, .base_offset = Offset(100)});
+  for (int i = 0; i < 10; ++i)
+    builder.append(1'000 + i, as_bytes("key"), as_bytes(std::string(1, static_cast<char>('a' + i))));
+  SharedLogPart part{.batches = {{.first_offset = 100, .last_offset = 109, .position = 5'000, .records = {}}},
+                     .file = nullptr,
+                     .bytes = builder.finish()};
+  part.batches[0].end_position = 5'000 + part.bytes.size();
+  for (int64_t offset = 100; offset < 110; ++offset) part.batches[0].records.push_back({offset, 1});
+
+  SharedBatches few;
+  few.add(part, std::vector<share::AcquiredRange>{{103, 103, 1}, {107, 108, 1}});
+  EXPECT_TRUE(few.ranges.empty());
+  protocol::RecordIterator records(few.made);
+  for (const int64_t offset : {103, 107, 108}) {
+    const auto record = records.next();
+    ASSERT_TRUE(record && *record != nullptr);
+    EXPECT_EQ((*record)->offset, Offset(offset));
+    EXPECT_EQ((*record)->timestamp_ms, 900 + offset);
+    EXPECT_EQ(as_text(*(*record)->value), std::string(1, static_cast<char>('a' + offset - 100)));
+  }
+  EXPECT_TRUE(records.next().value() == nullptr);
+
+  SharedBatches many;
+  many.add(part, std::vector<share::AcquiredRange>{{100, 108, 1}});
+  ASSERT_EQ(many.ranges.size(), 1u);
+  EXPECT_EQ(many.size_bytes(), part.bytes.size());
+}
+
+}  // namespace
+}  // namespace moldau::coordinators

@@ -1,0 +1,467 @@
+// Share groups of a single node, from a member's first heartbeat to what is left after a power cut.
+#include "coordinators/share_readers.h"
+
+#include <gmock/gmock.h>
+
+#include "protocol/batch_builder.h"
+#include "protocol/messages/alter_share_group_offsets_request.h"
+#include "protocol/messages/alter_share_group_offsets_response.h"
+#include "protocol/messages/delete_records_request.h"
+#include "protocol/messages/delete_records_response.h"
+#include "protocol/messages/describe_share_group_offsets_request.h"
+#include "protocol/messages/describe_share_group_offsets_response.h"
+#include "protocol/messages/fetch_request.h"
+#include "protocol/messages/fetch_response.h"
+#include "protocol/messages/find_coordinator_request.h"
+#include "protocol/messages/find_coordinator_response.h"
+#include "protocol/messages/incremental_alter_configs_request.h"
+#include "protocol/messages/incremental_alter_configs_response.h"
+#include "protocol/messages/produce_request.h"
+#include "protocol/messages/produce_response.h"
+#include "protocol/messages/share_acknowledge_request.h"
+#include "protocol/messages/share_acknowledge_response.h"
+#include "protocol/messages/share_fetch_request.h"
+#include "protocol/messages/share_fetch_response.h"
+#include "protocol/messages/share_group_heartbeat_request.h"
+#include "protocol/messages/share_group_heartbeat_response.h"
+#include "replicas/log_directories_for_test.h"
+
+namespace moldau::coordinators {
+namespace {
+
+using namespace protocol;
+using replicas::Machine;
+using runtime::task;
+using server::TestBroker;
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+const std::vector<std::string> few_partitions = {"share.coordinator.state.topic.num.partitions=2", "log.dirs=/a",
+                                                 "moldau.durable.acks=true"};
+constexpr int8_t accept = 1, release = 2, reject = 3;
+
+// With `keys`, the records have so many different ones, in turns.
+task<void> write(TestBroker& broker, int records, int keys = 0) {
+  BatchBuilder builder({.codec = keys > 0 ? Codec::zstd : Codec::none});
+  for (int i = 0; i < records; ++i) {
+    const std::string key = fmt::format("key {}", keys > 0 ? i % keys : 0);
+    builder.append(1'750'000'000'000, keys > 0 ? std::optional(as_bytes(key)) : std::nullopt, as_bytes("value"));
+  }
+  const Bytes batch = builder.finish();
+  ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = 1000;
+  auto& topic = request.topic_data.emplace_back();
+  topic.name = "t";
+  topic.partition_data.emplace_back().records = Records(batch);
+  const auto response = co_await broker.ask<ProduceResponse>(request, 12);
+  EXPECT_EQ(response.responses.at(0).partition_responses.at(0).error_code, ErrorCode::none);
+}
+
+// A member that reads partition 0 of topic t.
+struct Member {
+  TestBroker& broker;
+  std::string id = "m";
+  int32_t epoch = 0;
+  int32_t session_epoch = 0;
+
+  task<void> join() {
+    FindCoordinatorRequest find;
+    find.coordinator_keys = {"g"};
+    (void)co_await broker.ask<FindCoordinatorResponse>(find);
+    size_t assigned = 0;
+    while (assigned == 0) {
+      ShareGroupHeartbeatRequest request;
+      request.group_id = "g";
+      request.member_id = id;
+      request.member_epoch = epoch;
+      if (epoch == 0) request.subscribed_topic_names = {"t"};
+      const auto response = co_await broker.ask<ShareGroupHeartbeatResponse>(request);
+      const bool is_loading = response.error_code == ErrorCode::coordinator_load_in_progress ||
+                              response.error_code == ErrorCode::not_coordinator ||
+                              response.error_code == ErrorCode::coordinator_not_available;
+      EXPECT_TRUE(response.error_code == ErrorCode::none || is_loading) << static_cast<int>(response.error_code);
+      if (!is_loading) epoch = response.member_epoch;
+      if (response.assignment) assigned = response.assignment->topic_partitions.size();
+      co_await runtime::sleep_ms(50);
+    }
+  }
+  // Returns the first and last offset, and the delivery count of each range.
+  task<std::vector<std::vector<int64_t>>> fetch(int32_t max_wait_ms = 200) {
+    ShareFetchRequest request;
+    request.group_id = "g";
+    request.member_id = id;
+    request.share_session_epoch = session_epoch;
+    request.max_wait_ms = max_wait_ms;
+    request.max_records = 500;
+    request.batch_size = 500;
+    auto& topic = request.topics.emplace_back();
+    topic.topic_id = broker.broker().shards.first().image()->find_topic("t")->id;
+    topic.partitions.emplace_back();
+    const auto response = co_await broker.ask<ShareFetchResponse>(request);
+    EXPECT_EQ(response.error_code, ErrorCode::none) << response.error_message.value_or("");
+    ++session_epoch;
+    std::vector<std::vector<int64_t>> ranges;
+    for (const auto& answered : response.responses)
+      for (const auto& partition : answered.partitions) {
+        EXPECT_EQ(partition.error_code, ErrorCode::none) << partition.error_message.value_or("");
+        for (const auto& range : partition.acquired_records)
+          ranges.push_back({range.first_offset, range.last_offset, range.delivery_count});
+      }
+    co_return ranges;
+  }
+  task<ErrorCode> acknowledge(int64_t first, int64_t last, int8_t type) {
+    ShareAcknowledgeRequest request;
+    request.group_id = "g";
+    request.member_id = id;
+    request.share_session_epoch = session_epoch++;
+    auto& topic = request.topics.emplace_back();
+    topic.topic_id = broker.broker().shards.first().image()->find_topic("t")->id;
+    auto& batch = topic.partitions.emplace_back().acknowledgement_batches.emplace_back();
+    batch.first_offset = first;
+    batch.last_offset = last;
+    batch.acknowledge_types = {type};
+    const auto response = co_await broker.ask<ShareAcknowledgeResponse>(request);
+    if (response.error_code != ErrorCode::none) co_return response.error_code;
+    co_return response.responses.at(0).partitions.at(0).error_code;
+  }
+};
+
+task<void> begin_at_first(TestBroker& broker, const std::string& dead_letters = "", const std::string& order = "none") {
+  IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = 32;  // group
+  resource.resource_name = "g";
+  const auto set = [&resource](std::string name, std::string value) {
+    auto& config = resource.configs.emplace_back();
+    config.name = std::move(name);
+    config.value = std::move(value);
+  };
+  set("share.auto.offset.reset", "earliest");
+  set("moldau.share.order", order);
+  if (!dead_letters.empty()) {
+    set("errors.deadletterqueue.topic.name", dead_letters);
+    set("errors.deadletterqueue.copy.record.enable", "true");
+  }
+  const auto response = co_await broker.ask<IncrementalAlterConfigsResponse>(request);
+  EXPECT_EQ(response.responses.at(0).error_code, ErrorCode::none);
+}
+
+TEST(ShareReaders, give_records_to_members_until_they_are_accepted) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker);
+    co_await write(broker, 10);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 9, 1)));
+    EXPECT_THAT(co_await member.fetch(), IsEmpty()) << "all are locked";
+    EXPECT_EQ(co_await member.acknowledge(0, 4, accept), ErrorCode::none);
+    EXPECT_EQ(co_await member.acknowledge(0, 4, accept), ErrorCode::none) << "that is done already";
+    EXPECT_EQ(co_await member.acknowledge(5, 9, release), ErrorCode::none);
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(5, 9, 2)));
+    // A broken connection ends the locks at once.
+    broker.client().watch->close();
+    broker.client().watch = std::make_shared<broker::ConnectionWatch>();
+    Member other{broker, "n"};
+    co_await other.join();
+    EXPECT_THAT(co_await other.fetch(5'000), ElementsAre(ElementsAre(5, 9, 3)));
+    co_await write(broker, 2);
+    const std::vector<MetricFamily> metrics = co_await broker.broker().share_readers.describe();
+    EXPECT_EQ(metrics.at(0).samples.at(0).value, 5) << "in flight";
+    EXPECT_EQ(metrics.at(1).samples.at(0).value, 7) << "not done";
+    EXPECT_EQ(metrics.at(1).samples.at(0).labels.at(0).second, "g");
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+TEST(ShareReaders, give_out_delayed_records_only_once_they_are_delivered) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1, {{"moldau.delivery.delay.ms", "1"}});
+    co_await begin_at_first(broker);
+    co_await write(broker, 3);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(3, 5, 1))) << "the copies";
+    EXPECT_EQ(co_await member.acknowledge(3, 5, accept), ErrorCode::none);
+    EXPECT_THAT(co_await member.fetch(), IsEmpty());
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+TEST(ShareReaders, a_member_that_waits_gets_new_records_and_released_ones) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(0), IsEmpty());
+    runtime::Scope later;
+    later.spawn([](TestBroker& to) -> task<void> {
+      co_await runtime::sleep_ms(300);
+      TestBroker producer(to.broker());
+      co_await write(producer, 3);
+    }(broker));
+    EXPECT_THAT(co_await member.fetch(10'000), ElementsAre(ElementsAre(0, 2, 1)));
+    co_await later.join();
+    const int64_t locked_us = runtime::Shard::current().now_us();
+    EXPECT_THAT(co_await member.fetch(60'000), ElementsAre(ElementsAre(0, 2, 2))) << "the lock has ended";
+    EXPECT_NEAR(static_cast<double>(runtime::Shard::current().now_us() - locked_us), 30e6, 1e6);
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+TEST(ShareReaders, offsets_can_be_set_anew) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker);
+    co_await write(broker, 10);
+    Member member{broker};
+    co_await member.join();
+    (void)co_await member.fetch();
+    EXPECT_EQ(co_await member.acknowledge(0, 9, accept), ErrorCode::none);
+    AlterShareGroupOffsetsRequest alter;
+    alter.group_id = "g";
+    auto& topic = alter.topics.emplace_back();
+    topic.topic_name = "t";
+    topic.partitions.emplace_back().start_offset = 4;
+    EXPECT_EQ((co_await broker.ask<AlterShareGroupOffsetsResponse>(alter)).error_code, ErrorCode::non_empty_group);
+    ShareGroupHeartbeatRequest leave;
+    leave.group_id = "g";
+    leave.member_id = member.id;
+    leave.member_epoch = -1;
+    EXPECT_EQ((co_await broker.ask<ShareGroupHeartbeatResponse>(leave)).error_code, ErrorCode::none);
+    EXPECT_EQ((co_await broker.ask<AlterShareGroupOffsetsResponse>(alter)).error_code, ErrorCode::none);
+    DescribeShareGroupOffsetsRequest describe;
+    describe.groups.emplace_back().group_id = "g";
+    describe.groups.back().topics.reset();
+    const auto described = (co_await broker.ask<DescribeShareGroupOffsetsResponse>(describe)).groups.at(0);
+    EXPECT_EQ(described.topics.at(0).partitions.at(0).start_offset, 4);
+    EXPECT_EQ(described.topics.at(0).partitions.at(0).lag, 6);
+    Member next{broker, "n"};
+    co_await next.join();
+    EXPECT_THAT(co_await next.fetch(), ElementsAre(ElementsAre(4, 9, 1)));
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+// Kafka would lose the record if the topic was missing.
+TEST(ShareReaders, rejected_records_wait_until_they_are_in_the_dead_letter_topic) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker, "dlq.t");
+    co_await write(broker, 3);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 2, 1)));
+    EXPECT_EQ(co_await member.acknowledge(0, 0, accept), ErrorCode::none);
+    EXPECT_EQ(co_await member.acknowledge(1, 1, reject), ErrorCode::none);
+    EXPECT_EQ(co_await member.acknowledge(2, 2, accept), ErrorCode::none);
+    const auto start_offset = [&broker]() -> task<int64_t> {
+      DescribeShareGroupOffsetsRequest describe;
+      describe.groups.emplace_back().group_id = "g";
+      describe.groups.back().topics.reset();
+      co_return (co_await broker.ask<DescribeShareGroupOffsetsResponse>(describe))
+          .groups.at(0)
+          .topics.at(0)
+          .partitions.at(0)
+          .start_offset;
+    };
+    co_await runtime::sleep_ms(5'000);
+    EXPECT_EQ(co_await start_offset(), 1) << "it waits";
+    co_await replicas::create(broker, "dlq.t", 1, {{"errors.deadletterqueue.group.enable", "true"}});
+    co_await runtime::sleep_ms(31'000);
+    EXPECT_EQ(co_await start_offset(), 3);
+    FetchRequest fetch;
+    auto& topic = fetch.topics.emplace_back();
+    topic.topic_id = broker.broker().shards.first().image()->find_topic("dlq.t")->id;
+    topic.partitions.emplace_back().partition_max_bytes = 1 << 20;
+    const auto response = co_await broker.ask<FetchResponse>(fetch, 13);
+    RecordIterator letters(response.responses.at(0).partitions.at(0).records.bytes);
+    const auto letter = letters.next();
+    EXPECT_TRUE(letter && *letter != nullptr && (*letter)->value);
+    if (!letter || *letter == nullptr) co_return;
+    std::map<std::string, std::string> headers;
+    for (const RecordHeader& header : (*letter)->headers.decode()) headers.emplace(header.key, as_text(*header.value));
+    EXPECT_EQ(headers["__dlq.errors.topic"], "t");
+    EXPECT_EQ(headers["__dlq.errors.offset"], "1");
+    EXPECT_EQ(headers["__dlq.errors.group"], "g");
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+// What was accepted never comes again, and all else does.
+// All at once, they would make a larger batch than the topic accepts.
+TEST(ShareReaders, many_rejected_records_get_their_letters_once) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await replicas::create(broker, "dlq.t", 1,
+                              {{"errors.deadletterqueue.group.enable", "true"}, {"max.message.bytes", "100000"}});
+    co_await begin_at_first(broker, "dlq.t");
+    co_await write(broker, 6'000);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 5'999, 1)));
+    EXPECT_EQ(co_await member.acknowledge(0, 5'999, reject), ErrorCode::none);
+    co_await runtime::sleep_ms(1'000);
+    EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 6'000);
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+TEST(ShareReaders, letters_that_nobody_wants_any_more_hold_nothing_up) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker, "dlq.t");
+    co_await write(broker, 3);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 2, 1)));
+    EXPECT_EQ(co_await member.acknowledge(0, 2, reject), ErrorCode::none);
+    co_await runtime::sleep_ms(1'000);
+    EXPECT_EQ((co_await broker.broker().share_readers.describe()).at(0).samples.at(0).value, 3);
+    IncrementalAlterConfigsRequest request;
+    auto& group = request.resources.emplace_back();
+    group.resource_type = 32;
+    group.resource_name = "g";
+    auto& setting = group.configs.emplace_back();
+    setting.name = "errors.deadletterqueue.topic.name";
+    setting.config_operation = 1;  // delete
+    (void)co_await broker.ask<IncrementalAlterConfigsResponse>(request);
+    co_await runtime::sleep_ms(31'000);
+    EXPECT_EQ((co_await broker.broker().share_readers.describe()).at(0).samples.at(0).value, 0);
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+// The connection closes while its request is being served.
+TEST(ShareReaders, a_closed_connection_keeps_no_record) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker);
+    Member member{broker};
+    co_await member.join();
+    co_await write(broker, 10);
+    runtime::Scope fetching;
+    fetching.spawn([](Member& fetcher) -> task<void> { (void)co_await fetcher.fetch(); }(member));
+    broker.client().watch->close();
+    co_await fetching.join();
+    broker.client().watch = std::make_shared<broker::ConnectionWatch>();
+    Member other{broker, "n"};
+    co_await other.join();
+    EXPECT_THAT(co_await other.fetch(5'000), ElementsAre(ElementsAre(0, 9, testing::_)));
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+TEST(ShareReaders, a_power_cut_loses_no_record_and_no_acknowledgement) {
+  for (const int64_t delay_us : {0, 100, 1000}) {
+    Machine machine;
+    bool now = false;
+    int64_t accepted = -1;
+    const server::Story before = [&now, &accepted, delay_us](TestBroker& broker) -> task<void> {
+      co_await replicas::create(broker, "t", 1);
+      co_await begin_at_first(broker);
+      co_await write(broker, 100);
+      Member member{broker};
+      co_await member.join();
+      EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 99, 1)));
+      for (int64_t offset = 0; offset < 50; ++offset) {
+        EXPECT_EQ(co_await member.acknowledge(offset, offset, accept), ErrorCode::none);
+        accepted = offset;
+      }
+      runtime::Signal never;
+      (void)co_await never.wait_until(runtime::Shard::current().now_us() + delay_us);
+      now = true;
+      co_await runtime::sleep_ms(100'000);
+    };
+    machine.run_and_crash(before, now, few_partitions);
+    machine.run(
+        [&accepted](TestBroker& broker) -> task<void> {
+          Member member{broker, "n"};
+          co_await member.join();
+          EXPECT_THAT(co_await member.fetch(10'000), ElementsAre(ElementsAre(accepted + 1, 99, 1)));
+        },
+        few_partitions);
+  }
+}
+
+// Nobody reads after the restart, and yet retention must not take records whose letters were never written.
+TEST(ShareReaders, dead_letters_that_wait_are_written_after_a_restart_without_a_member) {
+  Machine machine;
+  bool now = false;
+  machine.run_and_crash(
+      [&now](TestBroker& broker) -> task<void> {
+        co_await replicas::create(broker, "t", 1);
+        co_await begin_at_first(broker, "dlq.t");
+        co_await write(broker, 3);
+        Member member{broker};
+        co_await member.join();
+        EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 2, 1)));
+        EXPECT_EQ(co_await member.acknowledge(0, 2, reject), ErrorCode::none);
+        now = true;
+        co_await runtime::sleep_ms(100'000);
+      },
+      now, few_partitions);
+  std::vector<std::string> creates_topics = few_partitions;
+  creates_topics.emplace_back("errors.deadletterqueue.auto.create.topics.enable=true");
+  machine.run(
+      [](TestBroker& broker) -> task<void> {
+        co_await runtime::sleep_ms(10'000);
+        EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 3);
+      },
+      creates_topics);
+}
+
+// 100 keys with ten records each. All that is locked at the power cut comes again, before what follows it.
+TEST(ShareReaders, a_deleted_record_holds_its_key_no_longer) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker, "", "key");
+    co_await write(broker, 3, 1);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 0, 1)));
+    DeleteRecordsRequest request;
+    request.timeout_ms = 1000;
+    auto& topic = request.topics.emplace_back();
+    topic.name = "t";
+    topic.partitions.emplace_back().offset = 1;
+    (void)co_await broker.ask<DeleteRecordsResponse>(request);
+    EXPECT_THAT(co_await member.fetch(1'000), ElementsAre(ElementsAre(1, 1, 1)));
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+TEST(ShareReaders, the_order_of_keys_survives_a_power_cut) {
+  Machine machine;
+  bool now = false;
+  machine.run_and_crash(
+      [&now](TestBroker& broker) -> task<void> {
+        co_await replicas::create(broker, "t", 1);
+        co_await begin_at_first(broker, "", "key");
+        co_await write(broker, 1'000, 100);
+        Member member{broker};
+        co_await member.join();
+        EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 99, 1)));
+        EXPECT_EQ(co_await member.acknowledge(40, 49, accept), ErrorCode::none);
+        EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(140, 149, 1)));
+        EXPECT_EQ(co_await member.acknowledge(145, 149, accept), ErrorCode::none);
+        EXPECT_EQ(co_await member.acknowledge(0, 0, release), ErrorCode::none);
+        EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 0, 2), ElementsAre(245, 249, 1)));
+        now = true;
+        co_await runtime::sleep_ms(100'000);
+      },
+      now, few_partitions);
+  machine.run(
+      [](TestBroker& broker) -> task<void> {
+        Member member{broker, "n"};
+        co_await member.join();
+        EXPECT_THAT(co_await member.fetch(10'000),
+                    ElementsAre(ElementsAre(0, 0, 2), ElementsAre(1, 39, 1), ElementsAre(50, 99, 1),
+                                ElementsAre(140, 144, 1), ElementsAre(245, 249, 1)));
+      },
+      few_partitions);
+}
+
+}  // namespace
+}  // namespace moldau::coordinators

@@ -1,0 +1,110 @@
+// The messages by which brokers ask each other's share coordinators (KIP-932), as the coordinator's own requests and
+// answers, and back. A message may be about many partitions of a group; Kafka's brokers and this one name one in each.
+#pragma once
+
+#include "protocol/messages/delete_share_group_state_request.h"
+#include "protocol/messages/initialize_share_group_state_request.h"
+#include "protocol/messages/read_share_group_state_request.h"
+#include "protocol/messages/read_share_group_state_summary_request.h"
+#include "protocol/messages/write_share_group_state_request.h"
+#include "share/state_coordinator.h"
+
+namespace moldau::coordinators {
+
+// --- what is asked about one partition ---
+
+inline share::StateRequest state_request(share::StateKey key,
+                                         const protocol::InitializeShareGroupStateRequest::PartitionData& asked) {
+  return share::InitializeState{std::move(key), asked.state_epoch, asked.start_offset};
+}
+inline share::StateRequest state_request(share::StateKey key,
+                                         const protocol::ReadShareGroupStateRequest::PartitionData& asked) {
+  return share::ReadState{std::move(key), asked.leader_epoch};
+}
+inline share::StateRequest state_request(share::StateKey key,
+                                         const protocol::DeleteShareGroupStateRequest::PartitionData&) {
+  return share::DeleteState{std::move(key)};
+}
+inline share::StateRequest state_request(share::StateKey key,
+                                         const protocol::ReadShareGroupStateSummaryRequest::PartitionData&) {
+  return share::SummarizeState{std::move(key)};
+}
+inline share::StateRequest state_request(share::StateKey key,
+                                         const protocol::WriteShareGroupStateRequest::PartitionData& asked) {
+  share::WriteState write{.key = std::move(key), .state_epoch = asked.state_epoch, .update = {}};
+  write.update.leader_epoch = asked.leader_epoch;
+  write.update.start_offset = asked.start_offset;
+  write.update.delivery_complete_count = asked.delivery_complete_count;
+  for (const auto& batch : asked.state_batches)
+    write.update.batches.push_back({batch.first_offset, batch.last_offset,
+                                    static_cast<share::RecordState>(batch.delivery_state), batch.delivery_count});
+  return write;
+}
+
+// Returns the message that asks this. `fill` sets the fields of the partition.
+template <class Request, class Fill>
+Request message_about(const share::StateKey& key, Fill fill) {
+  Request request;
+  request.group_id = key.group;
+  auto& topic = request.topics.emplace_back();
+  topic.topic_id = key.topic_id;
+  auto& partition = topic.partitions.emplace_back();
+  partition.partition = key.partition;
+  fill(partition);
+  return request;
+}
+
+// --- what is answered about one partition: each response has some of these fields ---
+
+template <class Result>
+void put_answer(Result& result, const share::StateAnswer& answer) {
+  result.error_code = answer.error;
+  if (answer.error != protocol::ErrorCode::none) {
+    result.error_message = answer.message.empty() ? std::string(protocol::error_message(answer.error)) : answer.message;
+    return;
+  }
+  const share::GroupState& state = answer.state;
+  if constexpr (requires { result.start_offset; }) {
+    result.state_epoch = state.state_epoch;
+    result.start_offset = state.start_offset;
+  }
+  if constexpr (requires { result.delivery_complete_count; }) {
+    result.leader_epoch = state.leader_epoch;
+    result.delivery_complete_count = state.delivery_complete_count;
+  }
+  if constexpr (requires { result.state_batches; }) {
+    for (const share::StateBatch& batch : state.batches) {
+      auto& written = result.state_batches.emplace_back();
+      written.first_offset = batch.first_offset;
+      written.last_offset = batch.last_offset;
+      written.delivery_state = static_cast<int8_t>(batch.state);
+      written.delivery_count = batch.delivery_count;
+    }
+  }
+}
+
+template <class Response>
+share::StateAnswer answer_of(const Response& response) {
+  if (response.results.size() != 1 || response.results.front().partitions.size() != 1)
+    return {.error = protocol::ErrorCode::unknown_server_error,
+            .message = "the answer is not about one partition",
+            .state = {}};
+  const auto& result = response.results.front().partitions.front();
+  share::StateAnswer answer{.error = result.error_code, .message = result.error_message.value_or(""), .state = {}};
+  if constexpr (requires { result.start_offset; }) {
+    answer.state.state_epoch = result.state_epoch;
+    answer.state.start_offset = result.start_offset;
+  }
+  if constexpr (requires { result.delivery_complete_count; }) {
+    answer.state.leader_epoch = result.leader_epoch;
+    answer.state.delivery_complete_count = result.delivery_complete_count;
+  }
+  if constexpr (requires { result.state_batches; }) {
+    for (const auto& batch : result.state_batches)
+      answer.state.batches.push_back({batch.first_offset, batch.last_offset,
+                                      static_cast<share::RecordState>(batch.delivery_state), batch.delivery_count});
+  }
+  return answer;
+}
+
+}  // namespace moldau::coordinators

@@ -1,0 +1,107 @@
+// Records that share groups have given up, and groups that do not keep what they give up.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "doctor/detectors.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+// What a group has given up of a topic.
+struct GivenUp {
+  size_t records = 0;
+  std::map<std::string, size_t> reasons;
+  const client::DeadLetter* newest = nullptr;
+};
+struct Origin {
+  std::string group;
+  std::string topic;    // of the records
+  std::string letters;  // the topic that has them now
+  friend auto operator<=>(const Origin&, const Origin&) = default;
+};
+
+Finding finding_of(const Facts& facts, const Origin& origin, const GivenUp& given_up) {
+  std::vector<std::string> reasons;
+  for (const auto& [reason, count] : given_up.reasons) reasons.push_back(fmt::format("{} × \"{}\"", count, reason));
+  const client::DeadLetter& newest = *given_up.newest;
+  Finding finding{
+      .severity = Severity::warning,
+      .pitfall = "dead letters",
+      .subject = {.topic = origin.topic, .partition = newest.source.partition, .group = origin.group},
+      .summary = fmt::format("Group {} has given up {}{} of topic {} in the last {}", origin.group,
+                             facts.has_more_dead_letters ? "at least " : "", counted(given_up.records, "record"),
+                             origin.topic, duration_text(facts.window_ms)),
+      .evidence = {fmt::format("The reasons: {}", list_of(reasons)),
+                   fmt::format("The newest: offset {} of {}, deliveries: {}", newest.source_offset,
+                               text_of(newest.source), newest.deliveries)},
+      .cure = {fmt::format("See them: moldau dead-letter list {}", origin.letters),
+               fmt::format("Once the cause is fixed: moldau dead-letter resend {}", origin.letters)}};
+  if (newest.has_copy())
+    finding.evidence.back() +=
+        fmt::format(", key {}, value {}", quoted(newest.record.key), quoted(newest.record.value, 200));
+  return finding;
+}
+
+// Why the letters of a group cannot be written; empty if they can.
+std::string obstacle(const Facts& facts, const std::string& letters) {
+  const auto topic = facts.topics.find(letters);
+  if (topic == facts.topics.end()) return facts.creates_dead_letter_topics ? "" : "does not exist";
+  const auto setting = topic->second.settings.find(std::string(client::takes_dead_letters_config));
+  return setting != topic->second.settings.end() && setting->second.value != "true" ? "takes no dead letters" : "";
+}
+
+// Moldau keeps such records until their letters can be written; Apache Kafka drops them.
+void add_stuck(Findings& findings, const Facts& facts, const std::string& id, const GroupFacts& group) {
+  const auto setting = group.settings.find(std::string(client::dead_letter_topic_config));
+  const std::string letters = setting == group.settings.end() ? "" : setting->second.value.value_or("");
+  const std::string why = letters.empty() ? "" : obstacle(facts, letters);
+  if (why.empty()) return;
+  const bool has_records =
+      std::ranges::any_of(group.positions, [](const auto& one) { return one.second.left.value_or(0) != 0; });
+  findings.push_back(
+      {.severity = has_records ? Severity::warning : Severity::notice,
+       .pitfall = "dead letters",
+       .subject = {.topic = letters, .group = id},
+       .summary = fmt::format("The dead letters of group {} cannot be written: topic {} {}", id, letters, why),
+       .evidence = {"What the group gives up waits for that, or is lost with brokers of Apache Kafka"},
+       .cure = {fmt::format("moldau topic {} {} --set {}=true", why == "does not exist" ? "create" : "alter", letters,
+                            client::takes_dead_letters_config)}});
+}
+
+// Not so with brokers that have no dead letters yet (KIP-1191): the setting is missing.
+bool drops_what_it_gives_up(const GroupFacts& group) {
+  const auto setting = group.settings.find(std::string(client::dead_letter_topic_config));
+  return setting != group.settings.end() && setting->second.value.value_or("").empty();
+}
+
+}  // namespace
+
+Findings find_dead_letters(const Facts& facts) {
+  std::map<Origin, GivenUp> all;
+  for (const client::DeadLetter& letter : facts.dead_letters) {
+    GivenUp& given_up = all[{letter.group, letter.source.topic, letter.topic.topic}];
+    ++given_up.records;
+    ++given_up.reasons[letter.reason];
+    if (given_up.newest == nullptr || given_up.newest->timestamp_ms <= letter.timestamp_ms) given_up.newest = &letter;
+  }
+  Findings findings;
+  for (const auto& [origin, given_up] : all) findings.push_back(finding_of(facts, origin, given_up));
+  for (const auto& [id, group] : facts.groups) {
+    add_stuck(findings, facts, id, group);
+    if (!drops_what_it_gives_up(group)) continue;
+    findings.push_back(
+        {.severity = Severity::notice,
+         .pitfall = "dead letters",
+         .subject = {.group = id},
+         .summary = fmt::format("Group {} keeps no dead letters: nobody learns which records it gives up", id),
+         .evidence = {"It gives up what a member rejects, and what fails share.delivery.count.limit times"},
+         .cure = {fmt::format("moldau topic create dlq.{} --set {}=true", id, client::takes_dead_letters_config),
+                  fmt::format("moldau group alter {} --set {}=dlq.{}", id, client::dead_letter_topic_config, id)}});
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,28 @@
+// The detectors: pure functions from the facts of an examination to findings. Each pitfall has a source of its own.
+#pragma once
+
+#include <vector>
+
+#include "doctor/facts.h"
+#include "doctor/finding.h"
+
+namespace moldau::doctor {
+
+using Findings = std::vector<Finding>;
+
+[[nodiscard]] Findings find_unavailable_brokers(const Facts& facts);
+[[nodiscard]] Findings find_dead_letters(const Facts& facts);
+[[nodiscard]] Findings find_lag(const Facts& facts);
+[[nodiscard]] Findings find_poison_records(const Facts& facts);
+[[nodiscard]] Findings find_rebalance_storms(const Facts& facts);
+[[nodiscard]] Findings find_lost_acknowledgments(const Facts& facts);
+[[nodiscard]] Findings find_hot_partitions(const Facts& facts);
+[[nodiscard]] Findings find_mixed_partitioners(const Facts& facts);
+[[nodiscard]] Findings find_oversized_records(const Facts& facts);
+
+// What all of them find, worst first.
+[[nodiscard]] Findings diagnose(const Facts& facts);
+// Whether there are at most notices.
+[[nodiscard]] bool is_healthy(const Findings& findings);
+
+}  // namespace moldau::doctor

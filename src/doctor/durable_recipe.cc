@@ -1,0 +1,110 @@
+#include "doctor/durable_recipe.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace moldau::doctor {
+
+static constexpr const char* min_insync_replicas = "min.insync.replicas";
+static constexpr const char* unclean_election = "unclean.leader.election.enable";
+
+std::vector<std::string> settings_of_recipe() { return {min_insync_replicas, unclean_election}; }
+
+static Deviation wrong_setting(const std::string& topic, const std::string& setting, std::string value,
+                               std::string wanted) {
+  std::string remedy = fmt::format("moldau topic alter {} --set {}={}", topic, setting, wanted);
+  return {topic, setting, std::move(value), std::move(wanted), std::move(remedy)};
+}
+
+std::vector<Deviation> deviations(const std::vector<client::TopicMetadata>& topics,
+                                  const std::map<std::string, client::ConfigEntries>& configs) {
+  std::vector<Deviation> found;
+  for (const client::TopicMetadata& topic : topics) {
+    const auto settings = configs.find(topic.name);
+    if (settings == configs.end() || topic.partitions.empty()) continue;
+    const size_t factor = std::ranges::min(topic.partitions, {}, [](const auto& partition) {
+                            return partition.replicas.size();
+                          }).replicas.size();
+    if (factor < durable_replication_factor)
+      found.push_back({.topic = topic.name,
+                       .setting = "replication.factor",
+                       .value = std::to_string(factor),
+                       .wanted = std::to_string(durable_replication_factor),
+                       .remedy = fmt::format("moldau cluster reassign --topic {} --replication-factor {}", topic.name,
+                                             durable_replication_factor)});
+    if (const auto min_isr = client::number_in(settings->second, min_insync_replicas)) {
+      // With as many as there are replicas, producers stop when a single broker does.
+      const auto highest = static_cast<int64_t>(std::max(factor, durable_replication_factor)) - 1;
+      const int64_t wanted = std::clamp(*min_isr, durable_min_insync_replicas, highest);
+      if (wanted != *min_isr)
+        found.push_back(
+            wrong_setting(topic.name, min_insync_replicas, std::to_string(*min_isr), std::to_string(wanted)));
+    }
+    const auto unclean = settings->second.find(unclean_election);
+    if (unclean != settings->second.end() && unclean->second.value == "true")
+      found.push_back(wrong_setting(topic.name, unclean_election, "true", "false"));
+  }
+  return found;
+}
+
+std::vector<Deviation> deviations_of_new_topics(const client::CreatedTopic& defaults) {
+  std::vector<Deviation> found;
+  const auto wrong = [&](std::string setting, std::string value, std::string wanted, std::string remedy) {
+    found.push_back({"(new topics)", std::move(setting), std::move(value), std::move(wanted), std::move(remedy)});
+  };
+  if (defaults.replication_factor >= 0 && std::cmp_less(defaults.replication_factor, durable_replication_factor))
+    wrong("default.replication.factor", std::to_string(defaults.replication_factor),
+          std::to_string(durable_replication_factor),
+          fmt::format("Set default.replication.factor={} in server.properties of the controllers, and restart them",
+                      durable_replication_factor));
+  const auto by_default = [&](const std::string& setting, const std::string& value, const std::string& wanted) {
+    wrong(setting, value, wanted, fmt::format("moldau cluster config --set {}={}", setting, wanted));
+  };
+  for (const client::ConfigEntry& entry : defaults.configs) {
+    if (entry.name == min_insync_replicas && entry.value == "1")
+      by_default(entry.name, "1", std::to_string(durable_min_insync_replicas));
+    if (entry.name == unclean_election && entry.value == "true") by_default(entry.name, "true", "false");
+  }
+  return found;
+}
+
+struct InternalTopicSetting {
+  const char* topic;
+  const char* setting;
+  int64_t lowest;
+};
+static constexpr std::array internal_topic_settings{
+    InternalTopicSetting{"__consumer_offsets", "offsets.topic.replication.factor", durable_replication_factor},
+    InternalTopicSetting{"__transaction_state", "transaction.state.log.replication.factor", durable_replication_factor},
+    InternalTopicSetting{"__transaction_state", "transaction.state.log.min.isr", durable_min_insync_replicas},
+    InternalTopicSetting{"__share_group_state", "share.coordinator.state.topic.replication.factor",
+                         durable_replication_factor},
+    InternalTopicSetting{"__share_group_state", "share.coordinator.state.topic.min.isr", durable_min_insync_replicas}};
+
+std::vector<std::string> settings_of_internal_topics() {
+  std::vector<std::string> names;
+  for (const auto& one : internal_topic_settings) names.emplace_back(one.setting);
+  return names;
+}
+
+std::vector<Deviation> deviations_of_broker(int32_t broker_id, const client::ConfigEntries& settings,
+                                            const std::vector<client::TopicMetadata>& topics) {
+  std::vector<Deviation> found;
+  for (const auto& [topic, setting, lowest] : internal_topic_settings) {
+    const auto value = client::number_in(settings, setting);
+    if (!value || *value >= lowest || std::ranges::find(topics, topic, &client::TopicMetadata::name) != topics.end())
+      continue;
+    found.push_back({.topic = fmt::format("{} (not created yet)", topic),
+                     .setting = setting,
+                     .value = std::to_string(*value),
+                     .wanted = std::to_string(lowest),
+                     .remedy = fmt::format("Set {}={} in server.properties of broker {}, and restart it", setting,
+                                           lowest, broker_id)});
+  }
+  return found;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,97 @@
+// A partition that takes far more than its share of a topic's records, so that more consumers do not help.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "doctor/detectors.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+// Below this load nobody suffers, and what seems skewed may be a producer that fills one batch after the other.
+constexpr int64_t hot_records_per_s = 500;
+constexpr int64_t hot_bytes_per_s = 5'000'000;
+
+constexpr size_t named_keys = 5;
+
+// The share of a topic's records from which on its partition is hot: three times the fair one, within reason.
+double hot_share(size_t partitions) { return std::clamp(3.0 / static_cast<double>(partitions), 0.1, 0.8); }
+
+struct KeyLoad {
+  std::optional<Bytes> key;
+  int64_t records = 0;
+};
+
+std::vector<KeyLoad> keys_of(const std::vector<SampledRecord>& sample) {
+  std::map<std::optional<Bytes>, int64_t> counts;
+  for (const SampledRecord& record : sample) ++counts[record.key];
+  std::vector<KeyLoad> keys;
+  for (const auto& [key, records] : counts) keys.push_back({key, records});
+  std::ranges::sort(keys, std::greater<>{}, &KeyLoad::records);
+  return keys;
+}
+
+void add_culprits(Finding& finding, const std::vector<SampledRecord>& sample, size_t partitions) {
+  if (sample.empty()) return;
+  const auto total = static_cast<int64_t>(sample.size());
+  const std::vector<KeyLoad> keys = keys_of(sample);
+  if (!keys.front().key && keys.front().records * 2 > total) {
+    finding.evidence.push_back(
+        fmt::format("{} of its sampled records have no key", percentage(keys.front().records, total)));
+    finding.cure = {"The producer itself sends them all to this partition: have it spread records without key",
+                    "rsyslog's omkafka does so with partitions.auto=\"on\""};
+    return;
+  }
+  int64_t covered = 0;
+  std::vector<std::string> named;
+  for (const KeyLoad& one : keys) {
+    if (named.size() == named_keys || one.records * 20 < total) break;
+    covered += one.records;
+    named.push_back(fmt::format("{} {}", quoted(one.key), percentage(one.records, total)));
+  }
+  if (covered * 2 > total) {
+    finding.evidence.push_back(fmt::format("Keys of its sampled records: {}", list_of(named)));
+    // Random partitions fill evenly only if there are several parts for each.
+    finding.cure = {
+        fmt::format("Split these keys, for example by a suffix from 1 to {}, where their records need no order",
+                    4 * partitions),
+        "More partitions do not help: a key stays in one"};
+  } else {
+    finding.evidence.push_back(fmt::format("{} among {} sampled records, and none stands out",
+                                           counted(keys.size(), "key"), count_text(total)));
+    finding.cure = {"See how the producers choose the partition: the default partitioner spreads so many keys evenly"};
+  }
+}
+
+}  // namespace
+
+Findings find_hot_partitions(const Facts& facts) {
+  Findings findings;
+  for (const auto& [name, topic] : facts.topics) {
+    if (topic.partitions.size() < 2 || topic.metadata.is_internal) continue;
+    const auto hottest = std::ranges::max_element(topic.partitions, {}, &PartitionFacts::recent_records);
+    int64_t total = 0;
+    for (const PartitionFacts& partition : topic.partitions) total += partition.recent_records();
+    const int64_t records = hottest->recent_records();
+    const int64_t window_s = std::max<int64_t>(1, facts.window_ms / 1000);
+    if (records < hot_records_per_s * window_s && records * hottest->bytes_per_record(0) < hot_bytes_per_s * window_s)
+      continue;
+    if (static_cast<double>(records) < hot_share(topic.partitions.size()) * static_cast<double>(total)) continue;
+    const client::TopicPartition place{name, static_cast<int32_t>(hottest - topic.partitions.begin())};
+    Finding& finding = findings.emplace_back(
+        Finding{.severity = Severity::warning,
+                .pitfall = "hot partition",
+                .subject = {.topic = name, .partition = place.partition},
+                .summary = fmt::format("{} takes {} of the records of topic {}, which has {} partitions",
+                                       text_of(place), percentage(records, total), name, topic.partitions.size()),
+                .evidence = {fmt::format("{} of {} records in the last {}", count_text(records), count_text(total),
+                                         duration_text(facts.window_ms))}});
+    add_culprits(finding, hottest->sample, topic.partitions.size());
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,172 @@
+// Groups that read late, or so late that retention deletes what they have not read.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "doctor/detectors.h"
+#include "doctor/standstill.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr int64_t late_ms = 300'000;          // less is usual: some commit once a minute
+constexpr int64_t abandoned_ms = 86'400'000;  // a group without members that has read nothing for so long
+
+// When retention deletes the first record that a group has not read, and the setting that postpones it.
+struct Deletion {
+  int64_t in_ms = INT64_MAX;
+  std::string_view setting;
+  int64_t value = 0;
+};
+
+// A group's lag in one topic.
+struct TopicLag {
+  int64_t records = 0;
+  int64_t deleted = 0;     // before they were read
+  int64_t oldest_ms = -1;  // the timestamp of the oldest unread record
+  int32_t partition = -1;  // where it is
+  size_t partitions = 0;   // that lag
+  size_t standing = 0;     // of these: they wait for a poison record, which is a finding of its own
+  double read_per_s = 0;   // of these partitions
+  double written_per_s = 0;
+  Deletion deletion;             // the next one
+  bool was_read_lately = false;  // within the window
+};
+
+double committed_per_s(const ReadPosition& position) {
+  if (position.commits.size() < 2) return 0;
+  const Commit& first = position.commits.front();
+  const Commit& last = position.commits.back();
+  return last.time_ms <= first.time_ms ? 0
+                                       : static_cast<double>(last.offset - first.offset) * 1000 /
+                                             static_cast<double>(last.time_ms - first.time_ms);
+}
+
+// Whether the group has members, none of which reads the partition any more.
+bool is_given_up(const GroupFacts& group, const client::TopicPartition& partition) {
+  return group.description.state == "Stable" && !is_assigned(group, partition);
+}
+
+Deletion deletion_of(const Facts& facts, const TopicFacts& topic, const PartitionFacts& partition,
+                     const UnreadRecord& record) {
+  const auto policy = topic.settings.find("cleanup.policy");
+  if (policy == topic.settings.end() || !policy->second.value.value_or("").contains("delete")) return {};
+  Deletion first;
+  const int64_t retention_ms = client::number_in(topic.settings, "retention.ms").value_or(-1);
+  const int64_t age_ms = std::max<int64_t>(0, facts.now_ms - record.timestamp_ms);
+  if (retention_ms >= 0) first = {std::max<int64_t>(0, retention_ms - age_ms), "retention.ms", retention_ms};
+  // Deletion by size spares the segment with which the rest of the log would be smaller than the limit.
+  const int64_t retention_bytes = client::number_in(topic.settings, "retention.bytes").value_or(-1);
+  const int64_t segment_bytes = client::number_in(topic.settings, "segment.bytes").value_or(0);
+  const int64_t record_bytes = partition.bytes_per_record(0);
+  const int64_t recent_bytes = partition.recent_records() * record_bytes;
+  if (retention_bytes < 0 || recent_bytes == 0) return first;
+  const int64_t behind_bytes = (partition.end - record.offset) * record_bytes;
+  const double left = static_cast<double>(retention_bytes) + static_cast<double>(segment_bytes - behind_bytes);
+  const double windows = std::clamp(left / static_cast<double>(recent_bytes), 0.0, 1e6);
+  const auto in_ms = static_cast<int64_t>(windows * static_cast<double>(facts.window_ms));
+  return in_ms < first.in_ms ? Deletion{in_ms, "retention.bytes", retention_bytes} : first;
+}
+
+std::map<std::string, TopicLag> lags_of(const Facts& facts, const GroupFacts& group) {
+  std::map<std::string, TopicLag> lags;
+  for (const auto& [partition, position] : group.positions) {
+    const PartitionFacts* known = facts.find(partition);
+    if (known == nullptr || known->end < 0 || known->start < 0 || is_given_up(group, partition)) continue;
+    TopicLag& lag = lags[partition.topic];
+    lag.was_read_lately = lag.was_read_lately || !position.commits.empty();
+    lag.deleted += std::max<int64_t>(0, known->start - position.committed);
+    if (!position.next || position.left == 0) continue;
+    ++lag.partitions;
+    if (standstill_of(facts, group, partition, position)) ++lag.standing;
+    lag.records += position.left.value_or(-1) > 0 ? *position.left : known->end - position.next->offset;
+    lag.read_per_s += committed_per_s(position);
+    lag.written_per_s += static_cast<double>(known->recent_records()) * 1000 / static_cast<double>(facts.window_ms);
+    const Deletion deletion = deletion_of(facts, facts.topics.at(partition.topic), *known, *position.next);
+    if (deletion.in_ms < lag.deletion.in_ms) lag.deletion = deletion;
+    if (lag.oldest_ms >= 0 && lag.oldest_ms <= position.next->timestamp_ms) continue;
+    lag.oldest_ms = position.next->timestamp_ms;
+    lag.partition = partition.partition;
+  }
+  return lags;
+}
+
+// The time until everything is read, if the group goes on like this; null if it does not catch up.
+std::optional<int64_t> catches_up_in_ms(const TopicLag& lag) {
+  if (lag.read_per_s <= lag.written_per_s * 1.05) return std::nullopt;
+  return static_cast<int64_t>(static_cast<double>(lag.records) * 1000 / (lag.read_per_s - lag.written_per_s));
+}
+
+void add_findings(Findings& findings, const Facts& facts, const GroupFacts& group, const std::string& name,
+                  const TopicLag& lag) {
+  const std::string& id = group.description.id;
+  const bool has_members = !group.description.members.empty();
+  const int64_t age_ms = lag.oldest_ms < 0 ? 0 : facts.now_ms - lag.oldest_ms;
+  // Coordinators keep the offsets of a group without members for a week, also if nobody needs them any more.
+  const bool is_abandoned = !has_members && (age_ms > abandoned_ms || (lag.deleted > 0 && !lag.was_read_lately));
+  const Subject subject{.topic = name, .partition = lag.partition, .group = id};
+
+  if (lag.deleted > 0 && !is_abandoned)
+    findings.push_back({.severity = Severity::critical,
+                        .pitfall = "lag",
+                        .subject = subject,
+                        .summary = fmt::format("{} of topic {} were deleted before group {} read them",
+                                               counted(static_cast<size_t>(lag.deleted), "record"), name, id),
+                        .evidence = {"Its committed offset is below the log's start"},
+                        .cure = {fmt::format("Keep records longer: moldau topic alter {} --set retention.ms=...", name),
+                                 "auto.offset.reset decides where the group goes on: earliest, or latest"}});
+  if (lag.records == 0) return;
+
+  Finding finding{
+      .severity = is_abandoned ? Severity::notice : Severity::warning, .pitfall = "lag", .subject = subject};
+  finding.evidence.push_back(fmt::format("{} in {} wait; the oldest, in partition {}, since {}",
+                                         counted(static_cast<size_t>(lag.records), "record"),
+                                         counted(lag.partitions, "partition"), lag.partition, duration_text(age_ms)));
+  if (has_members && group.is_share_group())
+    finding.cure = {"Add members: any number of them can share a partition"};
+  else if (has_members)
+    finding.cure = {"Add members, up to the number of partitions, or make their work on a record faster"};
+  else
+    finding.cure = {"Start its members", fmt::format("If nobody needs it any more: moldau group delete {}", id)};
+  const auto catches_up_ms = has_members ? catches_up_in_ms(lag) : std::nullopt;
+  if (catches_up_ms)
+    finding.evidence.push_back(
+        fmt::format("It catches up in {} if it goes on like this", duration_text(*catches_up_ms)));
+
+  const int64_t left_ms = lag.deletion.in_ms;
+  if (left_ms < age_ms / 3 && catches_up_ms.value_or(INT64_MAX) > left_ms) {
+    if (!is_abandoned) finding.severity = Severity::critical;
+    finding.summary = fmt::format("Retention deletes records of topic {} that group {} has not read{}", name, id,
+                                  left_ms == 0 ? "" : fmt::format(", in {}", duration_text(left_ms)));
+    finding.cure.insert(finding.cure.begin(), fmt::format("Win time: moldau topic alter {} --set {}={}", name,
+                                                          lag.deletion.setting, lag.deletion.value * 2));
+  } else if (age_ms < late_ms || lag.standing == lag.partitions) {
+    return;
+  } else if (has_members) {
+    if (catches_up_ms) finding.severity = Severity::notice;
+    finding.summary = fmt::format("Group {} is {} behind in topic {}", id, duration_text(age_ms), name);
+  } else if (group.is_share_group()) {
+    finding.summary = fmt::format("Group {} has no members, and {} of topic {} are not done", id,
+                                  counted(static_cast<size_t>(lag.records), "record"), name);
+    finding.cure.back() += ". Dead letters that could not be written yet go with it";
+  } else {
+    finding.summary =
+        fmt::format("Group {} has no members, and has not read topic {} for {}", id, name, duration_text(age_ms));
+  }
+  findings.push_back(std::move(finding));
+}
+
+}  // namespace
+
+Findings find_lag(const Facts& facts) {
+  Findings findings;
+  for (const auto& [id, group] : facts.groups) {
+    if (id == client::resending_group) continue;  // its offsets only say which dead letters were sent back
+    for (const auto& [topic, lag] : lags_of(facts, group)) add_findings(findings, facts, group, topic, lag);
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,71 @@
+#include <algorithm>
+#include <string>
+
+#include "doctor/looks.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr int64_t letters_max = 1'000;  // of a partition
+
+// Where to read each partition that has letters of the window which were not sent back.
+std::map<TopicPartition, int64_t> places_of_letters(Facts& facts) {
+  const auto resending = facts.groups.find(std::string(client::resending_group));
+  std::map<TopicPartition, int64_t> starts;
+  for (const auto& [name, topic] : facts.topics) {
+    const auto setting = topic.settings.find(std::string(client::takes_dead_letters_config));
+    if (setting == topic.settings.end() || setting->second.value != "true") continue;
+    for (size_t index = 0; index < topic.partitions.size(); ++index) {
+      const TopicPartition place{name, static_cast<int32_t>(index)};
+      const PartitionFacts& partition = topic.partitions[index];
+      int64_t start = std::max(partition.recent_start, partition.end - letters_max);
+      if (resending != facts.groups.end())
+        if (const auto resent = resending->second.positions.find(place); resent != resending->second.positions.end())
+          start = std::max(start, resent->second.committed);
+      if (partition.recent_records() == 0 || start >= partition.end) continue;
+      starts[place] = start;
+      facts.has_more_dead_letters =
+          facts.has_more_dead_letters || (start > partition.recent_start && start == partition.end - letters_max);
+    }
+  }
+  return starts;
+}
+
+task<void> look_at_settings_of_share_groups(Examination& examination) {
+  std::vector<std::string> groups;
+  for (const auto& [id, group] : examination.facts.groups)
+    if (group.is_share_group()) groups.push_back(id);
+  if (groups.empty()) co_return;
+  const std::string creates = "errors.deadletterqueue.auto.create.topics.enable";
+  const auto of_broker = co_await client::configs_of_broker(examination.cluster, examination.facts.brokers.front().id,
+                                                            std::vector<std::string>{creates});
+  if (of_broker)
+    if (const auto setting = of_broker->find(creates); setting != of_broker->end())
+      examination.facts.creates_dead_letter_topics = setting->second.value == "true";
+  std::vector<std::string> refused;
+  auto configs = co_await client::configs_of_groups(examination.cluster, std::move(groups),
+                                                    {std::string(client::dead_letter_topic_config)}, &refused);
+  if (!configs) co_return examination.miss(configs.error().message, "the share groups' settings");
+  for (auto& [id, settings] : *configs) examination.facts.groups[id].settings = std::move(settings);
+  for (const std::string& id : refused)
+    examination.miss("no permission to read its settings (DESCRIBE_CONFIGS)", "group " + id);
+}
+
+}  // namespace
+
+task<void> look_at_dead_letters(Examination& examination) {
+  co_await look_at_settings_of_share_groups(examination);
+  const auto note = [&examination](const TopicPartition& place, client::FetchedRecord& record) {
+    auto letter = client::read_dead_letter(place, record);
+    if (!letter) return;  // somebody else writes to the topic
+    letter->record.headers.clear();
+    if (letter->record.value && letter->record.value->size() > shown_value_bytes)
+      letter->record.value->resize(shown_value_bytes);
+    examination.facts.dead_letters.push_back(std::move(*letter));
+  };
+  co_await read_records(examination, places_of_letters(examination.facts), examination.options.sample_max_bytes / 4,
+                        note);
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,145 @@
+#include <algorithm>
+#include <utility>
+
+#include "doctor/looks.h"
+#include "doctor/rebalances.h"
+#include "groups/group_records.h"
+#include "protocol/topic_name.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+// Share groups leave no commits in __consumer_offsets, so their speed is what they do between the two looks.
+void note_progress(ReadPosition& position, int64_t now_ms) {
+  if (position.commits.empty() || position.commits.back().offset != position.committed)
+    position.commits.push_back({now_ms, position.committed});
+}
+
+task<void> ask_for_groups(Examination& examination, int32_t broker) {
+  auto groups = co_await client::groups_coordinated_by(examination.cluster, broker);
+  if (!groups) co_return examination.note_failure(broker, groups.error());
+  for (client::CoordinatedGroup& group : *groups) {
+    const std::string& id = group.description.id;
+    if (group.error) examination.miss(std::string(protocol::error_name(group.error->code)), "group " + id);
+    GroupFacts& facts = examination.facts.groups[id];
+    facts.description = std::move(group.description);
+    std::map<TopicPartition, ReadPosition> before = std::exchange(facts.positions, {});
+    for (const client::CommittedOffset& offset : group.offsets) {
+      ReadPosition& position = facts.positions[offset.partition] = std::move(before[offset.partition]);
+      position.committed_before = std::exchange(position.committed, offset.offset);
+      position.left = offset.left;
+      if (facts.is_share_group()) note_progress(position, examination.cluster.environment().wall_clock_ms());
+    }
+  }
+}
+
+// Puts together what single records of __consumer_offsets tell.
+class GroupHistory {
+ public:
+  explicit GroupHistory(Facts& facts) : facts_(facts) {}
+
+  void add(const client::FetchedRecord& record) {
+    if (!record.key) return;
+    const auto parsed =
+        groups::parse_record(*record.key, record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
+    if (!parsed) return;  // of a later release
+    if (const auto* commit = std::get_if<groups::OffsetRecord>(&*parsed)) add(*commit);
+    if (const auto* classic = std::get_if<groups::ClassicGroupRecord>(&*parsed)) add(*classic, record.timestamp_ms);
+    if (const auto* consumer = std::get_if<groups::RecordOfConsumerGroup>(&*parsed))
+      add<protocol::ConsumerGroupMemberMetadataValue, protocol::ConsumerGroupMetadataValue>(*consumer,
+                                                                                            record.timestamp_ms);
+    if (const auto* streams = std::get_if<groups::RecordOfStreamsGroup>(&*parsed))
+      add<protocol::StreamsGroupMemberMetadataValue, protocol::StreamsGroupMetadataValue>(*streams,
+                                                                                          record.timestamp_ms);
+  }
+
+ private:
+  void add(const groups::OffsetRecord& record) {
+    const auto group = facts_.groups.find(record.key.group);
+    if (group == facts_.groups.end() || !record.offset) return;
+    const auto position = group->second.positions.find({record.key.topic, record.key.partition});
+    if (position != group->second.positions.end())
+      position->second.commits.push_back({record.offset->commit_timestamp_ms, record.offset->offset});
+  }
+
+  void add(const groups::ClassicGroupRecord& record, int64_t time_ms) {
+    const auto group = facts_.groups.find(record.group);
+    if (group == facts_.groups.end() || !record.value) return;
+    std::vector<GenerationMember> members;
+    for (const auto& member : record.value->members)
+      members.push_back(
+          {member.member_id, lasting_client_id(member.client_id), member.client_host, member.rebalance_timeout});
+    note_generation(group->second, {record.value->generation, time_ms, std::move(members)});
+  }
+
+  // Groups of KIP-848 and KIP-1071 have records for their members, and then one for the epoch that they bring.
+  template <class Member, class Epoch, class RecordOfGroup>
+  void add(const RecordOfGroup& record, int64_t time_ms) {
+    const auto group = facts_.groups.find(record.group);
+    if (group == facts_.groups.end()) return;
+    std::map<std::string, GenerationMember>& members = members_[record.group];
+    if (record.record.type == Member::record_type && !record.record.value) members.erase(record.record.part);
+    if (!record.record.value) return;
+    if (const auto* member = std::get_if<Member>(&*record.record.value))
+      members[record.record.part] = {record.record.part, lasting_client_id(member->client_id), member->client_host,
+                                     member->rebalance_timeout_ms};
+    if (const auto* epoch = std::get_if<Epoch>(&*record.record.value)) {
+      Generation generation{.number = epoch->epoch, .time_ms = time_ms};
+      for (const auto& [id, member] : members) generation.members.push_back(member);
+      note_generation(group->second, std::move(generation));
+    }
+  }
+
+  // Coordinators write some generations twice.
+  static void note_generation(GroupFacts& group, Generation generation) {
+    if (!group.generations.empty() && group.generations.back().number == generation.number)
+      group.generations.back() = std::move(generation);
+    else
+      group.generations.push_back(std::move(generation));
+  }
+
+  Facts& facts_;
+  std::map<std::string, std::map<std::string, GenerationMember>> members_;  // of newer groups, as far as seen
+};
+
+constexpr int64_t offsets_record_bytes = 200;  // a guess for when the partition's size is unknown
+
+}  // namespace
+
+task<void> look_at_groups(Examination& examination) {
+  runtime::Scope asking;
+  for (const auto& broker : examination.facts.brokers)
+    if (!broker.is_fenced && !examination.facts.silent_brokers.contains(broker.id))
+      asking.spawn(ask_for_groups(examination, broker.id));
+  co_await asking.join();
+}
+
+task<void> look_at_group_history(Examination& examination) {
+  Facts& facts = examination.facts;
+  if (facts.groups.empty()) co_return;
+  const std::string name(protocol::offsets_topic);
+  const auto topic = facts.topics.find(name);
+  if (topic != facts.topics.end()) {
+    std::map<TopicPartition, int64_t> starts;
+    const int64_t max_bytes = examination.options.sample_max_bytes / 2;
+    const auto partitions = static_cast<int64_t>(std::max<size_t>(topic->second.partitions.size(), 1));
+    const int64_t max_records = max_bytes / partitions / offsets_record_bytes;
+    for (size_t index = 0; index < topic->second.partitions.size(); ++index) {
+      const PartitionFacts& partition = topic->second.partitions[index];
+      if (partition.recent_records() > 0)
+        starts[{name, static_cast<int32_t>(index)}] = std::max(partition.recent_start, partition.end - max_records);
+    }
+    GroupHistory history(facts);
+    facts.has_history = true;
+    co_await read_records(examination, std::move(starts), max_bytes,
+                          [&history](const TopicPartition&, client::FetchedRecord& record) { history.add(record); });
+    const auto unreadable = facts.unseen.find(unreadable_topic);
+    if (unreadable == facts.unseen.end() || !unreadable->second.contains("topic " + name)) co_return;
+  }
+  facts.has_history = false;
+  examination.miss("no permission to read it (DESCRIBE, READ), so rebalances and standstills were not examined",
+                   "topic " + name);
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,136 @@
+#include <algorithm>
+#include <utility>
+
+#include "client/log_directories.h"
+#include "doctor/looks.h"
+#include "protocol/messages/list_offsets_request.h"
+#include "protocol/messages/list_offsets_response.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+using protocol::ErrorCode;
+using protocol::ListOffsetsRequest;
+using protocol::ListOffsetsResponse;
+
+constexpr size_t partitions_per_request = 2'000;
+constexpr size_t topics_per_request = 1'000;
+
+int64_t timestamp_of(const Examination& examination, OffsetKind kind) {
+  switch (kind) {
+    case OffsetKind::start:
+      return client::earliest_offset;
+    case OffsetKind::end:
+      return client::latest_offset;
+    case OffsetKind::first_in_window:
+      return examination.cluster.environment().wall_clock_ms() - examination.options.window_ms;
+  }
+  MOLDAU_UNREACHABLE("an offset of another kind");
+}
+
+void note_offset(PartitionFacts& partition, OffsetKind kind, int64_t offset) {
+  switch (kind) {
+    case OffsetKind::start:
+      partition.start = offset;
+      return;
+    case OffsetKind::end:
+      partition.end = offset;
+      return;
+    case OffsetKind::first_in_window:
+      partition.recent_start = offset >= 0 ? offset : partition.end;
+  }
+}
+
+// In several requests, so that a broker does not keep its other clients waiting.
+task<void> ask_for_offsets(Examination& examination, int32_t leader, std::vector<ListOffsetsRequest> requests,
+                           OffsetKind kind) {
+  const auto broker = co_await examination.cluster.broker(leader);
+  if (!broker) co_return examination.note_failure(leader, broker.error());
+  for (ListOffsetsRequest& request : requests) {
+    const auto reply = co_await (*broker)->call<ListOffsetsResponse>(std::move(request));
+    if (!reply) co_return examination.note_failure(leader, reply.error());
+    for (const auto& answer : reply->message.topics) {
+      TopicFacts& topic = examination.facts.topics[answer.name];
+      for (const auto& partition : answer.partitions) {
+        const auto index = static_cast<size_t>(partition.partition_index);
+        if (partition.error_code == ErrorCode::none && index < topic.partitions.size())
+          note_offset(topic.partitions[index], kind, partition.offset);
+        else if (partition.error_code == ErrorCode::topic_authorization_failed)
+          examination.miss("no permission to read its offsets (DESCRIBE)", "topic " + answer.name);
+      }
+    }
+  }
+}
+
+task<void> ask_for_sizes(Examination& examination, int32_t broker) {
+  const auto directories = co_await client::log_directories_of(examination.cluster, broker);
+  if (!directories) co_return examination.note_failure(broker, directories.error());
+  for (const auto& directory : *directories)
+    for (const auto& replica : directory.replicas) {
+      const auto topic = examination.facts.topics.find(replica.topic);
+      const auto index = static_cast<size_t>(replica.partition);
+      if (topic == examination.facts.topics.end() || index >= topic->second.partitions.size()) continue;
+      if (topic->second.metadata.partitions[index].leader_id == broker && !replica.is_future)
+        topic->second.partitions[index].bytes = replica.size_bytes;
+    }
+}
+
+}  // namespace
+
+task<void> look_at_offsets(Examination& examination, OffsetKind kind) {
+  const int64_t timestamp = timestamp_of(examination, kind);
+  std::map<int32_t, std::vector<ListOffsetsRequest>> requests;
+  std::map<int32_t, size_t> asked;  // partitions
+  for (auto& [name, topic] : examination.facts.topics) {
+    for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
+      const int32_t leader = topic.metadata.partitions[index].leader_id;
+      if (leader < 0 || examination.facts.silent_brokers.contains(leader)) continue;
+      PartitionFacts& partition = topic.partitions[index];
+      if (kind == OffsetKind::first_in_window && partition.start == partition.end) {
+        partition.recent_start = partition.end;
+        continue;
+      }
+      if (asked[leader]++ % partitions_per_request == 0)
+        requests[leader].push_back({.replica_id = -1, .timeout_ms = 5'000});
+      ListOffsetsRequest& request = requests[leader].back();
+      if (request.topics.empty() || request.topics.back().name != name) request.topics.emplace_back().name = name;
+      auto& wanted = request.topics.back().partitions.emplace_back();
+      wanted.partition_index = static_cast<int32_t>(index);
+      wanted.timestamp = timestamp;
+    }
+  }
+  runtime::Scope asking;
+  for (auto& [leader, of_leader] : requests)
+    asking.spawn(ask_for_offsets(examination, leader, std::move(of_leader), kind));
+  co_await asking.join();
+}
+
+task<void> look_at_settings(Examination& examination) {
+  std::vector<std::string> refused;
+  auto next = examination.facts.topics.begin();
+  while (next != examination.facts.topics.end()) {
+    std::vector<std::string> names;
+    for (; next != examination.facts.topics.end() && names.size() < topics_per_request; ++next)
+      names.push_back(next->first);
+    auto configs = co_await client::configs_of_topics(
+        examination.cluster, std::move(names),
+        {"min.insync.replicas", "unclean.leader.election.enable", "cleanup.policy", "retention.ms", "retention.bytes",
+         "segment.bytes", std::string(client::takes_dead_letters_config)},
+        &refused);
+    if (!configs) co_return examination.miss(configs.error().message, "the topics' settings");
+    for (auto& [name, settings] : *configs) examination.facts.topics[name].settings = std::move(settings);
+  }
+  for (const std::string& name : refused)
+    examination.miss("no permission to read its settings (DESCRIBE_CONFIGS)", "topic " + name);
+}
+
+task<void> look_at_sizes(Examination& examination) {
+  runtime::Scope asking;
+  for (const auto& broker : examination.facts.brokers)
+    if (!broker.is_fenced && !examination.facts.silent_brokers.contains(broker.id))
+      asking.spawn(ask_for_sizes(examination, broker.id));
+  co_await asking.join();
+}
+
+}  // namespace moldau::doctor

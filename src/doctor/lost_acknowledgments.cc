@@ -1,0 +1,130 @@
+// Topics whose acknowledged records a single failure may take.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "doctor/detectors.h"
+#include "doctor/durable_recipe.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr std::string_view lost_acknowledgments = "lost acknowledgments";
+
+// Why a deviation from the durable recipe loses records, or empty if it does not.
+std::string_view loss_by(const Deviation& deviation, size_t brokers) {
+  if (deviation.setting == "unclean.leader.election.enable")
+    return "a replica that lacks acknowledged records may become leader; then they are gone";
+  if (brokers < 2) return {};  // whoever runs a single broker has decided this
+  if (deviation.setting == "replication.factor" && deviation.value == "1")
+    return "whatever the only replica's disk loses is gone";
+  if (deviation.setting == "min.insync.replicas" && deviation.value == "1")
+    return "while followers lag, even acks=all means that only the leader has a record";
+  return {};
+}
+
+Findings unsafe_settings(const Facts& facts) {
+  std::vector<client::TopicMetadata> topics;
+  std::map<std::string, client::ConfigEntries> settings;
+  for (const auto& [name, topic] : facts.topics) {
+    topics.push_back(topic.metadata);
+    if (!topic.settings.empty()) settings[name] = topic.settings;
+  }
+  std::map<std::string, std::vector<Deviation>> by_setting;
+  for (Deviation& deviation : deviations(topics, settings))
+    if (!loss_by(deviation, facts.brokers.size()).empty())
+      by_setting[deviation.setting].push_back(std::move(deviation));
+  Findings findings;
+  for (const auto& [setting, found] : by_setting) {
+    std::vector<std::string> names;
+    for (const Deviation& one : found) names.push_back(one.topic);
+    Finding& finding = findings.emplace_back(
+        Finding{.severity = Severity::warning,
+                .pitfall = lost_acknowledgments,
+                .summary = fmt::format("{} with {}={}: {}", counted(found.size(), "topic"), setting,
+                                       found.front().value, loss_by(found.front(), facts.brokers.size())),
+                .evidence = {list_of(names)},
+                .cure = {found.front().remedy}});
+    if (found.size() == 1) finding.subject.topic = found.front().topic;
+    if (found.size() > 1) finding.cure.emplace_back("moldau cluster check lists the command for each topic");
+  }
+  return findings;
+}
+
+constexpr std::string_view safe_producer = "Set acks=all and enable.idempotence=true in its producers";
+
+std::string_view loss_by_acks(int16_t acks) {
+  return acks == 0 ? "acks=0: the client does not learn that a record was refused or lost"
+                   : "acks=1: if the leader fails, confirmed records that no follower has are lost";
+}
+
+// Exact, but only brokers of Moldau have seen the acks.
+std::optional<Finding> seen_unsafe_producers(const Facts& facts, const std::string& name, const TopicFacts& topic,
+                                             bool is_replicated) {
+  std::map<int16_t, std::set<std::string>> clients;  // by acks
+  for (const NotableWriter& writer : topic.notable_writers)
+    if (writer.last_unsafe_timestamp >= facts.now_ms - facts.window_ms && (is_replicated || writer.acks == 0))
+      clients[writer.acks].insert(writer.client_id);
+  if (clients.empty()) return std::nullopt;
+  // Who wants two replicas in sync wants confirmed records to survive a failure.
+  const bool is_intended = client::number_in(topic.settings, "min.insync.replicas").value_or(1) < 2;
+  Finding finding{
+      .severity = is_intended ? Severity::notice : Severity::warning,
+      .pitfall = lost_acknowledgments,
+      .subject = {.topic = name},
+      .summary = fmt::format("Topic {} is written with {}", name,
+                             clients.size() > 1 ? "acks=0 and acks=1" : fmt::format("acks={}", clients.begin()->first)),
+      .cure = {std::string(safe_producer)}};
+  for (const auto& [acks, names] : clients)
+    finding.evidence.push_back(
+        fmt::format("{}; client ids: {}", loss_by_acks(acks), list_of({names.begin(), names.end()})));
+  return finding;
+}
+
+// Producers with idempotence always use acks=all. Others may, as librdkafka's do by default.
+std::optional<Finding> suspected_unsafe_producers(const std::string& name, const TopicFacts& topic) {
+  int64_t sampled = 0;
+  int64_t plain = 0;
+  for (const PartitionFacts& partition : topic.partitions) {
+    sampled += static_cast<int64_t>(partition.sample.size());
+    plain += std::ranges::count(partition.sample, false, &SampledRecord::is_idempotent);
+  }
+  if (plain == 0) return std::nullopt;
+  return Finding{
+      .severity = Severity::notice,
+      .pitfall = lost_acknowledgments,
+      .subject = {.topic = name},
+      .summary = fmt::format("Topic {} is written without idempotence, perhaps with acks=1 or 0", name),
+      .evidence = {fmt::format("{} of its sampled records have no producer id; the log does not tell their acks",
+                               percentage(plain, sampled))},
+      .cure = {std::string(safe_producer)}};
+}
+
+Findings unsafe_producers(const Facts& facts) {
+  Findings findings;
+  for (const auto& [name, topic] : facts.topics) {
+    const bool is_replicated = std::ranges::any_of(topic.metadata.partitions,
+                                                   [](const auto& partition) { return partition.replicas.size() > 1; });
+    std::optional<Finding> finding = seen_unsafe_producers(facts, name, topic, is_replicated);
+    // With one replica, acks=1 means all.
+    if (!finding && is_replicated && !topic.are_writers_known) finding = suspected_unsafe_producers(name, topic);
+    if (finding) findings.push_back(std::move(*finding));
+  }
+  return findings;
+}
+
+}  // namespace
+
+Findings find_lost_acknowledgments(const Facts& facts) {
+  Findings findings = unsafe_settings(facts);
+  std::ranges::move(unsafe_producers(facts), std::back_inserter(findings));
+  return findings;
+}
+
+}  // namespace moldau::doctor

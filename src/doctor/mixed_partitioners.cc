@@ -1,0 +1,136 @@
+// Keys that live in several partitions, because clients with different hashes write them: their records have no order.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <set>
+
+#include "doctor/detectors.h"
+#include "doctor/partitioners.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr size_t split_keys_min = 3;    // fewer may be somebody's experiment
+constexpr size_t key_places_max = 500;  // enough to tell hashes apart
+constexpr size_t examples_max = 3;
+
+// A key that was found in a partition.
+struct KeyPlace {
+  const Bytes* key = nullptr;
+  int32_t partition = 0;
+};
+
+// A client's hash, with the number of partitions that the topic has or had.
+struct Explanation {
+  const Partitioner* partitioner = nullptr;
+  int32_t partition_count = 0;
+
+  [[nodiscard]] bool fits(const KeyPlace& place) const {
+    return partitioner->partition_of(*place.key, partition_count) == place.partition;
+  }
+};
+
+Explanation best_explanation(const std::vector<KeyPlace>& places, int32_t partition_count) {
+  Explanation best;
+  int64_t most = -1;
+  const auto consider = [&](const Explanation& one) {
+    const auto fitting = std::ranges::count_if(places, [&one](const KeyPlace& place) { return one.fits(place); });
+    if (fitting > most) {
+      most = fitting;
+      best = one;
+    }
+  };
+  for (const Partitioner& one : partitioners) consider({&one, partition_count});
+  // Records from before partitions were added lie where the hash of that time put them.
+  for (int32_t earlier = partition_count - 1; earlier > 0; --earlier)
+    for (const Partitioner& one : partitioners) consider({&one, earlier});
+  return best;
+}
+
+// The hashes that together put the keys where they are; empty if there are none. `places` has several for each key, so
+// a single hash never explains all of them. The last one must explain nearly all that the others leave: by chance, any
+// hash explains some.
+std::vector<Explanation> explain(std::vector<KeyPlace> places, int32_t partition_count) {
+  std::vector<Explanation> explanations;
+  while (explanations.size() < partitioners.size()) {
+    const size_t open = places.size();
+    const Explanation best = explanations.emplace_back(best_explanation(places, partition_count));
+    const size_t explained = std::erase_if(places, [&best](const KeyPlace& place) { return best.fits(place); });
+    if (explained * 10 < open * 9) continue;
+    const double tried = static_cast<double>(partitioners.size()) * partition_count;
+    const double chance = tried * std::pow(partition_count, -static_cast<double>(explained));
+    if (chance > 0.01) break;
+    return explanations;
+  }
+  return {};
+}
+
+using KeyPlaces = std::map<Bytes, std::set<int32_t>>;
+
+std::string example_of(const Bytes& key, const std::set<int32_t>& partitions) {
+  std::vector<std::string> numbers;
+  for (const int32_t partition : partitions) numbers.push_back(std::to_string(partition));
+  return fmt::format("{} in partitions {}", quoted(key), list_of(numbers));
+}
+
+// Whether the keys that were seen several times are mostly in several partitions, as if the producer ignored them.
+bool ignores_keys(const KeyPlaces& split, size_t repeated_keys) { return split.size() * 2 > repeated_keys; }
+
+}  // namespace
+
+Findings find_mixed_partitioners(const Facts& facts) {
+  Findings findings;
+  for (const auto& [name, topic] : facts.topics) {
+    const auto partition_count = static_cast<int32_t>(topic.partitions.size());
+    std::map<Bytes, int64_t> seen;
+    KeyPlaces split;
+    for (int32_t index = 0; index < partition_count; ++index)
+      for (const SampledRecord& record : topic.partitions[static_cast<size_t>(index)].sample)
+        if (record.key && !record.key->empty()) {  // librdkafka spreads empty keys
+          ++seen[*record.key];
+          split[*record.key].insert(index);
+        }
+    std::erase_if(split, [](const auto& one) { return one.second.size() < 2; });
+    if (split.size() < split_keys_min) continue;
+    std::vector<KeyPlace> places;
+    std::vector<std::string> examples;
+    for (const auto& [key, partitions] : split) {
+      if (examples.size() < examples_max) examples.push_back(example_of(key, partitions));
+      for (const int32_t partition : partitions)
+        if (places.size() < key_places_max) places.push_back({&key, partition});
+    }
+    const std::vector<Explanation> explanations = explain(std::move(places), partition_count);
+    std::set<std::string_view> clients;
+    for (const Explanation& one : explanations) clients.insert(one.partitioner->clients);
+    if (clients.size() == 1) continue;  // partitions were added
+    const auto repeated =
+        static_cast<size_t>(std::ranges::count_if(seen, [](const auto& one) { return one.second > 1; }));
+    if (clients.empty() && !ignores_keys(split, repeated)) continue;
+    Finding& finding = findings.emplace_back(
+        Finding{.severity = clients.empty() ? Severity::notice : Severity::warning,
+                .pitfall = "mixed partitioners",
+                .subject = {.topic = name},
+                .summary = fmt::format("{} of topic {} are in several partitions, so their records have no order",
+                                       counted(split.size(), "key"), name),
+                .evidence = {list_of(examples)}});
+    if (clients.empty()) {
+      finding.evidence.emplace_back(
+          "No client's hash puts them there: their producer ignores keys, as kafka-go does by "
+          "default, or chooses partitions itself");
+      finding.cure = {
+          "If the order matters, have the producer hash the key (kafka-go: Balancer: kafka.Murmur2Balancer{})"};
+      continue;
+    }
+    for (const std::string_view client : clients)
+      finding.evidence.push_back(fmt::format("Some were written by {}", client));
+    finding.cure = {"Let all producers use Java's hash: in librdkafka, partitioner=murmur2_random",
+                    "Records already written stay where they are"};
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,73 @@
+// Records larger than Kafka's default settings allow: somebody has raised the limits for them.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "doctor/detectors.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+static constexpr int64_t oversized_bytes = 1'000'000;  // max.request.size and max.message.bytes are a little above
+static constexpr int64_t default_max_poll_records = 500;
+
+// The size of the largest batch, by client id.
+static std::map<std::string, int32_t> writers_of_large_batches(const Facts& facts, const TopicFacts& topic) {
+  std::map<std::string, int32_t> largest;
+  for (const NotableWriter& writer : topic.notable_writers)
+    if (writer.last_oversized_timestamp >= facts.now_ms - facts.window_ms)
+      largest[writer.client_id] = std::max(largest[writer.client_id], writer.largest_batch_bytes);
+  return largest;
+}
+
+Findings find_oversized_records(const Facts& facts) {
+  Findings findings;
+  for (const auto& [name, topic] : facts.topics) {
+    int64_t records = 0;
+    int64_t bytes = 0;
+    int64_t large_records = 0;
+    int64_t large_bytes = 0;
+    const SampledRecord* largest = nullptr;
+    client::TopicPartition place{name, -1};
+    std::vector<std::string> keys;
+    for (size_t index = 0; index < topic.partitions.size(); ++index)
+      for (const SampledRecord& record : topic.partitions[index].sample) {
+        ++records;
+        bytes += record.size_bytes;
+        if (record.size_bytes < oversized_bytes) continue;
+        ++large_records;
+        large_bytes += record.size_bytes;
+        if (const std::string key = quoted(record.key); std::ranges::find(keys, key) == keys.end()) keys.push_back(key);
+        if (largest != nullptr && largest->size_bytes >= record.size_bytes) continue;
+        largest = &record;
+        place.partition = static_cast<int32_t>(index);
+      }
+    if (largest == nullptr) continue;
+    Finding& finding = findings.emplace_back(Finding{
+        .severity = Severity::warning,
+        .pitfall = "oversized records",
+        .subject = {.topic = name, .partition = place.partition},
+        .summary = fmt::format("Topic {} has records of up to {}", name,
+                               size_text(static_cast<uint64_t>(largest->size_bytes))),
+        .evidence = {fmt::format("{} of {} sampled records are larger than 1 MB; they make {} of the bytes",
+                                 count_text(large_records), count_text(records), percentage(large_bytes, bytes)),
+                     fmt::format("The largest: {} at offset {}; keys of the large ones: {}", text_of(place),
+                                 largest->offset, list_of(keys)),
+                     fmt::format(
+                         "A consumer that polls {} of them at once needs {} of memory", default_max_poll_records,
+                         size_text(static_cast<uint64_t>(large_bytes / large_records * default_max_poll_records)))},
+        .cure = {"Put the content into an object store, and its address into the record"}});
+    std::vector<std::string> writers;
+    for (const auto& [client, batch_bytes] : writers_of_large_batches(facts, topic))
+      writers.push_back(fmt::format("{} (up to {})", client, size_text(static_cast<uint64_t>(batch_bytes))));
+    if (writers.empty())
+      finding.cure.push_back(fmt::format("See who writes them: moldau consume {}:{} -o {} -n 1 -f json", name,
+                                         place.partition, largest->offset));
+    else
+      finding.evidence.push_back(fmt::format("Client ids that write batches of this size: {}", list_of(writers)));
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,105 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "doctor/facts_for_test.h"
+#include "doctor/rebalances.h"
+
+namespace moldau::doctor {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+using enum RebalanceCause;
+
+constexpr int64_t interval_ms = 30'000;
+
+struct RebalanceTest : ::testing::Test {
+  RebalanceTest() { group.description.id = "billing"; }
+
+  // The next generation, some time later, has these members: their id, of which the first letter names the client.
+  void rebalance(const std::vector<std::string>& ids, int64_t after_ms = 5'000) {
+    now_ms += after_ms;
+    Generation generation{.number = static_cast<int32_t>(group.generations.size()), .time_ms = now_ms};
+    for (const std::string& id : ids) generation.members.push_back({id, id.substr(0, 1), "/10.0.0.1", interval_ms});
+    group.generations.push_back(std::move(generation));
+  }
+  [[nodiscard]] std::vector<RebalanceCause> causes() const {
+    std::vector<RebalanceCause> all;
+    for (const Rebalance& one : rebalances_of(group)) all.push_back(one.cause);
+    return all;
+  }
+
+  FactsForTest facts;
+  GroupFacts& group = facts.groups["billing"];
+  int64_t now_ms = test_now_ms - 5 * minute_ms;
+};
+
+TEST(ClientId, keeps_what_lasts_when_kafka_streams_restarts) {
+  EXPECT_EQ(lasting_client_id("bills-3f2504e0-4f89-41d3-9a0c-0305e82c3301-StreamThread-1-consumer"),
+            "bills-*-StreamThread-1-consumer");
+  EXPECT_EQ(lasting_client_id("billing-1"), "billing-1");
+}
+
+TEST_F(RebalanceTest, tells_members_who_join_leave_and_come_back) {
+  rebalance({"a1"});
+  rebalance({"a1", "b1"});
+  rebalance({"a1"});
+  rebalance({"a1", "c1"});
+  rebalance({"a1", "c2"});  // replaced at once
+  rebalance({"a1", "c2"});
+  EXPECT_THAT(causes(), ElementsAre(joined, left, joined, came_back, unchanged));
+  rebalance({"a1", "c2", "b2"});
+  EXPECT_THAT(causes(), ElementsAre(joined, came_back, joined, came_back, unchanged, came_back));
+}
+
+TEST_F(RebalanceTest, recognizes_members_that_poll_too_late) {
+  rebalance({"a1", "b1"});
+  rebalance({"a1"}, interval_ms + 100);
+  rebalance({"a1", "b2"});
+  EXPECT_THAT(causes(), ElementsAre(poll_timeout, poll_timeout));
+}
+
+TEST_F(RebalanceTest, names_a_storm_and_the_setting_that_calms_it) {
+  for (int i = 0; i < 4; ++i) {
+    rebalance({"a1", "b" + std::to_string(i)});
+    rebalance({"a1"}, interval_ms + 100);
+  }
+  facts.now_ms = now_ms;
+  const Findings found = find_rebalance_storms(facts);
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_THAT(found[0].summary, HasSubstr("rebalanced 7 times"));
+  EXPECT_THAT(found[0].evidence[0],
+              HasSubstr("7 times: a member took longer than max.poll.interval.ms between two polls: b at /10.0.0.1"));
+  EXPECT_THAT(found[0].cure[0], HasSubstr("max.poll.interval.ms (now 30.0 s)"));
+  facts.now_ms = now_ms + 8 * minute_ms;
+  EXPECT_THAT(find_rebalance_storms(facts), IsEmpty()) << "it is over";
+}
+
+TEST_F(RebalanceTest, accepts_a_rolling_restart) {
+  std::vector<std::string> members{"w1", "w2", "w3", "w4", "w5", "w6", "w7", "w8"};
+  rebalance(members);
+  for (std::string& member : members) {
+    std::vector<std::string> others = members;
+    std::erase(others, member);
+    rebalance(others);
+    member += "-new";
+    rebalance(members);
+  }
+  facts.now_ms = now_ms;
+  EXPECT_THAT(find_rebalance_storms(facts), IsEmpty());
+}
+
+TEST_F(RebalanceTest, accepts_a_group_that_starts) {
+  std::vector<std::string> members;
+  for (const char* member : {"a1", "b1", "c1", "d1", "e1", "f1", "g1", "h1", "i1"}) {
+    members.emplace_back(member);
+    rebalance(members);
+  }
+  facts.now_ms = now_ms;
+  EXPECT_THAT(find_rebalance_storms(facts), IsEmpty());
+}
+
+}  // namespace
+}  // namespace moldau::doctor

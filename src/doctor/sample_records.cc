@@ -1,0 +1,78 @@
+#include <algorithm>
+#include <utility>
+
+#include "doctor/looks.h"
+#include "protocol/topic_name.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr size_t partitions_max = 200;
+constexpr int64_t records_max = 2'000;         // of a partition
+constexpr int64_t usual_record_bytes = 1'000;  // a guess for when a partition's size is unknown
+
+struct Candidate {
+  const std::string* topic = nullptr;
+  int64_t recent_bytes = 0;
+};
+
+struct Wanted {
+  TopicPartition partition;
+  int64_t end = 0;
+  int64_t records = 0;
+  int64_t record_bytes = 0;
+};
+
+// Where to start reading each partition. Those that need less than their share leave the rest to the others.
+std::map<TopicPartition, int64_t> divide(std::vector<Wanted> wanted, int64_t bytes) {
+  std::ranges::sort(wanted, {}, [](const Wanted& one) { return one.records * one.record_bytes; });
+  std::map<TopicPartition, int64_t> starts;
+  for (const Wanted& one : wanted) {
+    const int64_t share = bytes / static_cast<int64_t>(wanted.size() - starts.size());
+    const int64_t records = std::clamp<int64_t>(share / one.record_bytes, 1, one.records);
+    starts[one.partition] = one.end - records;
+    bytes = std::max<int64_t>(0, bytes - records * one.record_bytes);
+  }
+  return starts;
+}
+
+}  // namespace
+
+task<void> sample_records(Examination& examination) {
+  Facts& facts = examination.facts;
+  std::vector<Candidate> candidates;
+  for (const auto& [name, topic] : facts.topics) {
+    if (protocol::is_internal_topic(name)) continue;
+    Candidate candidate{.topic = &name};
+    for (const PartitionFacts& partition : topic.partitions)
+      candidate.recent_bytes += partition.recent_records() * partition.bytes_per_record(usual_record_bytes);
+    if (candidate.recent_bytes > 0) candidates.push_back(candidate);
+  }
+  std::ranges::sort(candidates, std::greater<>{}, &Candidate::recent_bytes);
+  std::vector<Wanted> wanted;
+  for (const Candidate& candidate : candidates) {
+    const TopicFacts& topic = facts.topics[*candidate.topic];
+    if (!wanted.empty() && wanted.size() + topic.partitions.size() > partitions_max) continue;
+    for (size_t index = 0; index < topic.partitions.size(); ++index)
+      if (const int64_t recent = topic.partitions[index].recent_records(); recent > 0)
+        wanted.push_back({.partition = {*candidate.topic, static_cast<int32_t>(index)},
+                          .end = topic.partitions[index].end,
+                          .records = std::min(recent, records_max),
+                          .record_bytes = topic.partitions[index].bytes_per_record(usual_record_bytes)});
+  }
+  std::map<TopicPartition, int64_t> starts = divide(std::move(wanted), examination.options.sample_max_bytes);
+  facts.sampled_bytes = co_await read_records(
+      examination, std::move(starts), examination.options.sample_max_bytes,
+      [&facts](const TopicPartition& partition, client::FetchedRecord& record) {
+        ++facts.sampled_records;
+        facts.topics[partition.topic].partitions[static_cast<size_t>(partition.partition)].sample.push_back(
+            {.offset = record.offset,
+             .timestamp_ms = record.timestamp_ms,
+             .key = std::move(record.key),
+             .size_bytes = size_of(record),
+             .is_idempotent = record.has_producer_id});
+      });
+}
+
+}  // namespace moldau::doctor

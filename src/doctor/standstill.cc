@@ -1,0 +1,79 @@
+#include "doctor/standstill.h"
+
+#include <algorithm>
+
+#include "doctor/rebalances.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr size_t crash_loop_comebacks = 3;
+constexpr int64_t crash_loop_ms = 20'000;  // a group that rebalances all the time also stands, but not for long
+// A member that stays longer has polled meanwhile: it works on something long, or tries the same record again and
+// again.
+constexpr int64_t usual_max_poll_interval_ms = 300'000;
+
+// The time of the first of the latest commits, which all repeat the offset; the start of the window if there are none.
+int64_t committed_since(const Facts& facts, const ReadPosition& position) {
+  if (position.commits.empty()) return facts.now_ms - facts.window_ms;
+  int64_t since_ms = facts.now_ms;
+  for (size_t i = position.commits.size(); i-- > 0 && position.commits[i].offset == position.committed;)
+    since_ms = position.commits[i].time_ms;
+  return since_ms;
+}
+
+// How often the same client on the same host has become a new member.
+size_t comebacks_since(const GroupFacts& group, int64_t since_ms) {
+  size_t comebacks = 0;
+  for (const auto& [client, turnover] : turnover_since(group, since_ms))
+    comebacks += turnover.members.size() - turnover.most;
+  return comebacks;
+}
+
+// The max.poll.interval.ms that made members leave, if that was the cause of most rebalances; otherwise 0.
+int64_t exceeded_poll_interval_since(const GroupFacts& group, int64_t since_ms) {
+  size_t timeouts = 0;
+  size_t others = 0;
+  int64_t interval_ms = 0;
+  for (const Rebalance& one : rebalances_of(group)) {
+    if (one.time_ms < since_ms) continue;
+    if (one.cause != RebalanceCause::poll_timeout) {
+      ++others;
+      continue;
+    }
+    ++timeouts;
+    interval_ms = one.member.max_poll_interval_ms;
+  }
+  return timeouts > others ? interval_ms : 0;
+}
+
+}  // namespace
+
+bool is_assigned(const GroupFacts& group, const client::TopicPartition& partition) {
+  return std::ranges::any_of(group.description.members, [&partition](const client::GroupMember& member) {
+    return std::ranges::find(member.assignment, partition) != member.assignment.end();
+  });
+}
+
+std::optional<Standstill> standstill_of(const Facts& facts, const GroupFacts& group,
+                                        const client::TopicPartition& partition, const ReadPosition& position) {
+  if (group.is_share_group()) return std::nullopt;  // it gives up a bad record, and others go on meanwhile
+  if (!facts.has_history || !position.next || position.committed != position.committed_before) return std::nullopt;
+
+  const int64_t since_ms = std::max(committed_since(facts, position), position.next->timestamp_ms);
+  const Standstill found{.since_ms = since_ms,
+                         .comebacks = comebacks_since(group, since_ms),
+                         .exceeded_poll_interval_ms = exceeded_poll_interval_since(group, since_ms)};
+  if (found.comebacks >= crash_loop_comebacks && facts.now_ms - since_ms > crash_loop_ms)
+    return found;  // even if no member is there just now
+
+  int64_t max_poll_interval_ms = usual_max_poll_interval_ms;
+  if (!group.generations.empty())
+    for (const GenerationMember& member : group.generations.back().members)
+      max_poll_interval_ms = std::max(max_poll_interval_ms, member.max_poll_interval_ms);
+  const bool is_long = facts.now_ms - since_ms > max_poll_interval_ms;
+  return is_long && is_assigned(group, partition) ? std::optional(found) : std::nullopt;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,77 @@
+// Brokers that are down or do not answer, and partitions that refuse clients because of it.
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "doctor/detectors.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr std::string_view unavailable_brokers = "unavailable brokers";
+
+void add_partitions(Findings& findings, std::string_view problem, std::string_view consequence,
+                    const std::vector<std::string>& partitions) {
+  if (partitions.empty()) return;
+  findings.push_back(
+      {.severity = Severity::critical,
+       .pitfall = unavailable_brokers,
+       .summary = fmt::format("{} {}: {}", counted(partitions.size(), "partition"), problem, consequence),
+       .evidence = {list_of(partitions)},
+       .cure = {"Start the brokers that are missing: moldau cluster status names them"}});
+}
+
+void add_broker(Findings& findings, const Facts& facts, const client::BrokerDescription& broker) {
+  const bool is_silent = facts.silent_brokers.contains(broker.id);
+  if (!is_silent && !broker.is_fenced) return;
+  size_t replicas = 0;
+  for (const auto& [name, topic] : facts.topics)
+    replicas += static_cast<size_t>(std::ranges::count_if(topic.metadata.partitions, [&broker](const auto& partition) {
+      return std::ranges::find(partition.replicas, broker.id) != partition.replicas.end();
+    }));
+  findings.push_back(
+      {.severity = is_silent ? Severity::critical : Severity::warning,
+       .pitfall = unavailable_brokers,
+       .summary = is_silent ? fmt::format("Broker {} does not answer, but the cluster takes it for running", broker.id)
+                            : fmt::format("Broker {} is down", broker.id),
+       .evidence = {fmt::format("{}:{}, with a replica of {}", broker.host, broker.port,
+                                counted(replicas, "partition"))},
+       .cure = {is_silent ? "See its log, its disks and the network between here and there" : "Start it"}});
+  if (facts.has_controller)
+    findings.back().cure.push_back(
+        fmt::format("If it is gone for good: moldau cluster drain {} --unregister", broker.id));
+}
+
+}  // namespace
+
+Findings find_unavailable_brokers(const Facts& facts) {
+  std::vector<std::string> leaderless;
+  std::vector<std::string> under_min_isr;
+  for (const auto& [name, topic] : facts.topics) {
+    const auto min_isr = static_cast<size_t>(client::number_in(topic.settings, "min.insync.replicas").value_or(1));
+    for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
+      const client::PartitionMetadata& partition = topic.metadata.partitions[index];
+      const std::string text = text_of({name, static_cast<int32_t>(index)});
+      if (partition.leader_id < 0)
+        leaderless.push_back(text);
+      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // as leaders count
+        under_min_isr.push_back(text);
+    }
+  }
+  Findings findings;
+  if (!facts.has_controller)
+    findings.push_back({.severity = Severity::critical,
+                        .pitfall = unavailable_brokers,
+                        .summary = "No controller answers: no leader is elected, and no topic created",
+                        .evidence = {"What follows may be out of date"},
+                        .cure = {"Start controllers until a majority of them runs"}});
+  for (const client::BrokerDescription& broker : facts.brokers) add_broker(findings, facts, broker);
+  add_partitions(findings, "without leader", "nobody can read or write them", leaderless);
+  add_partitions(findings, "with fewer replicas in sync than min.insync.replicas", "writes with acks=all are refused",
+                 under_min_isr);
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,23 @@
+// Phrases that several detectors need.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/readable.h"
+#include "client/offsets.h"
+
+namespace moldau::doctor {
+
+// "orders-3"
+[[nodiscard]] std::string text_of(const client::TopicPartition& partition);
+// "a, b, c and 17 more"
+[[nodiscard]] std::string list_of(const std::vector<std::string>& names, size_t shown = 5);
+// "37 %"; never 0 % or 100 % unless it is exact.
+[[nodiscard]] std::string percentage(int64_t part, int64_t whole);
+// A key or the start of a value in quotes, hexadecimal if it is no text, or "null".
+[[nodiscard]] std::string quoted(const std::optional<Bytes>& bytes, size_t max_bytes = 60);
+
+}  // namespace moldau::doctor

@@ -1,0 +1,178 @@
+// Share groups (KIP-932): who reads which partitions.
+#include <gmock/gmock.h>
+
+#include "groups/share_assignor.h"
+#include "groups/test_world.h"
+
+namespace moldau::groups {
+namespace {
+
+using protocol::ShareGroupHeartbeatRequest;
+using protocol::ShareGroupHeartbeatResponse;
+using testing::ElementsAre;
+using testing::IsEmpty;
+using testing::SizeIs;
+
+// A world whose share coordinator answers at once, unless it is `silent`.
+struct ShareWorld : TestWorld {
+  ShareGroupHeartbeatResponse beat(const std::string& member, int32_t epoch, std::vector<std::string> topics = {}) {
+    ShareGroupHeartbeatRequest request;
+    request.group_id = "g";
+    request.member_id = member;
+    request.member_epoch = epoch;
+    if (!topics.empty()) request.subscribed_topic_names = std::move(topics);
+    const Call call{++last_token, 1, "client", "/127.0.0.1"};
+    Output output = shard().step(call, request, now_ms);
+    const auto asked = std::exchange(output.initialize, {});
+    take(std::move(output));
+    for (const InitializeShareState& one : asked)
+      if (!is_silent) take(shard().on_initialized(one.group, one.partitions, now_ms));
+    return answer<ShareGroupHeartbeatResponse>(call.token);
+  }
+  ReplyToken last_token = 1'000'000;
+  bool is_silent = false;
+};
+
+size_t partitions_of(const ShareGroupHeartbeatResponse& response) {
+  size_t count = 0;
+  if (response.assignment)
+    for (const auto& topic : response.assignment->topic_partitions) count += topic.partitions.size();
+  return count;
+}
+
+TEST(ShareGroup, AMemberGetsPartitionsOnceTheirStateExists) {
+  ShareWorld world;
+  world.put_topic("t", 4);
+  world.is_silent = true;
+  const auto joined = world.beat("a", 0, {"t"});
+  EXPECT_EQ(joined.error_code, ErrorCode::none);
+  EXPECT_EQ(partitions_of(joined), 0U);
+  EXPECT_LE(joined.heartbeat_interval_ms, 100);
+  world.take(world.shard().on_initialized("g", {}, world.now_ms));  // the coordinator could not be asked
+  world.is_silent = false;
+  (void)world.beat("a", joined.member_epoch);
+  const auto next = world.beat("a", joined.member_epoch);
+  EXPECT_EQ(partitions_of(next), 4U);
+  EXPECT_EQ(next.heartbeat_interval_ms, 5'000);
+  EXPECT_EQ(partitions_of(world.beat("a", next.member_epoch)), 0U);  // nothing has changed
+}
+
+TEST(ShareGroup, AsksAgainIfTheOutcomeWasLost) {
+  ShareWorld world;
+  world.put_topic("t", 4);
+  world.is_silent = true;
+  const int32_t epoch = world.beat("a", 0, {"t"}).member_epoch;
+  world.is_silent = false;
+  (void)world.beat("a", epoch);
+  EXPECT_EQ(partitions_of(world.beat("a", epoch)), 0U);
+  world.advance(16'000);
+  (void)world.beat("a", epoch);
+  EXPECT_EQ(partitions_of(world.beat("a", epoch)), 4U);
+}
+
+TEST(ShareGroup, MembersSharePartitions) {
+  ShareWorld world;
+  world.put_topic("t", 2);
+  std::map<std::string, int32_t> epochs;
+  for (int round = 0; round < 4; ++round) {
+    for (const std::string id : {"a", "b", "c", "d", "e"})
+      epochs[id] =
+          world.beat(id, epochs[id], epochs[id] == 0 ? std::vector<std::string>{"t"} : std::vector<std::string>{})
+              .member_epoch;
+    world.advance(2'000);
+  }
+  protocol::ShareGroupDescribeRequest request;
+  request.group_ids = {"g", "other"};
+  const auto described = world.ask<protocol::ShareGroupDescribeResponse>(request, 1).groups;
+  ASSERT_THAT(described, SizeIs(2));
+  EXPECT_EQ(described[0].group_state, "Stable");
+  ASSERT_THAT(described[0].members, SizeIs(5));
+  std::map<int32_t, int> readers;
+  for (const auto& member : described[0].members) {
+    ASSERT_THAT(member.assignment.topic_partitions, SizeIs(1));
+    for (const int32_t partition : member.assignment.topic_partitions[0].partitions) ++readers[partition];
+  }
+  EXPECT_EQ(readers[0] + readers[1], 6);
+  EXPECT_EQ(readers[0], 3);
+  EXPECT_EQ(described[1].error_code, ErrorCode::group_id_not_found);
+}
+
+TEST(ShareGroup, SurvivesARestart) {
+  ShareWorld world;
+  world.put_topic("t", 3);
+  const int32_t epoch = world.beat("a", 0, {"t"}).member_epoch;
+  const int32_t next = world.beat("a", epoch).member_epoch;
+  const std::string before = world.shard().durable_state();
+  world.restart();
+  EXPECT_EQ(world.shard().durable_state(), before);
+  EXPECT_EQ(world.beat("a", next).error_code, ErrorCode::none);
+}
+
+TEST(ShareGroup, MembersLeaveOrMissTheirSession) {
+  ShareWorld world;
+  world.put_topic("t", 3);
+  (void)world.beat("a", 0, {"t"});
+  (void)world.beat("b", 0, {"t"});
+  EXPECT_EQ(world.beat("a", -1).error_code, ErrorCode::none);
+  EXPECT_EQ(world.beat("a", -1).error_code, ErrorCode::unknown_member_id);
+  protocol::DeleteGroupsRequest remove;
+  remove.groups_names = {"g"};
+  EXPECT_EQ(world.ask<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code, ErrorCode::non_empty_group);
+  world.advance(46'000);
+  EXPECT_EQ(world.beat("b", 1).error_code, ErrorCode::unknown_member_id);
+  EXPECT_EQ(world.ask<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code, ErrorCode::none);
+  EXPECT_EQ(world.shard().durable_state(), "");
+}
+
+TEST(ShareGroup, RefusesWhatMakesNoSense) {
+  ShareWorld world;
+  world.put_topic("t", 1);
+  EXPECT_EQ(world.beat("a", 5).error_code, ErrorCode::group_id_not_found);
+  EXPECT_EQ(world.beat("a", 0).error_code, ErrorCode::invalid_request);
+  EXPECT_EQ(world.beat("", 0, {"t"}).error_code, ErrorCode::invalid_request);
+  (void)world.beat("a", 0, {"t"});
+  EXPECT_EQ(world.beat("a", 77).error_code, ErrorCode::fenced_member_epoch);
+  EXPECT_EQ(world.beat("b", 3).error_code, ErrorCode::unknown_member_id);
+}
+
+// --- assignor ---
+
+PartitionsPtr nothing() { return std::make_shared<const Partitions>(); }
+
+TEST(ShareAssignor, KeepsWhatMembersHaveAndStaysEven) {
+  const Uuid topic{0, 1};
+  const auto topics = std::make_shared<const std::vector<Uuid>>(std::vector{topic});
+  std::vector<SubscribedMember> members{{"a", {}, topics, nothing()}, {"b", {}, topics, nothing()}};
+  Partitions partitions;
+  for (int32_t i = 0; i < 7; ++i) partitions[topic].push_back(i);
+  const auto first = assign_shared(members, partitions);
+  EXPECT_EQ(first[0]->at(topic).size() + first[1]->at(topic).size(), 7U);
+  members[0].current = first[0];
+  members[1].current = first[1];
+  EXPECT_EQ(assign_shared(members, partitions), first);
+  members.push_back({"c", {}, topics, nothing()});
+  const auto second = assign_shared(members, partitions);
+  for (const PartitionsPtr& one : second) EXPECT_GE(one->at(topic).size(), 2U);
+  for (const int32_t kept : second[0]->at(topic)) EXPECT_THAT(first[0]->at(topic), testing::Contains(kept));
+}
+
+TEST(ShareAssignor, EverybodyGetsAPartitionOfItsTopics) {
+  for (size_t count = 1; count < 30; ++count) {
+    const Uuid orders{0, 1}, clicks{0, 2};
+    const auto both = std::make_shared<const std::vector<Uuid>>(std::vector{orders, clicks});
+    const auto one = std::make_shared<const std::vector<Uuid>>(std::vector{orders});
+    std::vector<SubscribedMember> members;
+    for (size_t i = 0; i < count; ++i) members.push_back({std::to_string(i), {}, i % 3 == 0 ? both : one, nothing()});
+    const Partitions partitions{{orders, {0, 1, 2, 3}}, {clicks, {0, 1}}};
+    std::map<std::pair<Uuid, int32_t>, int> readers;
+    for (const PartitionsPtr& assigned : assign_shared(members, partitions)) {
+      EXPECT_TRUE(count > 4 ? assigned->contains(orders) : true) << count;
+      for (const auto& [topic, indexes] : *assigned)
+        for (const int32_t index : indexes) ++readers[{topic, index}];
+    }
+    EXPECT_EQ(readers.size(), 6U) << count;
+  }
+}
+
+}  // namespace
+}  // namespace moldau::groups

@@ -1,0 +1,105 @@
+// Test support: a thread of a Kafka Streams application. Like the Java client, it gives up tasks before it says so.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "groups/streams_group.h"
+#include "groups/test_world.h"
+
+namespace moldau::groups {
+
+using StreamsRequest = protocol::StreamsGroupHeartbeatRequest;
+using StreamsResponse = protocol::StreamsGroupHeartbeatResponse;
+
+inline StreamsRequest::TopicInfo own_topic(const std::string& name) {
+  StreamsRequest::TopicInfo topic;
+  topic.name = name;
+  return topic;
+}
+
+// Subtopology 0 reads `lines` and writes `words`, from which subtopology 1 keeps counts.
+inline StreamsRequest::Topology word_count() {
+  StreamsRequest::Subtopology split;
+  split.subtopology_id = "0";
+  split.source_topics = {"lines"};
+  split.repartition_sink_topics = {"words"};
+  StreamsRequest::Subtopology count;
+  count.subtopology_id = "1";
+  count.repartition_source_topics = {own_topic("words")};
+  count.state_changelog_topics = {own_topic("counts")};
+  StreamsRequest::Topology topology;
+  topology.subtopologies = {split, count};
+  return topology;
+}
+
+// Without the initial delay, and with a new assignment at any time.
+inline GroupConfig eager_streams() {
+  GroupConfig config;
+  config.streams.initial_rebalance_delay_ms.value = 0;
+  config.streams.assignment_interval_ms.value = 0;
+  return config;
+}
+
+struct StreamsClient {
+  TestWorld& world;
+  std::string id;
+  std::string process = id;
+  std::optional<std::string> instance_id = std::nullopt;
+  StreamsRequest::Topology topology = word_count();
+  int32_t epoch = 0;
+  Tasks has{};
+  StreamsResponse last{};
+
+  StreamsRequest request() const {
+    StreamsRequest request;
+    request.group_id = "g";
+    request.member_id = id;
+    request.member_epoch = epoch;
+    request.instance_id = instance_id;
+    put_tasks(request.active_tasks.emplace(), has.active);
+    put_tasks(request.standby_tasks.emplace(), has.standby);
+    put_tasks(request.warmup_tasks.emplace(), has.warmup);
+    if (epoch == 0) {
+      request.rebalance_timeout_ms = 60'000;
+      request.process_id = process;
+      request.topology = topology;
+    }
+    return request;
+  }
+  // Acts on a response. After an error, the client gives up everything and joins anew.
+  void take(const StreamsResponse& response) {
+    last = response;
+    epoch = response.member_epoch;
+    if (response.error_code != ErrorCode::none) {
+      epoch = 0;
+      has = {};
+    } else if (response.active_tasks) {
+      has = {tasks_in(*response.active_tasks), tasks_in(*response.standby_tasks), tasks_in(*response.warmup_tasks)};
+    }
+  }
+  ErrorCode beat() {
+    take(world.ask<StreamsHeartbeatAnswer>(request(), 1).response);
+    return last.error_code;
+  }
+  ErrorCode leave(int32_t how = leave_epoch) {
+    StreamsRequest leaving;
+    leaving.group_id = "g";
+    leaving.member_id = id;
+    leaving.member_epoch = how;
+    leaving.instance_id = instance_id;
+    epoch = 0;
+    has = {};
+    return world.ask<StreamsHeartbeatAnswer>(leaving, 1).response.error_code;
+  }
+  // What the coordinator says besides the tasks.
+  [[nodiscard]] std::vector<StreamsStatus> statuses() const {
+    std::vector<StreamsStatus> all;
+    for (const auto& status : last.status.value_or(std::vector<StreamsResponse::Status>{}))
+      all.push_back(static_cast<StreamsStatus>(status.status_code));
+    return all;
+  }
+};
+
+}  // namespace moldau::groups

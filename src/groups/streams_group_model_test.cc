@@ -1,0 +1,173 @@
+// Random threads of Kafka Streams applications, with lost responses, failed appends, restarts and growing topics. No
+// task may be active twice, no process may have a task twice, a restart must restore what the log says, and when all is
+// quiet every task must be active somewhere, with its standby copies.
+
+#include <gtest/gtest.h>
+
+#include <deque>
+#include <map>
+#include <random>
+
+#include "base/rounds_for_test.h"
+#include "groups/streams_client_for_test.h"
+
+namespace moldau::groups {
+namespace {
+
+class StreamsStory {
+ public:
+  explicit StreamsStory(uint32_t seed) : random_(seed), standbys_(static_cast<int32_t>(seed % 3)), world_(config()) {
+    for (const char* topic : {"lines", "words", "counts"}) world_.put_topic(topic, partitions);
+    for (int i = 0; i < 5; ++i) add_client();
+  }
+
+  void run(int steps) {
+    for (int i = 0; i < steps && !::testing::Test::HasFailure(); ++i) {
+      step();
+      take_answers();
+      if (!is_holding_) check_tasks();
+    }
+    calm_down();
+  }
+
+ private:
+  static constexpr int32_t partitions = 5;
+  struct Client {
+    StreamsClient thread;
+    ReplyToken waiting = 0;  // 0: it waits for no response
+  };
+  GroupConfig config() const {
+    GroupConfig config = eager_streams();
+    config.streams.num_standby_replicas.value = standbys_;
+    return config;
+  }
+  int pick(int below) { return static_cast<int>(random_() % static_cast<uint32_t>(below)); }
+  void add_client() {
+    const std::string id = "member-" + std::to_string(++last_id_);
+    clients_.push_back({{world_, id, "process-" + std::to_string(pick(3))}});
+  }
+
+  void step() {
+    Client& client = clients_[static_cast<size_t>(pick(static_cast<int>(clients_.size())))];
+    switch (pick(20)) {
+      case 0:  // it dies without a word, and another one comes
+        client.thread.id = "member-" + std::to_string(++last_id_);
+        client.thread.epoch = 0;
+        client.thread.has = {};
+        client.waiting = 0;
+        break;
+      case 1:
+        if (client.waiting == 0 && !is_holding_) client.thread.leave();
+        break;
+      case 2:
+        is_holding_ = true;
+        world_.hold();
+        break;
+      case 3:
+      case 4:
+        if (world_.held() > 0 && pick(4) == 0) {
+          world_.fail(ErrorCode::not_enough_replicas);
+        } else {
+          is_holding_ = false;
+          world_.release();
+        }
+        break;
+      case 5:
+        if (pick(4) == 0) restart();
+        break;
+      case 6:
+      case 7:
+        world_.advance(pick(5'000));
+        break;
+      default:
+        if (client.waiting == 0) client.waiting = world_.send(client.thread.request(), 1);
+    }
+  }
+  void take_answers() {
+    for (Client& client : clients_) {
+      if (client.waiting == 0 || !world_.answered(client.waiting)) continue;
+      const auto answer = world_.answer<StreamsHeartbeatAnswer>(client.waiting);
+      client.waiting = 0;
+      const bool is_lost = pick(20) == 0;
+      const bool may_repeat = answer.response.error_code == ErrorCode::coordinator_not_available;
+      if (!is_lost && !may_repeat) client.thread.take(answer.response);
+    }
+  }
+  // A kill. Held appends were never written, and nobody gets a response.
+  void restart() {
+    is_holding_ = false;
+    world_.release_hold_without_writing();
+    world_.restart();
+    for (Client& client : clients_) client.waiting = 0;
+  }
+
+  protocol::StreamsGroupDescribeResponse::DescribedGroup describe() {
+    protocol::StreamsGroupDescribeRequest request;
+    request.group_ids = {"g"};
+    return world_.ask<protocol::StreamsGroupDescribeResponse>(request, 1).groups.at(0);
+  }
+  // Those that the coordinator has removed may still believe that they have tasks.
+  void check_tasks() {
+    std::set<std::string> members;
+    for (const auto& member : describe().members) members.insert(member.member_id);
+    TaskSet active;
+    std::map<std::string, TaskSet> by_process;
+    for (const Client& client : clients_) {
+      const StreamsClient& thread = client.thread;
+      if (!members.contains(thread.id) || thread.epoch == 0) continue;
+      for (const TaskId& task : thread.has.active)
+        EXPECT_TRUE(active.insert(task).second) << "two members run task " << task.subtopology << "_" << task.partition;
+      for (const TaskSet* tasks : {&thread.has.active, &thread.has.standby})
+        for (const TaskId& task : *tasks)
+          EXPECT_TRUE(by_process[thread.process].insert(task).second)
+              << thread.process << " has task " << task.subtopology << "_" << task.partition << " twice";
+    }
+  }
+  void calm_down() {
+    is_holding_ = false;
+    world_.release();
+    take_answers();
+    for (int round = 0; round < 25; ++round) {
+      world_.advance(5'000);
+      for (Client& client : clients_) {
+        if (client.waiting == 0) client.waiting = world_.send(client.thread.request(), 1);
+        take_answers();
+      }
+    }
+    EXPECT_EQ(describe().group_state, "Stable");
+    size_t active = 0;
+    size_t standby = 0;
+    std::set<std::string> processes;
+    for (const Client& client : clients_) {
+      active += client.thread.has.active.size();
+      standby += client.thread.has.standby.size();
+      processes.insert(client.thread.process);
+    }
+    EXPECT_EQ(active, 2U * partitions);
+    EXPECT_EQ(standby, partitions * std::min<size_t>(static_cast<size_t>(standbys_), processes.size() - 1));
+    check_tasks();
+    const std::string before = world_.shard().durable_state();
+    world_.restart();
+    EXPECT_EQ(world_.shard().durable_state(), before);
+  }
+
+  std::mt19937 random_;
+  int32_t standbys_;
+  TestWorld world_;
+  std::deque<Client> clients_;
+  int last_id_ = 0;
+  bool is_holding_ = false;
+};
+
+class StreamsGroupModel : public ::testing::TestWithParam<uint32_t> {};
+
+TEST_P(StreamsGroupModel, runs_each_task_once) {
+  SCOPED_TRACE("seed " + std::to_string(GetParam()));
+  StreamsStory(GetParam()).run(500);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, StreamsGroupModel,
+                         ::testing::Range(1u, 1 + static_cast<uint32_t>(rounds_for_test(80))));
+
+}  // namespace
+}  // namespace moldau::groups

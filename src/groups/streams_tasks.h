@@ -1,0 +1,65 @@
+// The tasks of a Kafka Streams application (KIP-1071): one for each partition that a subtopology reads.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace moldau::groups {
+
+struct TaskId {
+  std::string subtopology;
+  int32_t partition = 0;
+  friend auto operator<=>(const TaskId&, const TaskId&) = default;
+};
+using TaskSet = std::set<TaskId>;
+
+// What a member is to have, or says that it has. A standby task keeps a copy of an active task's state; a warm-up task
+// prepares one, to become active later.
+struct Tasks {
+  TaskSet active;
+  TaskSet standby;
+  TaskSet warmup;
+  friend bool operator==(const Tasks&, const Tasks&) = default;
+};
+
+// What a member has. Active tasks with the member epoch at which it got each.
+struct HeldTasks {
+  std::map<TaskId, int32_t> active;
+  TaskSet standby;
+  TaskSet warmup;
+  friend bool operator==(const HeldTasks&, const HeldTasks&) = default;
+
+  [[nodiscard]] bool is_empty() const { return active.empty() && standby.empty() && warmup.empty(); }
+};
+
+// Of an entry in a TaskSet, or in a map by task.
+inline const TaskId& task_of(const TaskId& task) { return task; }
+template <class Value>
+const TaskId& task_of(const std::pair<const TaskId, Value>& entry) {
+  return entry.first;
+}
+
+// Kafka's messages list the partitions of each subtopology.
+template <class TaskIds>
+TaskSet tasks_in(const TaskIds& listed) {
+  TaskSet tasks;
+  for (const auto& one : listed)
+    for (const int32_t partition : one.partitions) tasks.insert({one.subtopology_id, partition});
+  return tasks;
+}
+
+// Adds `tasks`, a TaskSet or a map of tasks, to an empty list.
+template <class TaskIds, class Set>
+void put_tasks(TaskIds& listed, const Set& tasks) {
+  for (const auto& entry : tasks) {
+    const auto& [subtopology, partition] = task_of(entry);
+    if (listed.empty() || listed.back().subtopology_id != subtopology)
+      listed.emplace_back().subtopology_id = subtopology;
+    listed.back().partitions.push_back(partition);
+  }
+}
+
+}  // namespace moldau::groups

@@ -1,0 +1,97 @@
+// How the topology of a Kafka Streams application fits the cluster's topics. Messages and numbers are Apache Kafka's.
+#include "groups/streams_topology.h"
+
+#include <gmock/gmock.h>
+
+#include "groups/streams_client_for_test.h"
+
+namespace moldau::groups {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::Pair;
+
+struct Planning : testing::Test {
+  TopologyPlan plan(const StreamsRequest::Topology& topology) {
+    auto planned = plan_topology(stored_topology(topology), world.image());
+    if (planned) return std::move(*planned);
+    TopologyPlan refused;
+    refused.problem = {StreamsStatus::stale_topology, planned.error()};
+    return refused;
+  }
+  TestWorld world;
+};
+
+TEST_F(Planning, repartition_topics_follow_what_their_writer_reads_and_changelogs_the_tasks) {
+  world.put_topic("lines", 5);
+  const TopologyPlan planned = plan(word_count());
+  EXPECT_THAT(planned.internal_topics, ElementsAre(Pair("counts", 5), Pair("words", 5)));
+  EXPECT_EQ(planned.problem->detail, "Internal topics are missing: words, counts");
+  EXPECT_EQ(planned.subtopologies.at("1").tasks, 5);
+  EXPECT_TRUE(planned.subtopologies.at("1").is_stateful);
+  EXPECT_FALSE(planned.subtopologies.at("0").is_stateful);
+}
+
+TEST_F(Planning, missing_sources_are_named) {
+  const TopologyPlan planned = plan(word_count());
+  EXPECT_EQ(planned.problem->status, StreamsStatus::missing_source_topics);
+  EXPECT_EQ(planned.problem->detail, "Source topics lines are missing.");
+  EXPECT_THAT(planned.missing_topics, IsEmpty());
+}
+
+TEST_F(Planning, an_existing_topic_with_another_number_of_partitions_is_refused) {
+  world.put_topic("lines", 5);
+  world.put_topic("counts", 4);
+  const TopologyPlan planned = plan(word_count());
+  EXPECT_EQ(planned.problem->status, StreamsStatus::incorrectly_partitioned_topics);
+  EXPECT_EQ(planned.problem->detail, "Existing topic counts has different number of partitions: expected 5, found 4");
+  EXPECT_THAT(planned.missing_topics, IsEmpty());
+}
+
+TEST_F(Planning, topics_that_are_joined_have_equally_many_partitions) {
+  world.put_topic("orders", 6);
+  world.put_topic("lines", 2);
+  StreamsRequest::Topology topology = word_count();
+  StreamsRequest::Subtopology& join = topology.subtopologies[1];
+  join.source_topics = {"orders"};
+  join.copartition_groups.emplace_back();
+  join.copartition_groups[0].source_topics = {0};
+  join.copartition_groups[0].repartition_source_topics = {0};
+  EXPECT_EQ(plan(topology).internal_topics.at("words"), 6);
+  join.repartition_source_topics[0].partitions = 3;
+  EXPECT_EQ(
+      plan(topology).problem->detail,
+      "Number of partitions [3] of repartition topic [words] doesn't match number of partitions [6] of the source "
+      "topic.");
+  join.copartition_groups[0].source_topics = {7};
+  EXPECT_THAT(plan(topology).problem->detail, HasSubstr("does not read"));
+}
+
+// Kafka gives the same numbers, but refuses the second application.
+TEST_F(Planning, a_number_that_the_application_gives_once_is_taken_for_its_other_joins) {
+  world.put_topic("lines", 2);
+  StreamsRequest::Topology topology = word_count();
+  topology.subtopologies[1].copartition_groups.emplace_back().repartition_source_topics = {0};
+  StreamsRequest::Subtopology fixed;
+  fixed.subtopology_id = "2";
+  fixed.repartition_source_topics = {own_topic("a")};
+  fixed.repartition_source_topics[0].partitions = 7;
+  topology.subtopologies.push_back(fixed);
+  EXPECT_EQ(plan(topology).internal_topics.at("words"), 7);
+  fixed.subtopology_id = "3";
+  fixed.repartition_source_topics[0].name = "b";
+  fixed.repartition_source_topics[0].partitions = 5;
+  topology.subtopologies.push_back(fixed);
+  EXPECT_EQ(plan(topology).internal_topics.at("words"), 2);
+}
+
+TEST_F(Planning, a_loop_of_repartition_topics_is_refused) {
+  StreamsRequest::Topology topology = word_count();
+  topology.subtopologies[0].source_topics.clear();
+  EXPECT_THAT(plan(topology).problem->detail, HasSubstr("There may be loops in the topology"));
+}
+
+}  // namespace
+}  // namespace moldau::groups

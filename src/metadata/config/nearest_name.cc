@@ -1,0 +1,54 @@
+#include "metadata/config/nearest_name.h"
+
+#include <algorithm>
+
+namespace moldau::metadata {
+namespace {
+
+constexpr std::size_t longest_name = 128;
+constexpr std::size_t furthest = 9;
+
+// At most `most`, which stands for anything above it too and is `furthest` at most; only cells of the table so near its
+// diagonal can matter. Fuzzers learn nothing from its comparisons, and tracing them costs more than all the rest: hence
+// nothing of the standard library in the loop, whose templates would be traced.
+[[clang::no_sanitize("coverage")]] std::size_t edit_distance(std::string_view a, std::string_view b, std::size_t most) {
+  const std::size_t a_size = a.size();
+  const std::size_t b_size = b.size();
+  if ((a_size > b_size ? a_size - b_size : b_size - a_size) >= most) return most;
+  const char* const a_text = a.data();
+  const char* const b_text = b.data();
+  std::size_t row[longest_name + furthest + 1];
+  for (std::size_t j = 0; j <= b_size; ++j) row[j] = j;
+  for (std::size_t i = 1; i <= a_size; ++i) {
+    const std::size_t from = i > most ? i - most : 1;
+    const std::size_t to = i + most < b_size ? i + most : b_size;
+    std::size_t diagonal = row[from - 1];
+    row[from - 1] = from == 1 ? i : most;
+    std::size_t least = row[from - 1];
+    for (std::size_t j = from; j <= to; ++j) {
+      std::size_t distance = diagonal + (a_text[i - 1] == b_text[j - 1] ? 0 : 1);
+      diagonal = row[j];
+      if (row[j] + 1 < distance) distance = row[j] + 1;
+      if (row[j - 1] + 1 < distance) distance = row[j - 1] + 1;
+      row[j] = distance;
+      if (distance < least) least = distance;
+    }
+    if (least >= most) return most;
+  }
+  return row[b_size] < most ? row[b_size] : most;
+}
+
+}  // namespace
+
+NearestName::NearestName(std::string_view mistyped) : mistyped_(mistyped) {
+  if (!mistyped.empty() && mistyped.size() <= longest_name) least_ = std::min(mistyped.size() / 3 + 1, furthest);
+}
+
+void NearestName::consider(std::string_view known) {
+  const std::size_t distance = edit_distance(mistyped_, known, least_);
+  if (distance >= least_) return;
+  least_ = distance;
+  nearest_ = known;
+}
+
+}  // namespace moldau::metadata

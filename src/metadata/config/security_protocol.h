@@ -1,0 +1,24 @@
+// Kafka's security protocols: whether a listener encrypts, and whether its clients authenticate by SASL.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace moldau::metadata {
+
+// The numbers are those of registrations.
+enum class SecurityProtocol : int16_t { plaintext = 0, ssl = 1, sasl_plaintext = 2, sasl_ssl = 3 };
+
+[[nodiscard]] constexpr bool uses_tls(SecurityProtocol protocol) {
+  return protocol == SecurityProtocol::ssl || protocol == SecurityProtocol::sasl_ssl;
+}
+[[nodiscard]] constexpr bool uses_sasl(SecurityProtocol protocol) {
+  return protocol == SecurityProtocol::sasl_plaintext || protocol == SecurityProtocol::sasl_ssl;
+}
+
+// "SASL_SSL", in upper case.
+[[nodiscard]] std::string_view security_protocol_name(SecurityProtocol protocol);
+[[nodiscard]] std::optional<SecurityProtocol> find_security_protocol(std::string_view name);
+
+}  // namespace moldau::metadata

@@ -1,0 +1,27 @@
+// The settings group.share.* and share.coordinator.*: share groups (KIP-932).
+#pragma once
+
+#include <cstdint>
+
+#include "metadata/config/limited_setting.h"
+
+namespace moldau::metadata {
+
+struct ShareGroupsConfig {
+  LimitedSetting session_timeout_ms{45'000, 45'000, 60'000};
+  LimitedSetting heartbeat_interval_ms{5'000, 5'000, 15'000};
+  LimitedSetting assignment_interval_ms{1'000, 0, 15'000};
+  LimitedSetting record_lock_duration_ms{30'000, 15'000, 60'000};
+  LimitedSetting delivery_count_limit{5, 2, 10};
+  LimitedSetting partition_max_record_locks{2'000, 100, 4'000};
+  int32_t max_size = 200;
+  int32_t max_share_sessions = 2'000;
+  int32_t state_topic_num_partitions = 50;
+  int16_t state_topic_replication_factor = 1;  // as offsets_topic_replication_factor
+  int32_t state_topic_min_isr = 1;             // likewise
+  int32_t state_topic_segment_bytes = 104'857'600;
+  int32_t updates_per_snapshot = 500;  // share.coordinator.snapshot.update.records.per.snapshot
+  int32_t write_timeout_ms = 5'000;    // share.coordinator.write.timeout.ms
+};
+
+}  // namespace moldau::metadata

@@ -1,0 +1,39 @@
+// Reads the keys sasl.oauthbearer.* as a node's or a client's configuration gives them.
+//
+// Whoever calls has already taken off prefixes such as listener.name.NAME.oauthbearer. Values of a node are valid by
+// themselves; those of a client may be anything. Every error begins with the key that is wrong.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace moldau::oauth {
+
+class Settings {
+ public:
+  using Map = std::map<std::string, std::string, std::less<>>;
+  explicit Settings(const Map& given) : given_(given) {}
+
+  // Without blanks around it; null if it is missing or empty.
+  [[nodiscard]] std::optional<std::string> text(std::string_view key) const;
+  [[nodiscard]] std::string text_or(std::string_view key, std::string_view otherwise) const;
+  [[nodiscard]] std::vector<std::string> list(std::string_view key) const;
+  [[nodiscard]] bool is_true(std::string_view key) const;
+  [[nodiscard]] result<int64_t, std::string> number_or(std::string_view key, int64_t otherwise) const;
+  // An address that begins with http:, https: or file:.
+  [[nodiscard]] result<std::string, std::string> url(std::string_view key) const;
+
+ private:
+  const Map& given_;
+};
+
+// The path in a file: URL; null for any other URL.
+[[nodiscard]] std::optional<std::string> path_of_file_url(std::string_view url);
+
+}  // namespace moldau::oauth

@@ -1,0 +1,38 @@
+// Coordinators keep their state in topics such as __consumer_offsets. Keys of their records start with the record's
+// type, values with their version, both int16.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "protocol/reader.h"
+#include "protocol/writer.h"
+
+namespace moldau::protocol {
+
+template <class Message>
+Bytes with_prefix(int16_t prefix, const Message& message, int16_t version) {
+  Writer writer;
+  writer.int16(prefix);
+  encode(writer, message, version);
+  return writer.take();
+}
+
+// The error says why the bytes are not such a value.
+template <class Message>
+result<Message, std::string> decode_value(ByteView bytes) {
+  if (bytes.size() < 2) return fail(std::string("the value has no version"));
+  const auto version = load_be<int16_t>(bytes.data());
+  if (!Message::valid_versions.contains(version))
+    return fail(fmt::format("unsupported version {} of {}", version, Message::message_name));
+  Reader reader(bytes.subspan(2));
+  auto message = decode<Message>(reader, version);
+  if (!message) return fail(fmt::format("{}: {}", Message::message_name, message.error().to_string()));
+  return std::move(*message);
+}
+
+}  // namespace moldau::protocol

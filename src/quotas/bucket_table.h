@@ -1,0 +1,32 @@
+// BucketTable: the buckets of a process, by quota and sharers. Lives on one shard; the buckets themselves may be used
+// on any.
+//
+// Forgets buckets that nobody holds and that are full again, so that clients which always change their ids fill no
+// memory.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "quotas/bucket.h"
+#include "quotas/limits.h"
+
+namespace moldau::quotas {
+
+class BucketTable {
+ public:
+  [[nodiscard]] std::shared_ptr<Bucket> bucket(const char* key, const Sharers& sharers, int64_t burst_s,
+                                               int64_t now_us);
+  [[nodiscard]] size_t size() const { return buckets_.size(); }
+
+ private:
+  static constexpr size_t first_sweep = 1000;
+
+  std::map<std::pair<std::string, Sharers>, std::shared_ptr<Bucket>> buckets_;
+  size_t next_sweep_ = first_sweep;  // at this size
+};
+
+}  // namespace moldau::quotas

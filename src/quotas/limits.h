@@ -1,0 +1,38 @@
+// Which quota limits a client, and with whom the client shares it (KIP-13, KIP-55). Pure functions of the metadata.
+//
+// Kafka: ClientQuotaManager.DefaultQuotaCallback.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "metadata/image.h"
+
+namespace moldau::quotas {
+
+using ClientQuotas = decltype(metadata::MetadataImage::client_quotas);
+
+inline constexpr const char* producer_byte_rate = "producer_byte_rate";
+inline constexpr const char* consumer_byte_rate = "consumer_byte_rate";
+inline constexpr const char* request_percentage = "request_percentage";
+inline constexpr const char* controller_mutation_rate = "controller_mutation_rate";
+inline constexpr const char* connection_creation_rate = "connection_creation_rate";
+
+// Those who share a quota: all with this user and this client id; null: any.
+struct Sharers {
+  std::optional<std::string> user;
+  std::optional<std::string> client_id;
+  friend auto operator<=>(const Sharers&, const Sharers&) = default;
+};
+
+struct Limit {
+  double rate = 0;
+  Sharers sharers;
+};
+
+// The value of the most specific entity that has this key; null if none limits the client. As in Kafka, quotas of
+// client ids do not concern a client that names none.
+[[nodiscard]] std::optional<Limit> find_limit(const ClientQuotas& quotas, const std::string& key,
+                                              const std::string& user, const std::string& client_id);
+
+}  // namespace moldau::quotas

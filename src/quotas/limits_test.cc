@@ -1,0 +1,57 @@
+#include "quotas/limits.h"
+
+#include <gtest/gtest.h>
+
+namespace moldau::quotas {
+namespace {
+
+const std::string key = producer_byte_rate;
+
+// The sharers and the rate, as USER/CLIENT=RATE with * for any.
+std::string found(const ClientQuotas& quotas, const std::string& user, const std::string& client_id) {
+  const auto limit = find_limit(quotas, key, user, client_id);
+  if (!limit) return "none";
+  return limit->sharers.user.value_or("*") + "/" + limit->sharers.client_id.value_or("*") + "=" +
+         std::to_string(static_cast<int>(limit->rate));
+}
+
+TEST(FindLimit, takes_the_most_specific_entity) {
+  const std::optional<std::string> fallback;
+  struct Step {
+    metadata::QuotaEntity entity;
+    const char* found;
+  };
+  // From the least specific to the most: each hides those before it.
+  const Step steps[] = {
+      {{{"client-id", fallback}}, "*/app=1"},
+      {{{"client-id", "app"}}, "*/app=2"},
+      {{{"user", fallback}}, "ann/*=3"},
+      {{{"user", fallback}, {"client-id", fallback}}, "ann/app=4"},
+      {{{"user", fallback}, {"client-id", "app"}}, "ann/app=5"},
+      {{{"user", "ann"}}, "ann/*=6"},
+      {{{"user", "ann"}, {"client-id", fallback}}, "ann/app=7"},
+      {{{"user", "ann"}, {"client-id", "app"}}, "ann/app=8"},
+  };
+  ClientQuotas quotas;
+  EXPECT_EQ(found(quotas, "ann", "app"), "none");
+  double rate = 0;
+  for (const Step& step : steps) {
+    quotas.insert_or_assign(step.entity, {{key, ++rate}});
+    EXPECT_EQ(found(quotas, "ann", "app"), step.found);
+  }
+  EXPECT_EQ(found(quotas, "ann", "other"), "ann/other=7");
+  EXPECT_EQ(found(quotas, "bob", "app"), "bob/app=5");
+  EXPECT_EQ(found(quotas, "bob", "other"), "bob/other=4");
+  EXPECT_EQ(found(quotas, "ann", ""), "ann/*=6") << "quotas of client ids do not concern a client without one";
+  EXPECT_EQ(found(quotas, "bob", ""), "bob/*=3");
+}
+
+TEST(FindLimit, looks_at_each_key_by_itself) {
+  ClientQuotas quotas;
+  quotas.insert_or_assign({{"user", "ann"}, {"client-id", "app"}}, {{consumer_byte_rate, 1}});
+  quotas.insert_or_assign({{"client-id", "app"}}, {{key, 2}});
+  EXPECT_EQ(found(quotas, "ann", "app"), "*/app=2");
+}
+
+}  // namespace
+}  // namespace moldau::quotas

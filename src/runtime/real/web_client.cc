@@ -1,0 +1,127 @@
+#include "runtime/real/web_client.h"
+
+#include <curl/curl.h>
+#include <dlfcn.h>
+#include <fmt/format.h>
+
+#include <array>
+#include <memory>
+
+namespace moldau::runtime::real {
+namespace {
+
+// The functions of libcurl that are used here, with the types of its header.
+struct Curl {
+  decltype(&curl_global_init) global_init = nullptr;
+  decltype(&curl_easy_init) easy_init = nullptr;
+  decltype(&curl_easy_cleanup) easy_cleanup = nullptr;
+  decltype(&curl_easy_setopt) easy_setopt = nullptr;
+  decltype(&curl_easy_perform) easy_perform = nullptr;
+  decltype(&curl_easy_getinfo) easy_getinfo = nullptr;
+  decltype(&curl_easy_strerror) easy_strerror = nullptr;
+  decltype(&curl_slist_append) slist_append = nullptr;
+  decltype(&curl_slist_free_all) slist_free_all = nullptr;
+  std::string problem;  // why it cannot be used
+
+  Curl() {
+    void* library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
+    if (library == nullptr) {
+      problem = fmt::format("libcurl cannot be loaded ({}); install the package libcurl4", dlerror());
+      return;
+    }
+    const auto find = [&](auto& function, const char* name) {
+      function = reinterpret_cast<std::remove_reference_t<decltype(function)>>(dlsym(library, name));
+      if (function == nullptr) problem = fmt::format("libcurl has no function {}; install another version", name);
+    };
+    find(global_init, "curl_global_init");
+    find(easy_init, "curl_easy_init");
+    find(easy_cleanup, "curl_easy_cleanup");
+    find(easy_setopt, "curl_easy_setopt");
+    find(easy_perform, "curl_easy_perform");
+    find(easy_getinfo, "curl_easy_getinfo");
+    find(easy_strerror, "curl_easy_strerror");
+    find(slist_append, "curl_slist_append");
+    find(slist_free_all, "curl_slist_free_all");
+    if (problem.empty() && global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) problem = "libcurl cannot be initialized";
+  }
+};
+
+const Curl& loaded_curl() {
+  static const Curl curl;
+  return curl;
+}
+
+struct Transfer {
+  const WebRequest& request;
+  WebAnswer answer;
+  bool is_too_large = false;
+};
+
+size_t take_body(const char* bytes, size_t one, size_t count, void* context) {
+  auto& transfer = *static_cast<Transfer*>(context);
+  transfer.is_too_large = transfer.answer.body.size() + one * count > transfer.request.max_answer_bytes;
+  if (transfer.is_too_large) return 0;
+  transfer.answer.body.append(bytes, one * count);
+  return one * count;
+}
+
+int is_stopped(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  const auto& stop = static_cast<const Transfer*>(context)->request.stop;
+  return stop && *stop ? 1 : 0;
+}
+
+result<WebAnswer, std::string> perform(const WebRequest& request) {
+  const Curl& curl = loaded_curl();
+  if (!curl.problem.empty()) return fail(std::string(curl.problem));
+  const std::unique_ptr<CURL, decltype(curl.easy_cleanup)> handle(curl.easy_init(), curl.easy_cleanup);
+  if (!handle) return fail(std::string("libcurl has no memory"));
+  const auto set = [&](CURLoption option, auto value) { (void)curl.easy_setopt(handle.get(), option, value); };
+
+  Transfer transfer{.request = request, .answer = {}};
+  std::array<char, CURL_ERROR_SIZE> reason{};
+  set(CURLOPT_URL, request.url.c_str());
+  set(CURLOPT_PROTOCOLS_STR, "http,https");
+  set(CURLOPT_NOSIGNAL, 1L);
+  set(CURLOPT_ERRORBUFFER, reason.data());
+  set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request.connect_timeout_ms));
+  set(CURLOPT_TIMEOUT_MS, static_cast<long>(request.timeout_ms));
+  set(CURLOPT_WRITEFUNCTION, &take_body);
+  set(CURLOPT_WRITEDATA, static_cast<void*>(&transfer));
+  set(CURLOPT_NOPROGRESS, 0L);
+  set(CURLOPT_XFERINFOFUNCTION, &is_stopped);
+  set(CURLOPT_XFERINFODATA, static_cast<void*>(&transfer));
+  curl_slist* headers = nullptr;
+  for (const std::string& header : request.headers) headers = curl.slist_append(headers, header.c_str());
+  const std::unique_ptr<curl_slist, decltype(curl.slist_free_all)> owned_headers(headers, curl.slist_free_all);
+  set(CURLOPT_HTTPHEADER, headers);
+  if (request.form) {
+    set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request.form->size()));
+    set(CURLOPT_POSTFIELDS, request.form->c_str());
+  } else {  // a form may hold secrets, and goes nowhere else
+    set(CURLOPT_FOLLOWLOCATION, 1L);
+    set(CURLOPT_MAXREDIRS, 5L);
+    set(CURLOPT_REDIR_PROTOCOLS_STR, request.url.starts_with("https:") ? "https" : "http,https");
+  }
+  if (!request.trusted_certificates.empty()) {
+    curl_blob certificates{.data = const_cast<char*>(request.trusted_certificates.data()),
+                           .len = request.trusted_certificates.size(),
+                           .flags = CURL_BLOB_COPY};
+    set(CURLOPT_CAINFO_BLOB, &certificates);
+  }
+
+  const CURLcode code = curl.easy_perform(handle.get());
+  if (transfer.is_too_large) return fail(fmt::format("the answer has more than {} bytes", request.max_answer_bytes));
+  if (code != CURLE_OK) return fail(std::string(reason[0] != '\0' ? reason.data() : curl.easy_strerror(code)));
+  long status = 0;
+  (void)curl.easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status);
+  transfer.answer.status = static_cast<int>(status);
+  return std::move(transfer.answer);
+}
+
+}  // namespace
+
+task<result<WebAnswer, std::string>> WebClient::fetch(WebRequest request) {
+  co_return co_await on_io_thread(threads_, Lane::quick, [&request] { return perform(request); });
+}
+
+}  // namespace moldau::runtime::real

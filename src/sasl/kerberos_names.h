@@ -1,0 +1,52 @@
+// Turns Kerberos principals into user names by sasl.kerberos.principal.to.local.rules, with Kafka's grammar (after
+// MIT's auth_to_local and Hadoop):
+//
+//   DEFAULT                               alice@REALM and kafka/host@REALM, with the default realm: alice, kafka
+//   RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L   of a principal with N parts: FORMAT with $0 (realm), $1 and $2 filled in; all
+//                                         after `]` may be missing. L and U change the case of letters.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace re2 {
+class RE2;
+}
+
+namespace moldau::sasl {
+
+class KerberosNames {
+ public:
+  // The error begins with the rule that is wrong.
+  [[nodiscard]] static result<KerberosNames, std::string> parse(const std::vector<std::string>& rules,
+                                                                std::string default_realm);
+
+  // The error says why no rule gives a name.
+  [[nodiscard]] result<std::string, std::string> short_name(std::string_view principal) const;
+
+ private:
+  enum class LetterCase { keep, lower, upper };
+  struct Rule {
+    bool is_default = false;
+    size_t parts = 0;
+    std::string format;
+    std::shared_ptr<const re2::RE2> match;  // null: anything
+    std::shared_ptr<const re2::RE2> from;   // null: nothing is replaced
+    std::string to;
+    bool is_global = false;
+    LetterCase letter_case = LetterCase::keep;
+  };
+  [[nodiscard]] static result<Rule, std::string> parse_rule(const std::string& text);
+  // Null if the rule does not apply. The first part is the realm.
+  [[nodiscard]] std::optional<std::string> apply(const Rule& rule, const std::vector<std::string>& parts) const;
+
+  std::vector<Rule> rules_;
+  std::string default_realm_;
+};
+
+}  // namespace moldau::sasl

@@ -1,0 +1,160 @@
+#include "sasl/oauthbearer.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/letter_case.h"
+
+namespace moldau::sasl {
+namespace {
+
+constexpr char separator = '\1';
+constexpr std::string_view invalid_token = R"({"status":"invalid_token"})";
+
+bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
+bool is_token_character(char c) {
+  return is_letter(c) || (c >= '0' && c <= '9') || std::string_view("-_~+/.").contains(c);
+}
+bool is_value_character(char c) { return (c >= 0x21 && c <= 0x7E) || std::string_view(" \t\r\n").contains(c); }
+
+bool is_extension(std::string_view name, std::string_view value) {
+  return !name.empty() && std::ranges::all_of(name, is_letter) && name != "auth" && !value.empty() &&
+         std::ranges::all_of(value, is_value_character);
+}
+
+// The client's first message: "n,a=NAME," and then pairs, each before a separator, and one more at the end.
+struct BearerMessage {
+  std::string_view authorization_id;
+  std::string_view token;
+};
+
+std::optional<std::string_view> bearer_token(std::string_view credentials) {
+  const auto scheme_end = credentials.find(' ');
+  if (scheme_end == std::string_view::npos || lower_case(credentials.substr(0, scheme_end)) != "bearer")
+    return std::nullopt;
+  credentials.remove_prefix(std::min(credentials.find_first_not_of(' ', scheme_end), credentials.size()));
+  const auto padding = std::min(credentials.find('='), credentials.size());
+  if (padding == 0 || !std::ranges::all_of(credentials.substr(0, padding), is_token_character) ||
+      credentials.find_first_not_of('=', padding) != std::string_view::npos)
+    return std::nullopt;
+  return credentials;
+}
+
+std::optional<BearerMessage> parse_bearer_message(std::string_view text) {
+  BearerMessage message;
+  if (!text.starts_with("n,")) return std::nullopt;
+  text.remove_prefix(2);
+  const auto comma = text.find(',');
+  if (comma == std::string_view::npos) return std::nullopt;
+  if (comma > 0) {
+    if (!text.starts_with("a=") || comma == 2) return std::nullopt;
+    message.authorization_id = text.substr(2, comma - 2);
+  }
+  text.remove_prefix(comma + 1);
+  if (!text.starts_with(separator)) return std::nullopt;
+  text.remove_prefix(1);
+  while (!text.starts_with(separator)) {
+    const auto end = text.find(separator);
+    const auto equals = text.find('=');
+    if (end == std::string_view::npos || equals > end) return std::nullopt;
+    const auto name = text.substr(0, equals);
+    const auto value = text.substr(equals + 1, end - equals - 1);
+    if (name == "auth") {
+      const auto token = bearer_token(value);
+      if (!token) return std::nullopt;
+      message.token = *token;
+    } else if (!is_extension(name, value)) {
+      return std::nullopt;
+    }
+    text.remove_prefix(end + 1);
+  }
+  if (text.size() != 1 || message.token.empty()) return std::nullopt;
+  return message;
+}
+
+class OauthbearerServer final : public ServerExchange {
+ public:
+  explicit OauthbearerServer(const OauthbearerAuthority& authority) : authority_(authority) {}
+
+  result<ServerStep, Failure> step(ByteView from_client) override {
+    // Whatever the client answers to the refusal, it has failed.
+    if (!refusal_.empty()) return fail(Failure{std::string(invalid_token), std::move(refusal_)});
+    const auto message = parse_bearer_message(as_text(from_client));
+    if (!message) return fail(Failure{"Invalid OAUTHBEARER client first message", "the first message is malformed"});
+
+    const auto keys = authority_.keys.keys();
+    auto token = verify_jwt(message->token, *keys, authority_.rules, authority_.wall_clock_ms());
+    if (!token) {
+      if (token.error().unknown_key_id) authority_.keys.look_for(*token.error().unknown_key_id);
+      refusal_ = "the token was refused: " + token.error().reason;
+      return ServerStep{to_bytes(invalid_token), std::nullopt};
+    }
+    if (!message->authorization_id.empty() && message->authorization_id != token->subject)
+      return fail(Failure{"Authentication failed: the authorization id is not the token's principal name",
+                          "the client wants to act for another than the token's user"});
+    return ServerStep{{}, Identity{.user = std::move(token->subject), .expires_at_ms = token->expires_at_ms}};
+  }
+
+ private:
+  const OauthbearerAuthority& authority_;
+  std::string refusal_;  // for the log; set once the client was told
+};
+
+class OauthbearerClient final : public ClientExchange {
+ public:
+  OauthbearerClient(std::string token, std::map<std::string, std::string> extensions)
+      : token_(std::move(token)), extensions_(std::move(extensions)) {}
+
+  result<ClientStep, std::string> step(ByteView challenge) override {
+    switch (std::exchange(state_, State::failed)) {
+      case State::begins:
+        return first_message();
+      case State::waits:
+        if (challenge.empty()) return ClientStep{.answer = {}, .is_done = true};
+        state_ = State::refused;
+        return ClientStep{.answer = {std::byte{separator}}, .is_done = false};
+      case State::refused:
+      case State::failed:
+        break;
+    }
+    return fail(std::string("the server refused the OAuth token"));
+  }
+
+ private:
+  enum class State { begins, waits, refused, failed };
+
+  result<ClientStep, std::string> first_message() {
+    if (!bearer_token("Bearer " + token_))
+      return fail(std::string("the OAuth token has characters that none may have"));
+    std::string message = "n,,";
+    message += separator;
+    message += "auth=Bearer " + token_ + separator;
+    for (const auto& [name, value] : extensions_) {
+      if (!is_extension(name, value))
+        return fail("sasl.jaas.config: the option extension_" + name +
+                    " needs a name of letters other than `auth`, and a value of printable ASCII characters");
+      message += name + "=" + value + separator;
+    }
+    message += separator;
+    state_ = State::waits;
+    return ClientStep{.answer = to_bytes(message), .is_done = false};
+  }
+
+  std::string token_;
+  std::map<std::string, std::string> extensions_;
+  State state_ = State::begins;
+};
+
+}  // namespace
+
+std::unique_ptr<ServerExchange> make_oauthbearer_server(const OauthbearerAuthority& authority) {
+  return std::make_unique<OauthbearerServer>(authority);
+}
+
+std::unique_ptr<ClientExchange> make_oauthbearer_client(std::string token,
+                                                        std::map<std::string, std::string> extensions) {
+  return std::make_unique<OauthbearerClient>(std::move(token), std::move(extensions));
+}
+
+}  // namespace moldau::sasl

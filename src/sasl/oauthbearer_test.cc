@@ -1,0 +1,97 @@
+#include "sasl/oauthbearer.h"
+
+#include <gtest/gtest.h>
+
+#include <vector>
+
+#include "sasl/tokens_for_test.h"
+
+namespace moldau::sasl {
+namespace {
+
+constexpr std::string_view good_claims = R"({"sub":"alice","iat":1700000000,"exp":1700003600})";
+
+class FixedKeys final : public TokenKeys {
+ public:
+  [[nodiscard]] std::shared_ptr<const JsonWebKeys> keys() const override { return keys_; }
+  void look_for(std::string_view key_id) override { sought.emplace_back(key_id); }
+  std::vector<std::string> sought;
+
+ private:
+  std::shared_ptr<const JsonWebKeys> keys_ =
+      std::make_shared<JsonWebKeys>(*parse_json_web_keys(token_lines(MOLDAU_SOURCE_DIR).front()));
+};
+
+struct Oauthbearer : testing::Test {
+  FixedKeys keys;
+  OauthbearerAuthority authority{.keys = keys, .rules = {}, .wall_clock_ms = [] { return 1'700'000'000'000; }};
+
+  result<ServerStep, Failure> first_answer(std::string_view message) {
+    return make_oauthbearer_server(authority)->step(as_bytes(message));
+  }
+};
+
+TEST_F(Oauthbearer, client_logs_in_with_a_token) {
+  auto server = make_oauthbearer_server(authority);
+  auto client = make_oauthbearer_client(token_with(good_claims), {{"traceId", "12 3"}});
+  const auto first = client->step({});
+  ASSERT_TRUE(first) << first.error();
+  EXPECT_FALSE(first->is_done);
+  const auto answer = server->step(first->answer);
+  ASSERT_TRUE(answer) << answer.error().for_log;
+  ASSERT_TRUE(answer->identity);
+  EXPECT_EQ(answer->identity->user, "alice");
+  EXPECT_EQ(answer->identity->expires_at_ms, 1'700'003'600'000);
+  const auto last = client->step(answer->answer);
+  ASSERT_TRUE(last) << last.error();
+  EXPECT_TRUE(last->is_done);
+}
+
+TEST_F(Oauthbearer, refused_client_hears_the_status_and_then_fails) {
+  auto server = make_oauthbearer_server(authority);
+  auto client = make_oauthbearer_client(token_with(good_claims, "new"), {});
+  const auto answer = server->step(client->step({})->answer);
+  ASSERT_TRUE(answer);
+  EXPECT_FALSE(answer->identity);
+  EXPECT_EQ(as_text(answer->answer), R"({"status":"invalid_token"})");
+  EXPECT_EQ(keys.sought, std::vector<std::string>{"new"});
+
+  const auto acknowledged = client->step(answer->answer);
+  ASSERT_TRUE(acknowledged);
+  EXPECT_FALSE(acknowledged->is_done);
+  EXPECT_EQ(as_text(acknowledged->answer), "\1");
+  const auto failure = server->step(acknowledged->answer);
+  ASSERT_FALSE(failure);
+  EXPECT_EQ(failure.error().for_client, R"({"status":"invalid_token"})");
+  EXPECT_EQ(failure.error().for_log, "the token was refused: the identity provider has no key 'new'");
+  EXPECT_FALSE(client->step({}));
+}
+
+TEST_F(Oauthbearer, refused_client_cannot_try_another_token) {
+  auto server = make_oauthbearer_server(authority);
+  ASSERT_FALSE(server->step(as_bytes("n,,\1auth=Bearer x\1\1"))->identity);
+  EXPECT_FALSE(server->step(make_oauthbearer_client(token_with(good_claims), {})->step({})->answer));
+}
+
+TEST_F(Oauthbearer, first_message_has_one_form) {
+  const std::string auth = "auth=Bearer " + token_with(good_claims) + "\1";
+  EXPECT_TRUE(first_answer("n,,\1" + auth + "\1"));
+  EXPECT_TRUE(first_answer("n,a=alice,\1x=1\1" + auth + "y=2\1\1")->identity);
+  EXPECT_FALSE(first_answer("n,a=bob,\1" + auth + "\1")) << "for another user";
+  for (const std::string& bad :
+       {std::string(), "n,," + auth + "\1", "n,,\1" + auth, "n,,\1" + auth + "\1\1", "y,,\1" + auth + "\1",
+        "n,a=,\1" + auth + "\1", "n,,\1x1=1\1" + auth + "\1", "n,,\1x=\1" + auth + "\1", std::string("n,,\1\1"),
+        std::string("n,,\1auth=Basic x\1\1"), std::string("n,,\1auth=Bearer \1\1"),
+        std::string("n,,\1auth=Bearer =\1\1"), std::string("n,,\1auth=Bearer a=b\1\1"),
+        std::string("n,,\1auth=Bearer a b\1\1"), std::string("n,,\1auth\1=\1\1")})
+    EXPECT_FALSE(first_answer(bad)) << bad;
+}
+
+TEST_F(Oauthbearer, client_sends_no_token_that_breaks_the_message) {
+  EXPECT_FALSE(make_oauthbearer_client("a\1b", {})->step({}));
+  EXPECT_FALSE(make_oauthbearer_client("", {})->step({}));
+  EXPECT_FALSE(make_oauthbearer_client("a", {{"auth", "b"}})->step({}));
+}
+
+}  // namespace
+}  // namespace moldau::sasl

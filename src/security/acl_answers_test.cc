@@ -1,0 +1,92 @@
+// Decisions agree with those of Apache Kafka 4.4.0, whose StandardAuthorizer was asked about the same 10,000 random
+// sets of ACLs (tests/kafka/AclAnswers.java). testdata/acl_answers.txt has a digit for each set, with a bit for each of
+// four questions; the last one is for any resource of a type.
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <span>
+
+#include "metadata/acl_terms.h"
+#include "security/acl_authorizer.h"
+
+namespace moldau::security {
+namespace {
+
+using Texts = std::span<const std::string_view>;
+constexpr std::string_view names[] = {"*",  "a",      "ab",        "abc",   "abd", "b",
+                                      "ba", "orders", "orders-eu", "order", "o",   "z"};
+constexpr std::string_view principals[] = {"User:*", "User:alice", "User:bob", "Group:alice", "User:CN=bob:x,O=y"};
+constexpr std::string_view hosts[] = {
+    "*", "*", "10.0.0.1", "10.0.0.0/30", "10.0.0.2/31", "0:0:0:0:0:0:0:1", "0:0:0:0:0:0:0:0/127", "host"};
+constexpr std::string_view clients[] = {"10.0.0.1", "10.0.0.3", "10.0.0.9", "0:0:0:0:0:0:0:1"};
+
+// Knuth's linear congruential generator, as in AclAnswers.java.
+class SharedDraw {
+ public:
+  explicit SharedDraw(uint64_t seed) : state_(seed) {}
+  int below(int limit) {
+    state_ = state_ * 6364136223846793005U + 1442695040888963407U;
+    return static_cast<int>(state_ >> 33) % limit;
+  }
+  std::string_view of(Texts choices) { return choices[static_cast<size_t>(below(static_cast<int>(choices.size())))]; }
+  int8_t operation() { return static_cast<int8_t>(3 + below(10)); }
+  int8_t type() { return static_cast<int8_t>(2 + below(2)); }
+
+ private:
+  uint64_t state_;
+};
+
+metadata::Acl draw_acl(SharedDraw& draw, const Uuid& id) {
+  metadata::Acl acl;
+  acl.id = id;
+  acl.permission_type =
+      static_cast<int8_t>(draw.below(3) == 0 ? metadata::AclPermission::deny : metadata::AclPermission::allow);
+  acl.principal = draw.of(principals);
+  acl.operation = draw.below(3) == 0 ? metadata::all_operations : draw.operation();
+  acl.pattern_type =
+      static_cast<int8_t>(draw.below(2) == 0 ? metadata::AclPattern::literal : metadata::AclPattern::prefixed);
+  acl.resource_name = draw.of(names);
+  acl.host = draw.of(hosts);
+  acl.resource_type = draw.type();
+  return acl;
+}
+
+int answers_to(uint64_t seed) {
+  SharedDraw draw(seed);
+  metadata::AuthorizerConfig config;
+  if (draw.below(4) == 0) config.super_users = {"User:bob", "Group:x"};
+  config.allow_everyone_if_no_acl_found = draw.below(4) == 0;
+  AclAuthorizer authorizer(config, [] { return 0; });
+  AclIndex::Acls acls;
+  for (int count = draw.below(12); count > 0; --count) {
+    const Uuid id{1, count};
+    acls.insert_or_assign(id, draw_acl(draw, id));
+  }
+  authorizer.use(std::make_shared<const AclIndex>(std::move(acls)));
+
+  int answers = 0;
+  for (int question = 0; question < 4; ++question) {
+    std::string_view who = draw.of(principals);
+    if (who == "User:*") who = "User:carol";
+    const Principal principal{std::string(who.substr(0, who.find(':'))), std::string(who.substr(who.find(':') + 1))};
+    const Caller caller{&principal, draw.of(clients)};
+    const auto operation = static_cast<Operation>(draw.operation());
+    const auto type = static_cast<ResourceType>(draw.type());
+    const std::string_view name = draw.of(names);
+    const bool may = question == 3 ? authorizer.may_for_any(caller, operation, type)
+                                   : authorizer.may(caller, {operation, type, name, false});
+    if (may) answers |= 1 << question;
+  }
+  return answers;
+}
+
+TEST(AclAnswers, are_those_of_apache_kafka) {
+  std::ifstream file(std::string(MOLDAU_SOURCE_DIR) + "/src/security/testdata/acl_answers.txt");
+  uint64_t seed = 0;
+  for (char digit = 0; file >> digit; ++seed)
+    ASSERT_EQ(answers_to(seed), std::stoi(std::string(1, digit), nullptr, 16)) << "set " << seed;
+  EXPECT_EQ(seed, 10'000U);
+}
+
+}  // namespace
+}  // namespace moldau::security

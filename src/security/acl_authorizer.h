@@ -1,0 +1,37 @@
+// AclAuthorizer: decides by the cluster's ACLs, as Kafka's StandardAuthorizer does (KIP-801). Denials go to the log.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "metadata/config/authorizer_config.h"
+#include "security/acl_index.h"
+#include "security/authorizer.h"
+#include "security/denial_log.h"
+
+namespace moldau::security {
+
+class AclAuthorizer final : public Authorizer {
+ public:
+  // Before use() it allows only super users anything. `now_ms` is monotonic. `count_denial` hears of each denial that
+  // is an answer to a client, with the API that it asked.
+  AclAuthorizer(const metadata::AuthorizerConfig& config, std::function<int64_t()> now_ms,
+                std::function<void(protocol::ApiKey)> count_denial = {});
+
+  [[nodiscard]] bool may(const Caller& caller, const Action& action) const override;
+  [[nodiscard]] bool may_for_any(const Caller& caller, Operation operation, ResourceType type) const override;
+  void use(std::shared_ptr<const AclIndex> acls) override { acls_ = std::move(acls); }
+
+ private:
+  [[nodiscard]] bool is_super_user(const Principal& principal) const;
+  [[nodiscard]] std::string reason_against(const Caller& caller, const Action& action) const;
+
+  std::vector<Principal> super_users_;
+  bool allows_without_acls_;
+  std::function<void(protocol::ApiKey)> count_denial_;
+  std::shared_ptr<const AclIndex> acls_;
+  mutable DenialLog log_;
+};
+
+}  // namespace moldau::security

@@ -1,0 +1,99 @@
+// AclIndex: the cluster's ACLs, arranged for decisions. Immutable, so all shards share one; made anew when ACLs change.
+//
+// A decision searches the names of resources, then the rules of each pattern that applies. It does not allocate, and
+// its cost hardly grows with the number of ACLs.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "base/ip_address.h"
+#include "metadata/image.h"
+#include "security/access.h"
+#include "security/authorizer.h"
+
+namespace moldau::security {
+
+class AclIndex {
+ public:
+  using Acls = decltype(metadata::MetadataImage::acls);
+  explicit AclIndex(Acls acls);
+
+  enum class Verdict : uint8_t {
+    allowed,
+    denied,       // by an ACL
+    not_allowed,  // the resource has ACLs, but none allows it
+    no_acls,      // the resource has none, for anybody
+  };
+  [[nodiscard]] Verdict decide(const Caller& caller, const Action& action) const;
+  // Whether an ACL allows the operation on a resource of the type, and none denies it there. Unlike in decide(), no
+  // other operation implies DESCRIBE or DESCRIBE_CONFIGS: Kafka does the same.
+  [[nodiscard]] bool allows_any(const Caller& caller, Operation operation, ResourceType type) const;
+  // The ACL behind a verdict of `denied`; null after another verdict. Reads all ACLs.
+  [[nodiscard]] const metadata::Acl* denying_acl(const Caller& caller, const Action& action) const;
+
+  [[nodiscard]] size_t size() const { return acls_.size(); }
+
+ private:
+  // What a principal may do from a host: bits by operation number.
+  struct Rule {
+    uint32_t principal;
+    uint32_t host;
+    uint32_t allowed;
+    uint32_t denied;
+  };
+  using Rules = std::span<const Rule>;  // sorted by principal and host
+
+  // The resources with one name, and those whose names begin with it.
+  struct Entry {
+    std::string_view name;
+    int32_t parent = -1;  // the entry with the longest name that begins this one's; -1: none
+    Rules literal;
+    Rules prefixed;
+  };
+  struct OfType {
+    std::vector<Entry> entries;  // sorted by name
+    Rules everywhere;            // of the literal `*`
+  };
+  struct PrincipalName {
+    std::string_view type;
+    std::string_view name;
+    friend bool operator==(const PrincipalName&, const PrincipalName&) = default;
+  };
+  struct PrincipalHash {
+    size_t operator()(const PrincipalName& principal) const {
+      return std::hash<std::string_view>{}(principal.type) ^ std::hash<std::string_view>{}(principal.name) * 31;
+    }
+  };
+  // A client, as the rules know it.
+  struct Who {
+    uint32_t principal;
+    uint32_t host;
+    IpAddress address;
+  };
+  struct Rights {
+    uint32_t allowed = 0;
+    uint32_t denied = 0;
+  };
+  struct Row;  // while the index is made
+
+  [[nodiscard]] Row row_of(const metadata::Acl& acl, std::map<Subnet, uint32_t>& subnets);
+  void add_entries(std::span<const Row> rows);
+  [[nodiscard]] Who find(const Caller& caller) const;
+  void add_rights(Rules rules, const Who& who, Rights& rights) const;
+  [[nodiscard]] Rights rights_in(Rules rules, const Who& who) const;
+
+  Acls acls_;  // owns all names
+  std::unordered_map<PrincipalName, uint32_t, PrincipalHash> principals_;
+  std::map<IpAddress, uint32_t> hosts_;
+  std::vector<Subnet> subnets_;
+  std::vector<Rule> rules_;
+  std::array<OfType, 8> types_;  // by ResourceType
+};
+
+}  // namespace moldau::security

@@ -1,0 +1,40 @@
+#include "security/acl_match.h"
+
+#include "base/ip_address.h"
+#include "metadata/acl_terms.h"
+
+namespace moldau::security {
+
+using metadata::AclPattern;
+using metadata::AclPermission;
+
+static bool is_for_host(std::string_view host_of_acl, std::string_view host) {
+  if (host_of_acl == metadata::acl_wildcard || host_of_acl == host) return true;
+  const auto address = parse_ip_address(host);
+  if (!address) return false;
+  if (const auto subnet = parse_subnet(host_of_acl)) return subnet->contains(address->unmapped());
+  const auto of_acl = parse_ip_address(host_of_acl);
+  return of_acl && of_acl->unmapped() == address->unmapped();
+}
+
+bool is_about(const metadata::Acl& acl, const Caller& caller, ResourceType type, std::string_view name) {
+  if (acl.resource_type != static_cast<int8_t>(type)) return false;
+  const bool is_prefix = acl.pattern_type == static_cast<int8_t>(AclPattern::prefixed);
+  if (is_prefix ? !name.starts_with(acl.resource_name)
+                : acl.resource_name != name && acl.resource_name != metadata::acl_wildcard)
+    return false;
+  const std::string_view principal = acl.principal;
+  const size_t colon = principal.find(':');
+  const bool is_theirs = colon != std::string_view::npos && principal.substr(0, colon) == caller.principal->type &&
+                         principal.substr(colon + 1) == caller.principal->name;
+  return (is_theirs || principal == "User:*") && is_for_host(acl.host, caller.host);
+}
+
+bool is_for(const metadata::Acl& acl, Operation operation) {
+  if (acl.operation == metadata::all_operations) return true;
+  if (acl.permission_type == static_cast<int8_t>(AclPermission::deny))
+    return acl.operation == static_cast<int8_t>(operation);
+  return acl.operation >= 0 && acl.operation < 32 && (permitting(operation) >> acl.operation & 1) != 0;
+}
+
+}  // namespace moldau::security

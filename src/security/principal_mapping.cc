@@ -1,0 +1,125 @@
+#include "security/principal_mapping.h"
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include "base/letter_case.h"
+
+namespace moldau::security {
+namespace {
+
+bool is_digit(char each) { return each >= '0' && each <= '9'; }
+
+// Up to the next '/' without a backslash before it, which is removed from `rest` too. Nothing if there is none.
+std::optional<std::string_view> take_part(std::string_view& rest) {
+  for (size_t i = 0; i < rest.size(); ++i) {
+    if (rest[i] == '\\') {
+      ++i;
+    } else if (rest[i] == '/') {
+      const std::string_view part = rest.substr(0, i);
+      rest.remove_prefix(i + 1);
+      return part;
+    }
+  }
+  return std::nullopt;
+}
+
+void skip_spaces(std::string_view& rest) {
+  rest.remove_prefix(std::min(rest.find_first_not_of(" \t\r\n"), rest.size()));
+}
+
+// As Java does it: a reference takes as many digits as there are groups; one to no group stands for itself.
+std::string fill_in(std::string_view replacement, std::span<const re2::StringPiece> groups) {
+  std::string text;
+  for (size_t i = 0; i < replacement.size(); ++i) {
+    if (replacement[i] == '\\' && i + 1 < replacement.size()) {
+      text += replacement[++i];
+      continue;
+    }
+    const bool is_reference = replacement[i] == '$' && i + 1 < replacement.size() && is_digit(replacement[i + 1]);
+    size_t number = is_reference ? static_cast<size_t>(replacement[i + 1] - '0') : groups.size();
+    if (number >= groups.size()) {
+      text += replacement[i];
+      continue;
+    }
+    for (++i; i + 1 < replacement.size() && is_digit(replacement[i + 1]); ++i) {
+      const size_t longer = number * 10 + static_cast<size_t>(replacement[i + 1] - '0');
+      if (longer >= groups.size()) break;
+      number = longer;
+    }
+    text += std::string_view(groups[number].data(), groups[number].size());
+  }
+  return text;
+}
+
+}  // namespace
+
+result<PrincipalMapping, std::string> PrincipalMapping::parse(std::string_view rules) {
+  constexpr std::string_view default_rule = "DEFAULT";
+  constexpr std::string_view rule_mark = "RULE:";
+  PrincipalMapping mapping;
+  std::string_view rest = rules;
+  while (true) {
+    skip_spaces(rest);
+    if (rest.empty()) return mapping;
+    const std::string_view whole = rest;
+    const auto wrong = [&whole](std::string_view why) { return fail(fmt::format("{} at: {}", why, whole)); };
+    if (rest.starts_with(default_rule)) {
+      rest.remove_prefix(default_rule.size());
+      mapping.rules_.emplace_back();
+    } else if (rest.starts_with(rule_mark)) {
+      rest.remove_prefix(rule_mark.size());
+      const auto pattern = take_part(rest);
+      const auto replacement = pattern ? take_part(rest) : std::nullopt;
+      if (!replacement)
+        return wrong("a rule is not of the form RULE:PATTERN/REPLACEMENT/ with L, U or nothing behind it");
+      Rule rule{.pattern = std::make_shared<const re2::RE2>(*pattern, re2::RE2::Quiet),
+                .replacement = std::string(*replacement)};
+      if (!rule.pattern->ok())
+        return wrong(fmt::format("{} (a pattern may not look around or refer back)", rule.pattern->error()));
+      if (!rest.empty() && (rest.front() == 'L' || rest.front() == 'U')) {
+        rule.letters = static_cast<Case>(rest.front());
+        rest.remove_prefix(1);
+      }
+      mapping.rules_.push_back(std::move(rule));
+    } else if (rest.front() != ',') {
+      return wrong("neither DEFAULT nor RULE: stands");
+    }
+    skip_spaces(rest);
+    if (!rest.empty() && rest.front() != ',') return wrong("a comma is missing behind the rule");
+    if (!rest.empty()) rest.remove_prefix(1);
+  }
+}
+
+// Kafka replaces each match within the name, of which there may be several although one spans it all: behind a
+// non-empty match there may be an empty one.
+std::string PrincipalMapping::replace_all(const Rule& rule, const std::string& name) {
+  std::vector<re2::StringPiece> groups(static_cast<size_t>(rule.pattern->NumberOfCapturingGroups()) + 1);
+  std::string text;
+  size_t at = 0;
+  size_t copied = 0;
+  while (at <= name.size() && rule.pattern->Match(name, at, name.size(), re2::RE2::UNANCHORED, groups.data(),
+                                                  static_cast<int>(groups.size()))) {
+    const auto begin = static_cast<size_t>(groups[0].data() - name.data());
+    text += std::string_view(name).substr(copied, begin - copied);
+    text += fill_in(rule.replacement, groups);
+    copied = begin + groups[0].size();
+    at = groups[0].empty() ? copied + 1 : copied;
+  }
+  if (copied < name.size()) text += std::string_view(name).substr(copied);
+  return text;
+}
+
+std::optional<std::string> PrincipalMapping::map(const std::string& distinguished_name) const {
+  for (const Rule& rule : rules_) {
+    if (rule.pattern == nullptr) return distinguished_name;
+    if (!re2::RE2::FullMatch(distinguished_name, *rule.pattern)) continue;
+    std::string name = replace_all(rule, distinguished_name);
+    if (rule.letters == Case::lower) return lower_case(name);
+    if (rule.letters == Case::upper) return upper_case(name);
+    return name;
+  }
+  return std::nullopt;
+}
+
+}  // namespace moldau::security

@@ -1,0 +1,96 @@
+#include "security/sasl_session.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "sasl/scram.h"
+
+namespace moldau::security {
+
+using protocol::ApiKey;
+using protocol::ErrorCode;
+
+static constexpr int64_t longest_lifetime_ms = int64_t{100} * 365 * 86'400'000;  // beyond that a login has no end
+
+const SaslMechanism* SaslListener::find(std::string_view name) const {
+  const auto found = std::ranges::find(mechanisms, name, &SaslMechanism::name);
+  return found == mechanisms.end() ? nullptr : &*found;
+}
+
+std::vector<std::string> SaslListener::mechanism_names() const {
+  std::vector<std::string> names;
+  for (const SaslMechanism& mechanism : mechanisms) names.push_back(mechanism.name);
+  return names;
+}
+
+bool SaslSession::may_send(ApiKey api, int64_t clock_us) const {
+  if (exchange_ != nullptr) return api == ApiKey::sasl_authenticate;
+  if (api == ApiKey::sasl_handshake) return true;
+  return is_authenticated() ? !is_expired(clock_us) : api == ApiKey::api_versions;
+}
+
+ErrorCode SaslSession::begin(const std::string& mechanism, int16_t version, metadata::MetadataImagePtr users) {
+  const SaslMechanism* found = listener_->find(mechanism);
+  if (is_authenticated()) {
+    if (!expires_us_) return ErrorCode::illegal_sasl_state;
+    if (mechanism != mechanism_) return ErrorCode::unsupported_sasl_mechanism;
+  }
+  if (found == nullptr) return ErrorCode::unsupported_sasl_mechanism;
+  mechanism_ = mechanism;
+  has_bare_tokens_ = version == 0;
+  users_ = users;
+  exchange_ = found->begin(std::move(users));
+  return ErrorCode::none;
+}
+
+// Whether what the client has logged in with was removed or replaced since the login began.
+static bool is_outdated(const sasl::Identity& identity, const std::string& mechanism,
+                        const metadata::MetadataImage& then, const metadata::MetadataImage& now) {
+  if (!identity.token_id.empty()) return now.delegation_tokens.find(identity.token_id) == nullptr;
+  const auto scram = sasl::find_scram_mechanism(mechanism);
+  if (!scram) return false;
+  const metadata::ScramKey key{static_cast<int8_t>(*scram), identity.user};
+  const metadata::ScramCredential* before = then.scram_credentials.find(key);
+  const metadata::ScramCredential* after = now.scram_credentials.find(key);
+  return before != nullptr && (after == nullptr || after->stored_key != before->stored_key);
+}
+
+result<SaslSession::Progress, sasl::Failure> SaslSession::take(ByteView token, const Now& now) {
+  auto step = exchange_->step(token);
+  if (!step) return fail(std::move(step).error());
+  Progress progress{.answer = std::move(step->answer)};
+  if (!step->identity) return progress;
+  exchange_ = nullptr;
+  const metadata::MetadataImagePtr then = std::exchange(users_, nullptr);
+  if (now.users != nullptr && is_outdated(*step->identity, mechanism_, *then, *now.users))
+    return fail(sasl::Failure{
+        .for_client =
+            "Authentication failed during authentication due to invalid credentials with SASL mechanism " + mechanism_,
+        .for_log = "the credentials of " + step->identity->user + " changed meanwhile"});
+  auto lifetime_ms = accept(std::move(*step->identity), now);
+  if (!lifetime_ms) return fail(std::move(lifetime_ms).error());
+  progress.session_lifetime_ms = *lifetime_ms;
+  return progress;
+}
+
+result<int64_t, sasl::Failure> SaslSession::accept(sasl::Identity identity, const Now& now) {
+  Principal principal{.name = std::move(identity.user), .is_by_token = identity.is_by_token};
+  if (principal_ && *principal_ != principal) {
+    const std::string why = fmt::format("Cannot change principals during re-authentication from {}:{}: {}:{}",
+                                        principal_->type, principal_->name, principal.type, principal.name);
+    return fail(sasl::Failure{.for_client = why, .for_log = why});
+  }
+  principal_ = std::move(principal);
+  expires_us_.reset();
+  const int64_t max_reauth_ms = listener_->find(mechanism_)->max_reauth_ms;
+  int64_t lifetime_ms = max_reauth_ms > 0 ? max_reauth_ms : INT64_MAX;
+  if (identity.expires_at_ms)
+    lifetime_ms = std::min(lifetime_ms, std::max<int64_t>(*identity.expires_at_ms - now.wall_clock_ms, 0));
+  if (lifetime_ms > longest_lifetime_ms) return 0;
+  expires_us_ = now.clock_us + lifetime_ms * 1000;
+  return lifetime_ms;
+}
+
+}  // namespace moldau::security

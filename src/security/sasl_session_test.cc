@@ -1,0 +1,157 @@
+// The states of a login, as a client sees them.
+#include "security/sasl_session.h"
+
+#include <gmock/gmock.h>
+
+#include "sasl/plain.h"
+#include "sasl/scram.h"
+#include "security/make_sasl_listener.h"
+
+namespace moldau::security {
+namespace {
+
+using protocol::ApiKey;
+using protocol::ErrorCode;
+using testing::HasSubstr;
+using namespace std::string_view_literals;
+
+constexpr std::string_view users =
+    "org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"a\" user_bob=\"b\";";
+
+metadata::ConfigMap plain_config() {
+  return {{"sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256"},
+          {"listener.name.clients.plain.sasl.jaas.config", std::string(users)}};
+}
+
+SaslListenerPtr listener_of(const metadata::ConfigMap& config) {
+  auto listener = make_sasl_listener(config, "CLIENTS", [] { return std::string("cluster"); });
+  EXPECT_TRUE(listener) << listener.error();
+  return *listener;
+}
+
+struct Login {
+  SaslSession session;
+  SaslSession::Now now{.wall_clock_ms = 1'000'000, .clock_us = 5};
+
+  explicit Login(const metadata::ConfigMap& config = plain_config()) : session(listener_of(config)) {}
+  ErrorCode begin(const std::string& mechanism, int16_t version = 1) {
+    return session.begin(mechanism, version, std::make_shared<const metadata::MetadataImage>());
+  }
+  std::string take(std::string_view token) {
+    const auto progress = session.take(as_bytes(token), now);
+    return progress ? std::to_string(progress->session_lifetime_ms) : progress.error().for_client;
+  }
+  [[nodiscard]] std::vector<ApiKey> allowed() const {
+    std::vector<ApiKey> all;
+    for (const ApiKey api : {ApiKey::api_versions, ApiKey::sasl_handshake, ApiKey::sasl_authenticate, ApiKey::metadata})
+      if (session.may_send(api, now.clock_us)) all.push_back(api);
+    return all;
+  }
+};
+
+TEST(SaslSession, an_unknown_user_has_the_iterations_of_the_others) {
+  metadata::MetadataImage image;
+  image.scram_credentials.insert_or_assign(
+      {.mechanism = 1, .user = "alice"},
+      metadata::ScramCredential{.salt = {}, .stored_key = Bytes(32), .server_key = Bytes(32), .iterations = 8192});
+  SaslSession session(listener_of(plain_config()));
+  EXPECT_EQ(session.begin("SCRAM-SHA-256", 1, std::make_shared<const metadata::MetadataImage>(std::move(image))),
+            ErrorCode::none);
+  const auto progress = session.take(as_bytes("n,,n=mallory,r=abc"), {});
+  ASSERT_TRUE(progress);
+  EXPECT_THAT(std::string(as_text(progress->answer)), HasSubstr(",i=8192"));
+}
+
+TEST(SaslSession, serves_only_the_login_until_it_is_done) {
+  Login login;
+  EXPECT_THAT(login.allowed(), testing::ElementsAre(ApiKey::api_versions, ApiKey::sasl_handshake));
+  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::none);
+  EXPECT_FALSE(login.session.expects_bare_token());
+  EXPECT_THAT(login.allowed(), testing::ElementsAre(ApiKey::sasl_authenticate));
+  EXPECT_EQ(login.take("\0alice\0a"sv), "0");
+  EXPECT_EQ(login.session.principal(), (Principal{.name = "alice"}));
+  EXPECT_EQ(login.allowed().size(), 4);
+  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::illegal_sasl_state);  // this login has no end
+  EXPECT_EQ(login.allowed().size(), 4);
+}
+
+TEST(SaslSession, takes_tokens_without_headers_after_the_oldest_handshake) {
+  Login login;
+  EXPECT_EQ(login.begin("GSSAPI"), ErrorCode::unsupported_sasl_mechanism);
+  EXPECT_EQ(login.begin("PLAIN", 0), ErrorCode::none);
+  EXPECT_TRUE(login.session.expects_bare_token());
+  EXPECT_THAT(login.take("\0alice\0wrong"sv), HasSubstr("Invalid username or password"));
+  EXPECT_FALSE(login.session.is_authenticated());
+}
+
+TEST(SaslSession, a_limited_login_must_be_repeated_as_the_same_principal) {
+  metadata::ConfigMap config = plain_config();
+  config["listener.name.clients.plain.connections.max.reauth.ms"] = "1000";
+  Login login(config);
+  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::none);
+  EXPECT_EQ(login.take("\0alice\0a"sv), "1000");
+  login.now.clock_us += 999'999;
+  EXPECT_EQ(login.allowed().size(), 4);
+  login.now.clock_us += 1;
+  EXPECT_TRUE(login.session.is_expired(login.now.clock_us));
+  EXPECT_THAT(login.allowed(), testing::ElementsAre(ApiKey::sasl_handshake));
+  EXPECT_EQ(login.begin("SCRAM-SHA-256"), ErrorCode::unsupported_sasl_mechanism);
+  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::none);
+  EXPECT_EQ(login.take("\0alice\0a"sv), "1000");
+  EXPECT_EQ(login.allowed().size(), 4);
+
+  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::none);
+  EXPECT_THAT(login.take("\0bob\0b"sv), HasSubstr("Cannot change principals"));
+  EXPECT_EQ(login.session.principal().name, "alice");
+}
+
+TEST(SaslSession, ends_with_the_credential) {
+  class Expiring final : public sasl::ServerExchange {
+    result<sasl::ServerStep, sasl::Failure> step(ByteView) override {
+      return sasl::ServerStep{.answer = {}, .identity = sasl::Identity{.user = "alice", .expires_at_ms = 1'000'700}};
+    }
+  };
+  SaslListener listener;
+  listener.mechanisms.push_back({"X", [](const auto&) { return std::make_unique<Expiring>(); }, 5000});
+  SaslSession session(std::make_shared<const SaslListener>(std::move(listener)));
+  ASSERT_EQ(session.begin("X", 1, nullptr), ErrorCode::none);
+  EXPECT_EQ(session.take({}, {.wall_clock_ms = 1'000'000, .clock_us = 0})->session_lifetime_ms, 700);
+}
+
+TEST(MakeSaslListener, says_what_is_missing) {
+  const auto problem = [](const metadata::ConfigMap& config) {
+    const auto made = make_sasl_listener(config, "CLIENTS", [] { return std::string(); });
+    return made ? std::string() : made.error();
+  };
+  EXPECT_EQ(problem(plain_config()), "");
+  EXPECT_THAT(problem({{"sasl.enabled.mechanisms", "PLAIN"}}),
+              HasSubstr("listener.name.clients.plain.sasl.jaas.config: not set"));
+  EXPECT_THAT(problem({{"sasl.enabled.mechanisms", "PLAIN"}, {"sasl.jaas.config", "x"}}),
+              HasSubstr("listener.name.clients.plain.sasl.jaas.config: "));
+  EXPECT_THAT(problem({{"sasl.enabled.mechanisms", "MD5"}}), HasSubstr("unknown mechanism MD5"));
+}
+
+TEST(SaslSession, a_login_fails_if_its_user_is_removed_meanwhile) {
+  const auto log_in = [](bool is_removed) {
+    metadata::MetadataImage with_alice;
+    const Bytes salt = sasl::scram_salt();
+    const Bytes salted = sasl::salt_password(sasl::ScramMechanism::sha256, "secret", salt, 4096);
+    const sasl::ScramKeys keys = sasl::scram_keys(sasl::ScramMechanism::sha256, salted, salt, 4096);
+    with_alice.scram_credentials.insert_or_assign(
+        {.mechanism = 1, .user = "alice"},
+        metadata::ScramCredential{
+            .salt = keys.salt, .stored_key = keys.stored_key, .server_key = keys.server_key, .iterations = 4096});
+    const auto then = std::make_shared<const metadata::MetadataImage>(with_alice);
+    const auto now = is_removed ? std::make_shared<const metadata::MetadataImage>() : then;
+    SaslSession session(listener_of(plain_config()));
+    EXPECT_EQ(session.begin("SCRAM-SHA-256", 1, then), ErrorCode::none);
+    sasl::ScramClient client(sasl::ScramMechanism::sha256, "alice", "secret");
+    const auto first = session.take(client.step({})->answer, {.users = then});
+    return session.take(client.step(first->answer)->answer, {.users = now}).has_value();
+  };
+  EXPECT_TRUE(log_in(false));
+  EXPECT_FALSE(log_in(true));
+}
+
+}  // namespace
+}  // namespace moldau::security

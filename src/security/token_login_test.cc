@@ -1,0 +1,74 @@
+#include "security/token_login.h"
+
+#include <gtest/gtest.h>
+
+#include "sasl/delegation_token.h"
+
+namespace moldau::security {
+namespace {
+
+constexpr int64_t expires_ms = 1'700'000'000'000;
+
+struct TokenLogin : testing::Test {
+  metadata::MetadataImage image;
+
+  void SetUp() override {
+    image.delegation_tokens.insert_or_assign("id", metadata::DelegationToken{.owner = "User:al:ice",
+                                                                             .max_timestamp_ms = expires_ms + 1,
+                                                                             .expiration_timestamp_ms = expires_ms,
+                                                                             .token_id = "id"});
+  }
+  // Who the client is; null if it is refused.
+  std::optional<sasl::Identity> log_in(const std::string& password, int64_t now_ms = expires_ms) {
+    const auto mechanism = sasl::ScramMechanism::sha512;
+    sasl::ScramServer server(mechanism,
+                             [&](const std::string& name, bool is_token) {
+                               EXPECT_TRUE(is_token);
+                               return find_token_user(image, name, "secret", now_ms);
+                             },
+                             {"decoy"});
+    sasl::ScramClient client(mechanism, "id", password, true);
+    const auto challenge = server.step(client.step({})->answer);
+    if (!challenge) return std::nullopt;
+    const auto proof = client.step(challenge->answer);
+    if (!proof) return std::nullopt;
+    const auto answer = server.step(proof->answer);
+    return answer ? answer->identity : std::nullopt;
+  }
+};
+
+TEST_F(TokenLogin, makes_the_client_the_owner_until_the_token_expires) {
+  const auto identity = log_in(sasl::token_password("secret", "id"));
+  ASSERT_TRUE(identity);
+  EXPECT_EQ(identity->user, "al:ice");
+  EXPECT_EQ(identity->expires_at_ms, expires_ms);
+  EXPECT_TRUE(identity->is_by_token);
+}
+
+// Deriving the keys takes milliseconds: not on a shard, and not before the client has shown a proof.
+TEST_F(TokenLogin, shows_nobody_which_tokens_exist) {
+  std::vector<std::string> answers;
+  for (const bool exists : {true, false}) {
+    if (!exists) image.delegation_tokens.erase("id");
+    sasl::ScramServer server(
+        sasl::ScramMechanism::sha512,
+        [&](const std::string& name, bool) { return find_token_user(image, name, "secret", expires_ms); }, {"decoy"});
+    EXPECT_FALSE(server.may_block());
+    const auto answer = server.step(as_bytes("n,,n=id,r=abc,tokenauth=true"));
+    ASSERT_TRUE(answer);
+    const std::string text(as_text(answer->answer));
+    answers.push_back(text.substr(text.find(",s=")));
+    EXPECT_EQ(server.may_block(), exists);
+  }
+  EXPECT_EQ(answers[0], answers[1]);
+}
+
+TEST_F(TokenLogin, needs_the_secret_of_a_living_token) {
+  EXPECT_FALSE(log_in(sasl::token_password("other", "id")));
+  EXPECT_FALSE(log_in(sasl::token_password("secret", "id"), expires_ms + 1));
+  image.delegation_tokens.erase("id");
+  EXPECT_FALSE(log_in(sasl::token_password("secret", "id")));
+}
+
+}  // namespace
+}  // namespace moldau::security

@@ -1,0 +1,89 @@
+// ACLs of a cluster whose nodes and clients are all User:ANONYMOUS, and known by their addresses.
+#include "client/acls.h"
+#include "protocol/messages/create_acls_response.h"
+#include "protocol/messages/metadata_request.h"
+#include "protocol/messages/metadata_response.h"
+#include "server/cluster_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+using client::Cluster;
+using protocol::ErrorCode;
+using runtime::task;
+
+constexpr int8_t deny = 2;
+constexpr int8_t allow = 3;
+
+client::Acl acl_on_cluster(int8_t operation, int8_t permission, std::string host) {
+  return {.resource_type = 4,
+          .resource_name = "kafka-cluster",
+          .principal = "User:*",
+          .host = std::move(host),
+          .operation = operation,
+          .permission_type = permission};
+}
+
+task<ErrorCode> create_at(Cluster& cluster, int broker, client::Acl acl) {
+  const auto connection = co_await cluster.broker(broker);
+  EXPECT_TRUE(connection) << connection.error().message;
+  protocol::CreateAclsRequest request;
+  request.creations = {std::move(acl)};
+  const auto reply = co_await (*connection)->call<protocol::CreateAclsResponse>(std::move(request));
+  EXPECT_TRUE(reply) << reply.error().message;
+  co_return reply ? reply->message.results.at(0).error_code : ErrorCode::unknown_server_error;
+}
+
+task<ErrorCode> look_for_topic(Cluster& cluster, int broker, std::string name) {
+  const auto connection = co_await cluster.broker(broker);
+  EXPECT_TRUE(connection) << connection.error().message;
+  protocol::MetadataRequest request;
+  request.topics.emplace().emplace_back().name = std::move(name);
+  request.allow_auto_topic_creation = false;
+  const auto reply = co_await (*connection)->call<protocol::MetadataResponse>(std::move(request));
+  EXPECT_TRUE(reply) << reply.error().message;
+  co_return reply ? reply->message.topics.at(0).error_code : ErrorCode::unknown_server_error;
+}
+
+task<void> acls_story(Cluster& cluster) {
+  constexpr int8_t all = 2;
+  constexpr int8_t alter = 7;
+  constexpr int8_t describe = 8;
+  co_await runtime::sleep_ms(2000);  // until every broker is in the metadata
+  co_await cluster.metadata(std::nullopt);
+  // First the nodes' own right, which nobody needs before the cluster has an ACL.
+  EXPECT_EQ(co_await create_at(cluster, 1, acl_on_cluster(all, allow, "10.0.0.0/16")), ErrorCode::none);
+  for (int broker = 1; broker <= 3; ++broker) {
+    client::Acl acl = acl_on_cluster(describe, deny, "10.0.9.0/24");
+    acl.resource_type = 2;
+    acl.resource_name = fmt::format("hidden-{}", broker);
+    EXPECT_EQ(co_await create_at(cluster, broker, acl), ErrorCode::none);
+  }
+  co_await runtime::sleep_ms(2000);
+  for (int broker = 1; broker <= 3; ++broker)
+    for (const char* topic : {"hidden-1", "hidden-2", "hidden-3"})
+      EXPECT_EQ(co_await look_for_topic(cluster, broker, topic), ErrorCode::topic_authorization_failed);
+
+  // The address of the client counts, not that of the broker which passes its request on.
+  EXPECT_EQ(co_await create_at(cluster, 1, acl_on_cluster(alter, deny, "10.0.9.0/24")), ErrorCode::none);
+  co_await runtime::sleep_ms(2000);
+  for (int broker = 1; broker <= 3; ++broker)
+    EXPECT_EQ(co_await create_at(cluster, broker, acl_on_cluster(alter, allow, "10.0.9.1")),
+              ErrorCode::cluster_authorization_failed);
+}
+
+TEST(AclsInCluster, hold_at_every_broker_and_for_forwarded_requests) {
+  TestCluster cluster(3, 1,
+                      "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+                      "allow.everyone.if.no.acl.found=true\n",
+                      TestCluster::Controllers::every_broker);
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client(acls_story);
+  // The nodes still may do what they do for each other.
+  cluster.kill(2);
+  cluster.start(2);
+  EXPECT_TRUE(cluster.run_until_ready());
+}
+
+}  // namespace
+}  // namespace moldau::server

@@ -1,0 +1,61 @@
+#include "server/lockout.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "metadata/acl_terms.h"
+#include "security/acl_authorizer.h"
+#include "security/acl_match.h"
+
+namespace moldau::server {
+
+using security::Operation;
+using security::ResourceType;
+
+namespace {
+
+bool lets_anybody_alter_acls(const metadata::MetadataImage& image) {
+  for (const auto& [id, acl] : image.acls)
+    if (acl.resource_type == static_cast<int8_t>(ResourceType::cluster) && security::is_for(acl, Operation::alter) &&
+        acl.permission_type == static_cast<int8_t>(metadata::AclPermission::allow))
+      return true;
+  return false;
+}
+
+bool has_company(const metadata::NodeConfig& config, const metadata::MetadataImage& image) {
+  const auto is_other = [&](const auto& entry) { return entry.first != config.node_id.value(); };
+  return config.is_in_cluster() || std::ranges::any_of(image.brokers, is_other);
+}
+
+}  // namespace
+
+std::vector<std::string> lockouts(const metadata::NodeConfig& config, const metadata::MetadataImage& image,
+                                  const std::vector<security::Principal>& nodes) {
+  std::vector<std::string> problems;
+  if (!config.authorizer) return problems;
+  security::AclAuthorizer authorizer(*config.authorizer, [] { return 0; });
+  authorizer.use(std::make_shared<const security::AclIndex>(image.acls));
+  const auto may = [&](const security::Principal& principal, Operation operation) {
+    const auto& own = config.network.advertised_listeners;
+    const std::string_view host = own.empty() ? std::string_view() : own.front().host;
+    return authorizer.may({&principal, host}, {operation, ResourceType::cluster, security::cluster_name, false});
+  };
+  const security::Principal anonymous;
+  if (config.authorizer->super_users.empty() && !lets_anybody_alter_acls(image) && !may(anonymous, Operation::alter))
+    problems.emplace_back(
+        "nobody may administer this cluster, not even to add ACLs: super.users is empty. Set super.users=User:NAME");
+  if (!has_company(config, image)) return problems;
+  for (const security::Principal& node : nodes) {
+    if (may(node, Operation::cluster_action)) continue;
+    const std::string name = fmt::format("{}:{}", node.type, node.name);
+    problems.push_back(
+        fmt::format("the cluster's own nodes are locked out: they connect to each other as {0}, which may not do "
+                    "ClusterAction on the "
+                    "cluster. Add {0} to super.users on every node, or an ACL for their addresses",
+                    name));
+  }
+  return problems;
+}
+
+}  // namespace moldau::server

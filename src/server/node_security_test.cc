@@ -1,0 +1,174 @@
+#include "server/node_security.h"
+
+#include <gtest/gtest.h>
+
+#include "runtime/simulated/simulated_environment.h"
+#include "runtime/simulated/world.h"
+#include "tls/certificates_for_test.h"
+#include "tls/distinguished_name.h"
+
+namespace moldau::server {
+namespace {
+
+using runtime::Environment;
+using runtime::task;
+using tls::TestCertificate;
+using ConnectionPtr = std::unique_ptr<runtime::Connection>;
+
+const TestCertificate trusted = tls::make_certificate({.name = {{"CN", "trusted"}}, .is_authority = true});
+
+std::string store_for(const std::string& name) {
+  const TestCertificate made = tls::make_certificate({.name = {{"CN", name}}}, &trusted);
+  return made.key_pem() + made.certificate_pem();
+}
+
+task<void> put(Environment& environment, const std::string& path, const std::string& text) {
+  const Bytes bytes = to_bytes(text);
+  EXPECT_TRUE(co_await runtime::write_file_atomically(environment.files(), path, bytes));
+}
+
+// The name in the certificate that a client sees on the listener.
+task<std::string> shown_name(Environment& environment, const NodeSecurity& security) {
+  ConnectionPtr accepted;
+  runtime::Signal came;
+  const auto listener = *environment.network().listen({"", 9092}, [&](ConnectionPtr connection) {
+    accepted = std::move(connection);
+    came.notify_all();
+  });
+  tls::Context context(tls::Side::client);
+  EXPECT_TRUE(
+      co_await context.load(environment, tls::Settings({{"ssl.truststore.certificates", trusted.certificate_pem()},
+                                                        {"ssl.endpoint.identification.algorithm", ""}})));
+  const auto client = context.wrap(*co_await environment.network().connect({"node", 9092}, 3000), "node");
+  while (!accepted) co_await came.wait();
+  const auto server = security.of("SSL").tls->wrap(std::move(accepted));
+  runtime::Scope both;
+  both.spawn([](tls::Connection& connection) -> task<void> { (void)co_await connection.handshake(); }(*server));
+  const auto done = co_await client->handshake();
+  co_await both.join();
+  co_return done ? tls::subject_of(*client->peer_certificate()) : client->problem();
+}
+
+TEST(NodeSecurity, certificates_are_replaced_when_their_file_or_their_setting_changes) {
+  metadata::NetworkConfig network;
+  network.listeners = {{"SSL", "", 9092, metadata::SecurityProtocol::ssl}};
+  metadata::ConfigMap config{{"ssl.keystore.location", "/node.pem"}};
+  bool done = false;
+  runtime::simulated::World world(1);
+  world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
+    co_await put(environment, "/node.pem", store_for("first"));
+    NodeSecurity security(network, [] { return std::string(); });
+    EXPECT_TRUE(co_await security.load(environment, config));
+    security.watch(environment);
+    EXPECT_EQ(co_await shown_name(environment, security), "CN=first");
+    co_await put(environment, "/node.pem", store_for("second"));
+    co_await runtime::sleep_ms(11'000);
+    EXPECT_EQ(co_await shown_name(environment, security), "CN=second");
+    co_await put(environment, "/node.pem", "no certificate");
+    co_await runtime::sleep_ms(11'000);
+    EXPECT_EQ(co_await shown_name(environment, security), "CN=second");
+    co_await put(environment, "/other.pem", store_for("third"));
+    config["listener.name.ssl.ssl.keystore.location"] = "/other.pem";
+    co_await security.update(environment, config);
+    EXPECT_EQ(co_await shown_name(environment, security), "CN=third");
+    co_await security.stop();
+    done = true;
+  });
+  EXPECT_TRUE(world.run_until([&] { return done; }, 600'000'000));
+}
+
+TEST(NodeSecurity, a_listener_has_settings_of_its_own_and_a_wrong_one_is_named) {
+  metadata::NetworkConfig network;
+  network.listeners = {{"OUTER", "", 9092, metadata::SecurityProtocol::ssl}};
+  std::string problem;
+  runtime::simulated::World world(1);
+  runtime::simulated::Node& node = world.add_node("node");
+  world.boot(node, [&](Environment& environment) -> task<void> {
+    co_await put(environment, "/good.pem", store_for("node"));
+    NodeSecurity security(network, [] { return std::string(); });
+    const auto loaded = co_await security.load(
+        environment,
+        {{"ssl.keystore.location", "/good.pem"}, {"listener.name.outer.ssl.principal.mapping.rules", "RULE:("}});
+    if (!loaded) problem = loaded.error();
+  });
+  EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60'000'000));
+  EXPECT_TRUE(problem.starts_with("listener.name.outer.ssl.principal.mapping.rules: ")) << problem;
+}
+
+std::string load_problem(metadata::SecurityProtocol protocol, metadata::ConfigMap config) {
+  metadata::NetworkConfig network;
+  network.listeners = {{"OUTER", "", 9092, protocol}};
+  config["ssl.keystore.location"] = "/good.pem";
+  std::string problem;
+  runtime::simulated::World world(1);
+  runtime::simulated::Node& node = world.add_node("node");
+  world.boot(node, [&](Environment& environment) -> task<void> {
+    co_await put(environment, "/good.pem", store_for("node"));
+    NodeSecurity security(network, [] { return std::string(); });
+    if (const auto loaded = co_await security.load(environment, config); !loaded) problem = loaded.error();
+  });
+  EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60'000'000));
+  return problem;
+}
+
+TEST(NodeSecurity, a_listener_with_sasl_asks_for_certificates_only_by_a_setting_of_its_own) {
+  using metadata::SecurityProtocol;
+  // A wrong value shows whether the key is read.
+  metadata::ConfigMap config{{"ssl.client.auth", "wrong"},
+                             {"sasl.enabled.mechanisms", "PLAIN"},
+                             {"listener.name.outer.plain.sasl.jaas.config",
+                              "org.apache.kafka.common.security.plain.PlainLoginModule required user_a=\"b\";"}};
+  EXPECT_TRUE(load_problem(SecurityProtocol::ssl, config).starts_with("ssl.client.auth: wrong"));
+  EXPECT_EQ(load_problem(SecurityProtocol::sasl_ssl, config), "");
+  config["listener.name.outer.ssl.client.auth"] = "wrong";
+  EXPECT_TRUE(
+      load_problem(SecurityProtocol::sasl_ssl, config).starts_with("listener.name.outer.ssl.client.auth: wrong"));
+}
+
+TEST(NodeSecurity, a_new_configuration_is_checked_without_being_used) {
+  metadata::NetworkConfig network;
+  network.listeners = {{"SSL", "", 9092, metadata::SecurityProtocol::ssl}};
+  const metadata::ConfigMap config{{"ssl.keystore.location", "/node.pem"}};
+  bool done = false;
+  runtime::simulated::World world(1);
+  world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
+    co_await put(environment, "/node.pem", store_for("first"));
+    co_await put(environment, "/next.pem", store_for("second"));
+    NodeSecurity security(network, [] { return std::string(); });
+    EXPECT_TRUE(co_await security.load(environment, config));
+    metadata::ConfigMap next{{"listener.name.ssl.ssl.keystore.location", "/missing.pem"}};
+    const auto missing = co_await security.check(environment, next);
+    EXPECT_TRUE(!missing && missing.error().starts_with("listener.name.ssl.ssl.keystore.location: ")) << "accepted";
+    next["listener.name.ssl.ssl.keystore.location"] = "/next.pem";
+    EXPECT_TRUE(co_await security.check(environment, next));
+    EXPECT_EQ(co_await shown_name(environment, security), "CN=first");
+    done = true;
+  });
+  EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000));
+}
+
+TEST(NodeSecurity, certificates_that_expire_soon_are_a_problem_and_all_are_measured) {
+  metadata::NetworkConfig network;
+  network.listeners = {{"SSL", "", 9092, metadata::SecurityProtocol::ssl}, {"PLAIN", "", 9093}};
+  bool done = false;
+  runtime::simulated::World world(1);
+  world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
+    co_await put(environment, "/node.pem", store_for("node"));
+    NodeSecurity security(network, [] { return std::string(); });
+    EXPECT_TRUE(co_await security.load(environment, {{"ssl.keystore.location", "/node.pem"}}));
+    const MetricFamily expiry = security.describe();
+    EXPECT_EQ(expiry.samples.size(), 1u);
+    const auto expires_ms = static_cast<int64_t>(expiry.samples.front().value) * 1000;
+    constexpr int64_t day = 86'400'000;
+    EXPECT_TRUE(security.problems(expires_ms - 31 * day).empty());
+    const auto soon = security.problems(expires_ms - 29 * day);
+    EXPECT_TRUE(soon.size() == 1 && soon.front().starts_with("the certificate of listener SSL expires on "));
+    const auto late = security.problems(expires_ms + day);
+    EXPECT_TRUE(late.size() == 1 && late.front().starts_with("the certificate of listener SSL expired on "));
+    done = true;
+  });
+  EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000));
+}
+
+}  // namespace
+}  // namespace moldau::server

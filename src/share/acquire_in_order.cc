@@ -1,0 +1,146 @@
+// SharePartition for groups that read in the order of keys.
+#include <algorithm>
+#include <ranges>
+
+#include "base/assert.h"
+#include "base/mutant.h"
+#include "share/share_partition.h"
+
+namespace moldau::share {
+
+// After the order was turned off, what waits still needs it.
+bool SharePartition::needs_keys(const Limits& limits) const {
+  return limits.in_key_order ||
+         std::ranges::any_of(runs_, [](const auto& entry) { return entry.second.state == RecordState::by_key; });
+}
+
+// The end of the last run of which nobody has learned the keys since the start; 0 if there is none.
+int64_t SharePartition::learning_end() const {
+  if (examined_ >= end_) return 0;
+  for (const auto& [first, run] : std::views::reverse(runs_)) {
+    if (run.last < examined_) break;
+    if (run.state == RecordState::by_key) return run.last + 1;
+  }
+  return 0;
+}
+
+// A record is gone before all keys are known, so any may have waited for it. Those that are not known are delivered,
+// perhaps once more.
+void SharePartition::stop_learning() {
+  if (learning_end() == 0) return;
+  must_store_all_ = true;
+  for (auto run = split(std::max(examined_, start_)); run != runs_.end(); ++run) {
+    if (run->second.state != RecordState::by_key) continue;
+    run->second.state = RecordState::available;
+    run->second.write = 0;
+    done_ -= run->second.last - run->first + 1;
+  }
+}
+
+bool SharePartition::acquire_in_order(const HolderPtr& holder, int64_t from, std::span<const ReadBatch> batches,
+                                      const Wish& wish, const Limits& limits, int64_t now_ms,
+                                      std::vector<AcquiredRange>& acquired) {
+  int64_t left = wish.max_records;
+  for (const AcquiredRange& range : acquired) left -= range.last_offset - range.first_offset + 1;
+  from = std::max(from, start_);
+  const int64_t learning_end = this->learning_end();
+  for (const ReadBatch& batch : batches) {
+    for (const ReadRecord& record : batch.records) {
+      if (record.offset < from) continue;
+      leave_out(from, record.offset - 1);
+      if (left <= 0) return false;
+      if (record.offset >= end_ && room(limits) <= 0) return true;
+      from = record.offset + 1;
+      auto run = examine(record, limits);
+      if (run == runs_.end() || record.offset < learning_end || !is_ready(*run)) continue;
+      const bool goes_alone = is_suspect(run->second.deliveries, limits.delivery_count);
+      if (goes_alone && !acquired.empty()) return false;
+      run = isolate(record.offset);
+      lock(run->second, holder, limits, now_ms);
+      add(acquired, {record.offset, record.offset, run->second.deliveries});
+      --left;
+      if (goes_alone) return false;
+    }
+    leave_out(from, batch.last_offset);
+    from = std::max(from, batch.last_offset + 1);
+  }
+  return left > 0;
+}
+
+// Learns the record's key, if it is new. Returns the record's run unless the record is done or was passed over.
+SharePartition::Runs::iterator SharePartition::examine(const ReadRecord& record, const Limits& limits) {
+  const auto& [offset, key] = record;
+  const bool is_known = offset < examined_;
+  examined_ = std::max(examined_, offset + 1);
+  if (offset >= end_) {
+    MOLDAU_ASSERT(offset == end_);
+    const bool is_free = key == 0 || !limits.in_key_order;
+    if (!is_free && !keys_.enter(key, offset) && !MOLDAU_MUTANT("key-goes-to-two")) {
+      append_by_key(offset, offset);
+      return runs_.end();
+    }
+    end_ = offset + 1;
+    return runs_.emplace_hint(runs_.end(), offset, Run{.last = offset, .key = is_free ? 0 : key});
+  }
+  auto run = std::prev(runs_.upper_bound(offset));
+  if (run->second.state == RecordState::by_key && !is_known && keys_.is_busy(key)) (void)keys_.enter(key, offset);
+  if (is_final(run->second.state) || run->second.state == RecordState::archiving) return runs_.end();
+  if (is_known || key == 0) return run;
+  run = isolate(offset);
+  run->second.key = key;
+  const bool is_first = keys_.enter(key, offset);
+  if (is_first || run->second.state != RecordState::available || run->second.write != 0 || run->second.deliveries > 0)
+    return run;
+  run->second = {.last = offset, .state = RecordState::by_key, .write = next_write_, .next = RecordState::by_key};
+  ++done_;
+  return runs_.end();
+}
+
+// Nobody can get these: there are no such records, or their transaction was aborted.
+void SharePartition::leave_out(int64_t first, int64_t last) {
+  if (last < first) return;
+  examined_ = std::max(examined_, last + 1);
+  for (auto run = runs_.upper_bound(first) == runs_.begin() ? runs_.begin() : std::prev(runs_.upper_bound(first));
+       run != runs_.end() && run->first <= last; ++run) {
+    if (run->second.last < first || run->second.state != RecordState::available || run->second.write != 0) continue;
+    if (run->first < first) run = split(first);
+    if (run->second.last > last) (void)split(last + 1);
+    stop_learning();
+    finish(run, RecordState::archived);
+  }
+  if (last >= end_) append_by_key(std::max(first, end_), last);
+}
+
+// New records of which nobody gets any now.
+void SharePartition::append_by_key(int64_t first, int64_t last) {
+  done_ += last - first + 1;
+  end_ = last + 1;
+  if (runs_.empty()) has_changed_ = true;  // the start moves
+  Run* const before = runs_.empty() ? nullptr : &std::prev(runs_.end())->second;
+  if (before != nullptr && before->state == RecordState::by_key && before->write == next_write_ &&
+      before->next == RecordState::by_key)
+    before->last = last;
+  else
+    runs_.emplace_hint(
+        runs_.end(), first,
+        Run{.last = last, .state = RecordState::by_key, .write = next_write_, .next = RecordState::by_key});
+}
+
+// Gives the first record of a key a run of its own, so that the stored state names it.
+void SharePartition::bring_forward(uint64_t key, int64_t offset) {
+  const Run& found = run_of(offset)->second;
+  if (found.state != RecordState::by_key || (found.write != 0 && found.next != RecordState::by_key)) return;
+  const auto run = isolate(offset);
+  run->second.key = key;
+  run->second.write = 0;
+  change(run, RecordState::available);
+}
+
+// The first ones of the key are done once the next write is stored.
+void SharePartition::bring_next_forward(uint64_t key) {
+  for (const int64_t offset : keys_.of(key)) {
+    if (!may_end(run_of(offset)->second)) return bring_forward(key, offset);
+  }
+}
+
+}  // namespace moldau::share

@@ -1,0 +1,34 @@
+// What a member gets of a share group's records in one go.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+namespace moldau::share {
+
+struct AcquiredRange {
+  int64_t first_offset = 0;
+  int64_t last_offset = 0;
+  int16_t delivery_count = 0;
+  friend bool operator==(const AcquiredRange&, const AcquiredRange&) = default;
+};
+
+inline void add(std::vector<AcquiredRange>& ranges, AcquiredRange range) {
+  if (!ranges.empty() && ranges.back().last_offset + 1 == range.first_offset &&
+      ranges.back().delivery_count == range.delivery_count)
+    ranges.back().last_offset = range.last_offset;
+  else
+    ranges.push_back(range);
+}
+
+// A record that cannot be processed often takes those around it down. So records that failed in half of their
+// deliveries go out with fewer and fewer others, and alone in the end. `limit`: share.delivery.count.limit.
+inline bool is_suspect(int16_t deliveries, int32_t limit) { return deliveries >= std::max(2, (limit + 1) / 2); }
+inline int64_t most_together(int64_t length, int16_t deliveries, int32_t limit) {
+  if (!is_suspect(deliveries, limit)) return length;
+  if (deliveries >= limit - 1) return 1;
+  return std::max<int64_t>(1, length >> std::min(deliveries - std::max(2, (limit + 1) / 2) + 1, 62));
+}
+
+}  // namespace moldau::share

@@ -1,0 +1,68 @@
+// GroupState: what the share coordinator keeps of a group in one partition, and its records in __share_group_state.
+//
+// A snapshot has the whole state, an update what has changed since. Keys start with the record's type, values with
+// their version, both int16.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/uuid.h"
+#include "share/record_state.h"
+
+namespace moldau::share {
+
+struct StateKey {
+  std::string group;
+  Uuid topic_id;
+  int32_t partition = 0;
+  friend auto operator<=>(const StateKey&, const StateKey&) = default;
+
+  // By this id its coordinator is found, as a group's by the group id.
+  [[nodiscard]] std::string to_string() const;
+};
+
+struct GroupState : StoredState {
+  int32_t leader_epoch = -1;  // of the partition's leader that read the state last
+  int32_t delivery_complete_count = -1;
+  int32_t snapshot_epoch = 0;  // rises with each snapshot
+  int32_t updates = 0;         // since the last snapshot
+  int64_t created_ms = 0;
+  int64_t written_ms = 0;
+};
+
+// Lays newer batches over the older ones, and drops what is before `start_offset`.
+[[nodiscard]] std::vector<StateBatch> combine(std::vector<StateBatch> older, std::span<const StateBatch> newer,
+                                              int64_t start_offset);
+
+struct StateRecord {
+  Bytes key;
+  std::optional<Bytes> value;  // null: the state is deleted
+};
+// What an update changes.
+struct StateUpdate {
+  int32_t leader_epoch = 0;
+  int64_t start_offset = 0;
+  int32_t delivery_complete_count = -1;
+  std::vector<StateBatch> batches;
+};
+void apply(GroupState& state, const StateUpdate& update);
+
+[[nodiscard]] StateRecord snapshot_record(const StateKey& key, const GroupState& state);
+[[nodiscard]] StateRecord update_record(const StateKey& key, int32_t snapshot_epoch, const StateUpdate& update);
+[[nodiscard]] StateRecord tombstone(const StateKey& key);
+
+struct ParsedState {
+  StateKey key;
+  std::variant<std::monostate, GroupState, StateUpdate> value;  // monostate: deleted
+};
+// Returns null for a record type that is not known. The error says why the bytes are not a valid record, for the log.
+[[nodiscard]] result<std::optional<ParsedState>, std::string> parse_state_record(ByteView key,
+                                                                                 std::optional<ByteView> value);
+
+}  // namespace moldau::share

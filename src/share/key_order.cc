@@ -1,0 +1,46 @@
+#include "share/key_order.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+
+namespace moldau::share {
+
+bool KeyOrder::enter(uint64_t key, int64_t offset) {
+  Queue& queue = keys_[key];
+  MOLDAU_ASSERT(queue.offsets.empty() || queue.offsets.back() < offset);
+  queue.offsets.push_back(offset);
+  ++records_;
+  return queue.offsets.size() - queue.gone == 1;
+}
+
+void KeyOrder::leave(uint64_t key, int64_t offset) {
+  const auto found = keys_.find(key);
+  if (found == keys_.end()) return;
+  auto& [offsets, gone] = found->second;
+  const auto first = offsets.begin() + static_cast<std::ptrdiff_t>(gone);
+  const auto at = std::lower_bound(first, offsets.end(), offset);
+  if (at == offsets.end() || *at != offset) return;
+  --records_;
+  std::move_backward(first, at, at + 1);
+  if (++gone == offsets.size()) {
+    keys_.erase(found);
+  } else if (gone > 16 && gone > offsets.size() / 2) {
+    offsets.erase(offsets.begin(), offsets.begin() + static_cast<std::ptrdiff_t>(gone));
+    offsets.shrink_to_fit();
+    gone = 0;
+  }
+}
+
+std::span<const int64_t> KeyOrder::of(uint64_t key) const {
+  const auto found = keys_.find(key);
+  return found == keys_.end() ? std::span<const int64_t>()
+                              : std::span(found->second.offsets).subspan(found->second.gone);
+}
+
+bool KeyOrder::is_first(uint64_t key, int64_t offset) const {
+  const std::span<const int64_t> offsets = of(key);
+  return !offsets.empty() && offsets.front() == offset;
+}
+
+}  // namespace moldau::share

@@ -1,0 +1,368 @@
+// Share groups that read in the order of keys.
+#include <gmock/gmock.h>
+
+#include <map>
+#include <random>
+#include <set>
+
+#include "base/rounds_for_test.h"
+#include "share/group_state.h"
+#include "share/share_partition.h"
+
+namespace moldau::share {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+enum Answer : int8_t { accepts = 1, releases = 2, rejects = 3 };
+
+// A log whose records have the given keys, in batches of five; -1: there is no such record. Its state is stored.
+struct Ordered {
+  explicit Ordered(std::vector<int> record_keys) : keys(std::move(record_keys)) { limits.in_key_order = true; }
+
+  [[nodiscard]] std::vector<ReadBatch> read(int64_t from) const {
+    std::vector<ReadBatch> batches;
+    const auto end = static_cast<int64_t>(keys.size());
+    for (int64_t at = from / 5 * 5; from < end && at < end && batches.size() < 4; at += 5) {
+      ReadBatch batch{.first_offset = at, .last_offset = std::min(at + 4, end - 1), .records = {}};
+      for (int64_t offset = at; offset <= batch.last_offset; ++offset)
+        if (const int key = keys[static_cast<size_t>(offset)]; key >= 0)
+          batch.records.push_back({offset, static_cast<uint64_t>(key)});
+      batches.push_back(std::move(batch));
+    }
+    return batches;
+  }
+  // Returns offsets.
+  std::vector<int64_t> fetch(const std::string& member, int32_t most = 500) {
+    std::vector<AcquiredRange> acquired;
+    const auto holder = std::make_shared<const Holder>(Holder{member, 1});
+    const Wish wish{.max_records = most};
+    int64_t least = 0;
+    while (const auto from = partition.next_offset(limits, least)) {
+      const std::vector<ReadBatch> batches = read(*from);
+      if (batches.empty()) break;
+      if (!partition.acquire_in_order(holder, *from, batches, wish, limits, now_ms, acquired)) break;
+      least = acquired.empty() ? 0 : batches.back().last_offset + 1;
+    }
+    std::vector<int64_t> offsets;
+    for (const AcquiredRange& range : acquired)
+      for (int64_t at = range.first_offset; at <= range.last_offset; ++at) offsets.push_back(at);
+    return offsets;
+  }
+  [[nodiscard]] bool acknowledge(const std::string& member, int64_t offset, Answer answer) {
+    const int8_t type = answer;
+    const Acknowledgement one{offset, offset, {&type, 1}};
+    return partition.acknowledge(member, {&one, 1}, limits, now_ms).has_value();
+  }
+  // Returns whether all was stored. After a failure, the coordinator may have the write or not.
+  bool store(bool succeeds = true, bool arrives = true) {
+    while (const auto write = partition.take_write()) {
+      if (succeeds || arrives)
+        apply(stored, {.start_offset = write->start_offset,
+                       .delivery_complete_count = write->delivery_complete_count,
+                       .batches = write->batches});
+      partition.written(succeeds, now_ms);
+      if (!succeeds) return false;
+    }
+    return true;
+  }
+  // What a new leader would make of the stored state.
+  [[nodiscard]] bool is_stored_as_done(int64_t offset) const {
+    if (offset < stored.start_offset) return true;
+    const auto find = [this](int64_t at) {
+      for (const StateBatch& batch : stored.batches)
+        if (batch.first_offset <= at && at <= batch.last_offset) return batch;
+      return StateBatch{at, at, RecordState::available, 0};
+    };
+    const StateBatch batch = find(offset);
+    if (batch.state != RecordState::available) return true;
+    if (batch.delivery_count != known_by_key) return false;
+    const int key = keys[static_cast<size_t>(offset)];
+    for (int64_t before = stored.start_offset; before < offset; ++before) {
+      const StateBatch other = find(before);
+      const int other_key = keys[static_cast<size_t>(before)];
+      const bool may_be_same = other_key == -1 || (key > 0 && other_key == key);  // -1: it has left the log
+      if (may_be_same && other.state == RecordState::available && other.delivery_count != known_by_key) return false;
+    }
+    return true;
+  }
+  void restart() {
+    partition = SharePartition(stored);
+    partition.forget_before(log_start);
+  }
+  void remove_before(int64_t offset) {
+    log_start = offset;
+    std::fill_n(keys.begin(), offset, -1);
+    partition.forget_before(offset);
+  }
+
+  std::vector<int> keys;
+  int64_t log_start = 0;
+  GroupState stored = [] {
+    GroupState state;
+    state.start_offset = 0;
+    return state;
+  }();
+  SharePartition partition{stored};
+  Limits limits;
+  int64_t now_ms = 1'000'000;
+};
+
+TEST(KeyOrder, gives_each_key_to_one_member_and_record_after_record) {
+  Ordered world({1, 2, 1, 3, 1, 2});
+  EXPECT_THAT(world.fetch("a", 2), ElementsAre(0, 1));
+  EXPECT_THAT(world.fetch("b"), ElementsAre(3));
+  EXPECT_TRUE(world.acknowledge("a", 0, accepts));
+  EXPECT_THAT(world.fetch("b"), IsEmpty()) << "it is not stored yet";
+  world.store();
+  EXPECT_THAT(world.fetch("b"), ElementsAre(2));
+  EXPECT_TRUE(world.acknowledge("a", 1, rejects));
+  EXPECT_TRUE(world.acknowledge("b", 2, releases));
+  world.store();
+  EXPECT_THAT(world.fetch("a"), ElementsAre(2, 5)) << "a released record goes before those that follow it";
+}
+
+TEST(KeyOrder, a_key_pauses_with_its_record) {
+  Ordered world({1, 2, 1, 2});
+  world.limits.retry_ms = world.limits.retry_max_ms = 1'000;
+  EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
+  EXPECT_TRUE(world.acknowledge("a", 0, releases));
+  EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+  world.store();
+  EXPECT_THAT(world.fetch("a"), ElementsAre(3));
+  world.partition.tick(world.limits, world.now_ms + 1'000);
+  EXPECT_THAT(world.fetch("a"), ElementsAre(0));
+}
+
+TEST(KeyOrder, records_without_a_key_are_free) {
+  Ordered world({0, 1, 0, 1, 0});
+  EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1, 2, 4));
+}
+
+// However many records a stuck key has, all others go on, and the stored state stays small.
+TEST(KeyOrder, a_stuck_key_blocks_no_other) {
+  std::vector<int> keys;
+  for (int i = 0; i < 100'000; ++i) {
+    keys.push_back(7);
+    keys.push_back(1'000 + i);
+  }
+  Ordered world(std::move(keys));
+  world.limits.locks = 100;
+  EXPECT_THAT(world.fetch("stuck", 1), ElementsAre(0));
+  size_t delivered = 0;
+  while (true) {
+    const std::vector<int64_t> got = world.fetch("b", 50);
+    if (got.empty()) break;
+    delivered += got.size();
+    for (const int64_t offset : got) ASSERT_TRUE(world.acknowledge("b", offset, accepts));
+    world.store();
+    ASSERT_LE(world.stored.batches.size(), 3u);
+  }
+  EXPECT_EQ(delivered, 100'000u);
+  EXPECT_EQ(world.partition.in_flight(), 100'000);
+  EXPECT_EQ(world.stored.delivery_complete_count, 100'000);
+  world.restart();
+  EXPECT_THAT(world.fetch("c"), ElementsAre(0)) << "all that was accepted is done, and the rest waits";
+  ASSERT_TRUE(world.acknowledge("c", 0, accepts));
+  world.store();
+  EXPECT_THAT(world.fetch("c"), ElementsAre(2));
+}
+
+TEST(KeyOrder, a_record_that_left_the_log_holds_its_key_no_longer) {
+  for (const bool restarts : {false, true}) {
+    Ordered world({1, 2, 3, 1, 2, 3, 1, 2, 3});
+    EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1, 2));
+    EXPECT_TRUE(world.acknowledge("a", 2, accepts));
+    EXPECT_TRUE(world.acknowledge("a", 1, releases));
+    world.store();
+    EXPECT_THAT(world.fetch("a", 1), ElementsAre(1));
+    if (restarts) world.restart();
+    world.partition.forget_before(1);  // by retention
+    world.keys[1] = -1;                // by compaction
+    if (!restarts) world.partition.release_member("a", world.limits);
+    world.store();
+    std::set<int64_t> got;
+    for (std::vector<int64_t> next = world.fetch("b"); !next.empty(); next = world.fetch("b")) {
+      for (const int64_t offset : next) {
+        EXPECT_TRUE(world.acknowledge("b", offset, accepts));
+        got.insert(offset);
+      }
+      world.store();
+    }
+    // A new leader cannot know which records waited for those that are gone, so it delivers one again.
+    if (restarts)
+      EXPECT_THAT(got, ElementsAre(2, 3, 4, 5, 6, 7, 8));
+    else
+      EXPECT_THAT(got, ElementsAre(3, 4, 5, 6, 7, 8));
+  }
+}
+
+// The records behind one that is gone are no longer done because of their keys. The next leader must know that, too.
+TEST(KeyOrder, loses_no_record_if_leaders_change_after_one_has_left_the_log) {
+  for (const bool is_compacted : {false, true}) {
+    for (const bool fails_first : {false, true}) {
+      Ordered world({1, 2, 1, 2, 1});
+      EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
+      EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+      world.store();
+      world.restart();
+      world.keys[0] = -1;
+      if (!is_compacted) world.partition.forget_before(1);
+      EXPECT_THAT(world.fetch("b"), ElementsAre(1, 2));
+      if (fails_first) {
+        world.store(false, false);
+        EXPECT_TRUE(world.acknowledge("b", 1, releases));
+      }
+      world.store();
+      world.restart();
+      EXPECT_THAT(world.fetch("c"), ElementsAre(1, 2));
+    }
+  }
+}
+
+TEST(KeyOrder, stores_the_next_record_of_a_key_again_after_a_failure) {
+  Ordered world({1, 1});
+  EXPECT_THAT(world.fetch("a", 1), ElementsAre(0));
+  EXPECT_TRUE(world.acknowledge("a", 0, accepts));
+  ASSERT_TRUE(world.partition.take_write());
+  EXPECT_THAT(world.fetch("a"), IsEmpty());
+  world.partition.written(true, world.now_ms);
+  EXPECT_FALSE(world.store(false, false));
+  EXPECT_EQ(world.partition.next_deadline(), world.now_ms + 1'000);
+  world.partition.tick(world.limits, world.now_ms + 1'000);
+  world.store();
+  EXPECT_THAT(world.fetch("a"), ElementsAre(1));
+}
+
+TEST(KeyOrder, leaves_out_no_record_if_room_comes_while_a_member_looks_further) {
+  Ordered world({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
+  world.limits.locks = 2;
+  EXPECT_THAT(world.fetch("a", 1), ElementsAre(0));
+  const auto holder = std::make_shared<const Holder>(Holder{"b", 1});
+  std::vector<AcquiredRange> acquired;
+  const std::vector<ReadBatch> batches = world.read(1);
+  EXPECT_TRUE(world.partition.acquire_in_order(holder, 1, {batches.data(), 1}, {}, world.limits, 0, acquired));
+  EXPECT_THAT(acquired, ElementsAre(AcquiredRange{1, 1, 1}));
+  EXPECT_TRUE(world.acknowledge("a", 0, accepts));
+  world.store();
+  EXPECT_EQ(world.partition.next_offset(world.limits, 5), std::nullopt);
+  EXPECT_EQ(world.partition.next_offset(world.limits), 2);
+}
+
+TEST(KeyOrder, can_be_turned_on_and_off_while_records_are_in_flight) {
+  Ordered world({1, 1, 2, 1, 2, 2});
+  world.limits.in_key_order = false;
+  const std::vector<ReadBatch> first{{.first_offset = 0, .last_offset = 1, .records = {}}};
+  ASSERT_EQ(world.partition.acquire(std::make_shared<const Holder>(Holder{"a", 1}), first, {}, world.limits, 0).size(),
+            1u);
+  world.limits.in_key_order = true;
+  EXPECT_THAT(world.fetch("b"), ElementsAre(2));
+  EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+  world.store();
+  world.restart();
+  EXPECT_THAT(world.fetch("b"), ElementsAre(0, 2));
+  world.limits.in_key_order = false;
+  EXPECT_THAT(world.fetch("c"), IsEmpty()) << "what waits still has its order";
+  EXPECT_TRUE(world.acknowledge("b", 0, accepts));
+  EXPECT_TRUE(world.acknowledge("b", 2, accepts));
+  world.store();
+  EXPECT_THAT(world.fetch("c"), ElementsAre(3, 4));
+}
+
+// Random members, failures, lost answers and restarts. A record goes out only once all before it with its key are done.
+// In every other run, records leave the log, by retention or compaction.
+TEST(KeyOrder, holds_whatever_happens) {
+  constexpr int records = 150;
+  for (unsigned seed = 0; seed < static_cast<unsigned>(rounds_for_test(100)); ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    const auto pick = [&random](int below) { return static_cast<int>(random() % static_cast<unsigned>(below)); };
+    std::vector<int> keys;
+    const int different = 1 + pick(30);
+    for (int i = 0; i < records; ++i) keys.push_back(pick(12) == 0 ? -1 : pick(different));
+    Ordered world(keys);
+    world.limits.locks = 1 + pick(30);
+    world.limits.has_dead_letters = pick(2) == 0;
+    const bool removes = seed % 2 == 1;
+    std::map<int64_t, std::string> holders;
+    std::set<int64_t> done;
+    std::map<int64_t, std::string> ending;  // acknowledged, but not stored
+    std::set<int64_t> ended;                // all that ever were in `ending`
+    const auto tries = [&world](int64_t offset) {
+      for (const StateBatch& run : world.partition.runs())
+        if (run.first_offset <= offset && offset <= run.last_offset) return int{run.delivery_count};
+      return 0;
+    };
+    for (int step = 0; step < 50'000 && world.partition.start_offset() < records; ++step) {
+      const std::string id(1, static_cast<char>('a' + pick(3)));
+      switch (pick(9)) {
+        case 0:
+        case 1:
+        case 2:
+          for (const int64_t offset : world.fetch(id, 1 + pick(20))) {
+            ASSERT_FALSE(holders.contains(offset)) << offset;
+            const int key = world.keys[static_cast<size_t>(offset)];
+            ASSERT_NE(key, -1);
+            holders[offset] = id;
+            if (key == 0) continue;
+            for (int64_t before = 0; before < offset; ++before)
+              if (world.keys[static_cast<size_t>(before)] == key)
+                ASSERT_TRUE(done.contains(before)) << offset << " overtakes " << before;
+          }
+          break;
+        case 3:
+        case 4:
+        case 5: {
+          if (holders.empty()) break;
+          const auto [offset, holder] = *std::next(holders.begin(), pick(static_cast<int>(holders.size())));
+          const Answer answer = pick(4) != 0 ? accepts : pick(4) != 0 ? releases : rejects;
+          ASSERT_TRUE(world.acknowledge(holder, offset, answer)) << offset;
+          if (answer != releases || tries(offset) >= 5) ending.emplace(offset, holder);
+          holders.erase(offset);
+          break;
+        }
+        case 6:
+          if (pick(5) != 0) break;
+          world.now_ms += 31'000;
+          for (const auto& [offset, holder] : holders)
+            if (tries(offset) >= 5) ending.emplace(offset, holder);
+          holders.clear();
+          world.partition.tick(world.limits, world.now_ms);
+          break;
+        case 7:
+          if (pick(5) != 0) break;
+          for (int64_t offset = 0; offset < records; ++offset) {
+            if (world.keys[static_cast<size_t>(offset)] == -1) continue;
+            const bool is_done = world.is_stored_as_done(offset);
+            ASSERT_TRUE(is_done || removes || !done.contains(offset)) << offset << " would come again";
+            ASSERT_TRUE(!is_done || ended.contains(offset)) << offset << " would be lost";
+            if (is_done) done.insert(offset);
+          }
+          world.restart();
+          holders.clear();
+          ending.clear();
+          break;
+        default:
+          if (pick(3) != 0) break;
+          for (const auto& [offset, holder] : ending) ended.insert(offset);
+          if (world.store(pick(5) != 0, pick(3) != 0))
+            for (const auto& [offset, holder] : ending) done.insert(offset);
+          else
+            holders.merge(ending);  // their locks are as before
+          ending.clear();
+          break;
+      }
+      for (const StateBatch& letter : world.partition.dead_letters())
+        if (pick(3) == 0) world.partition.dead_lettered(letter.first_offset, letter.last_offset);
+      if (removes && pick(50) == 0) world.keys[static_cast<size_t>(pick(records))] = -1;
+      if (removes && pick(100) == 0) world.remove_before(std::min<int64_t>(world.log_start + pick(10), records));
+    }
+    EXPECT_EQ(world.partition.start_offset(), records);
+    for (int64_t offset = 0; offset < records; ++offset)
+      EXPECT_TRUE(world.keys[static_cast<size_t>(offset)] == -1 || ended.contains(offset)) << offset << " was lost";
+  }
+}
+
+}  // namespace
+}  // namespace moldau::share

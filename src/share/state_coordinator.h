@@ -1,0 +1,147 @@
+// The share coordinator for one partition of __share_group_state: it keeps what share groups have done with the records
+// of their partitions (KIP-932).
+//
+// A state machine without I/O, for coordinators::CoordinatorHost; groups/coordinator_shard.h describes how the caller
+// uses such a machine. The topic is not compacted. Instead, the machine writes all states anew when most of the log is
+// superfluous, and then says from where on the log is needed (Output::delete_before).
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/persistent_map.h"
+#include "protocol/error_code.h"
+#include "share/group_state.h"
+
+namespace moldau::share {
+
+using protocol::ErrorCode;
+using ReplyToken = uint64_t;
+using AppendId = uint64_t;  // consecutive numbers; 0: none
+
+// --- requests, each about one group in one partition ---
+
+// The group begins at `start_offset`, or at no_start_offset where its settings say.
+struct InitializeState {
+  StateKey key;
+  int32_t state_epoch = 0;
+  int64_t start_offset = no_start_offset;
+};
+// By the partition's leader, which keeps the state from then on. Leaders of earlier epochs are refused.
+struct ReadState {
+  StateKey key;
+  int32_t leader_epoch = 0;
+};
+struct WriteState {
+  StateKey key;
+  int32_t state_epoch = 0;
+  StateUpdate update;
+};
+struct DeleteState {
+  StateKey key;
+};
+// By anybody who only wants to know.
+struct SummarizeState {
+  StateKey key;
+};
+using StateRequest = std::variant<InitializeState, ReadState, WriteState, DeleteState, SummarizeState>;
+
+struct StateAnswer {
+  ErrorCode error = ErrorCode::none;
+  std::string message;
+  GroupState state;  // after ReadState and SummarizeState
+};
+
+class StateCoordinator {
+ public:
+  struct Call {
+    ReplyToken token = 0;
+  };
+  using Request = StateRequest;
+  using Response = StateAnswer;
+  struct Reply {
+    ReplyToken token = 0;
+    StateAnswer response;
+  };
+  struct Append {
+    AppendId id = 0;
+    std::vector<StateRecord> records;
+  };
+  struct Output {
+    std::vector<Append> appends;
+    std::vector<Reply> replies;
+    std::optional<int64_t> delete_before;  // offset: the log before it is superfluous
+    std::vector<StateKey> with_letters;    // dead letters wait there, perhaps for a leader that does not know of them
+  };
+
+  // `updates_per_snapshot`: share.coordinator.snapshot.update.records.per.snapshot. `log_end` returns the end offset of
+  // the partition's log.
+  StateCoordinator(int32_t updates_per_snapshot, std::function<int64_t()> log_end);
+
+  bool replay(ByteView key, std::optional<ByteView> value, int64_t producer_id = -1);
+  void replay_transaction_marker(int64_t, bool) {}  // there are none in this topic
+  AppendId begin_uncommitted();
+  Output finish_loading(int64_t now_ms);
+  Output unload();
+
+  Output step(const Call& call, const StateRequest& request, int64_t now_ms);
+  Output on_committed(AppendId id, int64_t now_ms);
+  Output on_append_failed(AppendId id, ErrorCode error, int64_t now_ms);
+  Output on_commit_timed_out(AppendId id, int64_t now_ms);
+  Output on_topics_deleted(const std::set<Uuid>& topics, int64_t now_ms);
+
+  [[nodiscard]] std::optional<int64_t> next_deadline() const {
+    return may_have_letters_ && status_ == Status::running ? std::optional(next_look_ms_) : std::nullopt;
+  }
+  // Looks for dead letters that wait.
+  [[nodiscard]] Output tick(int64_t now_ms);
+
+  // Null if there is none.
+  [[nodiscard]] std::shared_ptr<const GroupState> find(const StateKey& key) const;
+  [[nodiscard]] size_t size() const { return states_.size(); }
+
+ private:
+  using States = PersistentMap<StateKey, std::shared_ptr<const GroupState>>;
+  enum class Status : uint8_t { loading, running, unloaded };
+  struct Writing {
+    AppendId id = 0;
+    States before;
+    std::vector<Reply> replies;
+  };
+  struct Turn;
+
+  void serve(Turn& turn, const InitializeState& request);
+  void serve(Turn& turn, const ReadState& request);
+  void serve(Turn& turn, const WriteState& request);
+  void serve(Turn& turn, const DeleteState& request);
+  void serve(Turn& turn, const SummarizeState& request);
+
+  Writing& append(Turn& turn, std::vector<StateRecord> records);
+  void update(Turn& turn, const StateKey& key, const GroupState& before, const StateUpdate& change, StateAnswer answer);
+  void put(Turn& turn, const StateKey& key, GroupState state, StateAnswer answer);
+  void reply_when_settled(Turn& turn, StateAnswer answer);
+  void rewrite_if_due(Turn& turn);
+
+  int32_t updates_per_snapshot_;
+  std::function<int64_t()> log_end_;
+  Status status_ = Status::loading;
+  States states_;  // as they will be once all appends in flight are committed
+  std::deque<Writing> in_flight_;
+  AppendId last_append_ = 0;
+  size_t records_ = 0;  // in the log, since it was last written anew
+  struct Rewrite {
+    AppendId last = 0;
+    int64_t from_offset = 0;
+  };
+  std::optional<Rewrite> rewrite_;
+  bool may_have_letters_ = false;
+  int64_t next_look_ms_ = 0;
+};
+
+}  // namespace moldau::share

@@ -1,0 +1,198 @@
+#include "share/state_coordinator.h"
+
+#include <gmock/gmock.h>
+
+#include <map>
+#include <random>
+
+#include "base/log.h"
+
+namespace moldau::share {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using enum RecordState;
+
+const StateKey orders{"workers", Uuid{1, 2}, 0};
+
+// A coordinator whose appends are committed at once, unless they are held.
+struct CoordinatorWorld {
+  explicit CoordinatorWorld(int32_t updates_per_snapshot = 500) : updates(updates_per_snapshot) { restart(); }
+
+  void restart() {
+    set_log_level(LogLevel::off);
+    machine.emplace(updates, [this] { return static_cast<int64_t>(log.size()); });
+    for (size_t i = deleted; i < log.size(); ++i)
+      machine->replay(log[i].key, log[i].value ? std::optional<ByteView>(*log[i].value) : std::nullopt);
+    take(machine->finish_loading(0));
+  }
+  void take(StateCoordinator::Output output) {
+    for (auto& reply : output.replies) answers[reply.token] = std::move(reply.response);
+    if (output.delete_before) deleted = static_cast<size_t>(*output.delete_before);
+    for (auto& append : output.appends) {
+      if (is_holding) {
+        held.push_back(std::move(append));
+        continue;
+      }
+      for (auto& record : append.records) log.push_back(std::move(record));
+      take(machine->on_committed(append.id, 0));
+    }
+  }
+  StateAnswer ask(const StateRequest& request) {
+    const ReplyToken token = ++last_token;
+    take(machine->step({token}, request, 0));
+    const auto at = answers.find(token);
+    return at == answers.end() ? StateAnswer{.error = ErrorCode::request_timed_out, .message = {}, .state = {}}
+                               : at->second;
+  }
+  ErrorCode write(int64_t start, std::vector<StateBatch> batches, int32_t leader_epoch = 0, int32_t state_epoch = 0) {
+    return ask(WriteState{orders,
+                          state_epoch,
+                          {.leader_epoch = leader_epoch, .start_offset = start, .batches = std::move(batches)}})
+        .error;
+  }
+
+  int32_t updates;
+  std::vector<StateRecord> log;
+  size_t deleted = 0;
+  bool is_holding = false;
+  std::vector<StateCoordinator::Append> held;
+  std::map<ReplyToken, StateAnswer> answers;
+  ReplyToken last_token = 0;
+  std::optional<StateCoordinator> machine;
+};
+
+TEST(StateCoordinator, KeepsWhatItsLeaderWrites) {
+  CoordinatorWorld world;
+  EXPECT_EQ(world.ask(ReadState{orders, 0}).error, ErrorCode::invalid_request);
+  EXPECT_EQ(world.ask(InitializeState{orders, 0, 10}).error, ErrorCode::none);
+  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 10);
+  EXPECT_EQ(world.write(12, {{15, 20, acknowledged, 1}, {21, 21, available, 2}}), ErrorCode::none);
+  EXPECT_EQ(world.write(14, {{18, 18, archived, 5}}), ErrorCode::none);
+  for (int i = 0; i < 2; ++i) {
+    const StateAnswer read = world.ask(ReadState{orders, 0});
+    EXPECT_EQ(read.state.start_offset, 14);
+    EXPECT_THAT(read.state.batches, ElementsAre(StateBatch{15, 17, acknowledged, 1}, StateBatch{18, 18, archived, 5},
+                                                StateBatch{19, 20, acknowledged, 1}, StateBatch{21, 21, available, 2}));
+    world.restart();
+  }
+  EXPECT_EQ(world.ask(DeleteState{orders}).error, ErrorCode::none);
+  world.restart();
+  EXPECT_EQ(world.machine->size(), 0U);
+}
+
+TEST(StateCoordinator, RefusesFormerLeadersAndFormerStates) {
+  CoordinatorWorld world;
+  (void)world.ask(InitializeState{orders, 0, 0});
+  EXPECT_EQ(world.ask(ReadState{orders, 5}).error, ErrorCode::none);
+  EXPECT_EQ(world.write(1, {}, 4), ErrorCode::fenced_leader_epoch);
+  EXPECT_EQ(world.ask(ReadState{orders, 4}).error, ErrorCode::fenced_leader_epoch);
+  EXPECT_EQ(world.ask(InitializeState{orders, 2, 100}).error, ErrorCode::none);
+  EXPECT_EQ(world.write(1, {}, 5, 1), ErrorCode::fenced_state_epoch);
+  EXPECT_EQ(world.ask(SummarizeState{orders}).state.start_offset, 100);
+  EXPECT_EQ(world.ask(InitializeState{orders, 1, 0}).error, ErrorCode::fenced_state_epoch);
+}
+
+TEST(StateCoordinator, UndoesWhatCannotBeWritten) {
+  CoordinatorWorld world;
+  (void)world.ask(InitializeState{orders, 0, 0});
+  world.is_holding = true;
+  (void)world.write(5, {});
+  const ReplyToken first = world.last_token;
+  (void)world.write(9, {});
+  EXPECT_FALSE(world.answers.contains(first));
+  world.take(world.machine->on_append_failed(world.held.front().id, ErrorCode::not_enough_replicas, 0));
+  EXPECT_EQ(world.answers.at(first).error, ErrorCode::coordinator_not_available);
+  EXPECT_EQ(world.machine->find(orders)->start_offset, 0);
+  world.is_holding = false;
+  EXPECT_EQ(world.write(7, {}), ErrorCode::none);
+}
+
+TEST(StateCoordinator, TheLogStaysShort) {
+  CoordinatorWorld world(10);
+  (void)world.ask(InitializeState{orders, 0, 0});
+  (void)world.ask(InitializeState{{"others", Uuid{1, 2}, 3}, 0, 77});
+  for (int64_t i = 1; i <= 30'000; ++i) ASSERT_EQ(world.write(i, {{i + 1, i + 1, acknowledged, 1}}), ErrorCode::none);
+  EXPECT_GE(world.deleted, 20'000U);
+  EXPECT_LE(world.log.size() - world.deleted, 10'010U);
+  world.restart();
+  EXPECT_EQ(world.machine->find(orders)->start_offset, 30'000);
+  EXPECT_EQ(world.machine->find({"others", Uuid{1, 2}, 3})->start_offset, 77);
+}
+
+TEST(StateCoordinator, RemembersWhereDeadLettersWait) {
+  CoordinatorWorld world;
+  EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
+  EXPECT_EQ(world.write(0, {{3, 3, archiving, 1}}), ErrorCode::none);
+  world.restart();
+  const auto look_ms = world.machine->next_deadline();
+  ASSERT_TRUE(look_ms);
+  EXPECT_THAT(world.machine->tick(*look_ms).with_letters, ElementsAre(orders));
+  EXPECT_EQ(world.write(0, {{3, 3, archived, 1}}), ErrorCode::none);
+  EXPECT_THAT(world.machine->tick(*world.machine->next_deadline()).with_letters, IsEmpty());
+  EXPECT_FALSE(world.machine->next_deadline());
+}
+
+TEST(StateCoordinator, RefusesInvalidOffsets) {
+  CoordinatorWorld world;
+  EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
+  for (const StateBatch& invalid :
+       {StateBatch{0, INT64_MAX, archived, 0}, StateBatch{-1, 4, archived, 0}, StateBatch{5, 4, archived, 0}})
+    EXPECT_EQ(world.write(0, {invalid}), ErrorCode::invalid_request);
+  EXPECT_EQ(world.write(0, {{3, 4, archived, 0}}), ErrorCode::none);
+}
+
+TEST(StateCoordinator, ARepeatedInitializationKeepsTheState) {
+  CoordinatorWorld world;
+  EXPECT_EQ(world.ask(InitializeState{orders, 0, no_start_offset}).error, ErrorCode::none);
+  EXPECT_EQ(world.write(7, {}), ErrorCode::none);
+  EXPECT_EQ(world.ask(InitializeState{orders, 0, no_start_offset}).error, ErrorCode::none);
+  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 7);
+}
+
+TEST(StateCoordinator, ForgetsDeletedTopics) {
+  CoordinatorWorld world;
+  (void)world.ask(InitializeState{orders, 0, 0});
+  (void)world.ask(InitializeState{{"workers", Uuid{3, 4}, 0}, 0, 0});
+  world.take(world.machine->on_topics_deleted({Uuid{1, 2}}, 0));
+  world.restart();
+  EXPECT_EQ(world.machine->size(), 1U);
+  EXPECT_EQ(world.machine->find(orders), nullptr);
+}
+
+TEST(Combine, GivesEachOffsetItsNewestState) {
+  std::mt19937 random(7);
+  const auto below = [&random](int64_t end) { return static_cast<int64_t>(random() % static_cast<uint64_t>(end)); };
+  std::vector<StateBatch> batches;
+  std::map<int64_t, std::pair<RecordState, int16_t>> wanted;
+  for (int round = 0; round < 2'000; ++round) {
+    std::vector<StateBatch> newer;
+    for (int64_t count = below(5); count >= 0; --count) {
+      const int64_t first = below(60);
+      const StateBatch batch{first, first + below(15), below(2) == 0 ? archived : available,
+                             static_cast<int16_t>(below(3))};
+      newer.push_back(batch);
+      for (int64_t at = first; at <= batch.last_offset; ++at) wanted[at] = {batch.state, batch.delivery_count};
+    }
+    batches = combine(std::move(batches), newer, 0);
+    std::map<int64_t, std::pair<RecordState, int16_t>> seen;
+    for (const StateBatch& batch : batches)
+      for (int64_t at = batch.first_offset; at <= batch.last_offset; ++at)
+        EXPECT_TRUE(seen.emplace(at, std::pair{batch.state, batch.delivery_count}).second) << "twice: " << at;
+    ASSERT_EQ(seen, wanted) << "in round " << round;
+  }
+}
+
+TEST(Combine, NewerBatchesCoverOlderOnes) {
+  const std::vector<StateBatch> old{{10, 19, available, 1}, {30, 39, acknowledged, 1}};
+  EXPECT_THAT(combine(old, std::vector<StateBatch>{{15, 34, archived, 2}}, 0),
+              ElementsAre(StateBatch{10, 14, available, 1}, StateBatch{15, 34, archived, 2},
+                          StateBatch{35, 39, acknowledged, 1}));
+  EXPECT_THAT(combine(old, std::vector<StateBatch>{{20, 29, available, 1}}, 12),
+              ElementsAre(StateBatch{12, 29, available, 1}, StateBatch{30, 39, acknowledged, 1}));
+  EXPECT_THAT(combine(old, {}, 40), IsEmpty());
+}
+
+}  // namespace
+}  // namespace moldau::share

@@ -1,0 +1,227 @@
+#include "tls/connection.h"
+
+#include <gtest/gtest.h>
+
+#include "runtime/simulated/simulated_environment.h"
+#include "runtime/simulated/world.h"
+#include "tls/certificates_for_test.h"
+#include "tls/context.h"
+
+namespace moldau::tls {
+namespace {
+
+using runtime::Environment;
+using runtime::OutputPart;
+using runtime::task;
+using ConnectionPtr = std::unique_ptr<runtime::Connection>;
+using Given = Settings::Given;
+
+constexpr int64_t second_us = 1'000'000;
+const runtime::Address server_address{"server", 9092};
+
+const TestCertificate authority = make_certificate({.name = {{"CN", "root"}}, .is_authority = true});
+const TestCertificate of_server =
+    make_certificate({.name = {{"CN", "node 1"}}, .alternative_names = "DNS:server"}, &authority);
+const TestCertificate of_client = make_certificate({.name = {{"CN", "alice"}}}, &authority);
+const TestCertificate stranger = make_certificate({.name = {{"CN", "mallory"}}, .alternative_names = "DNS:server"});
+
+Given settings_of(const TestCertificate& own) {
+  return {{"ssl.keystore.key", own.key_pem()},
+          {"ssl.keystore.certificate.chain", own.certificate_pem()},
+          {"ssl.truststore.certificates", authority.certificate_pem()}};
+}
+Given with(Given given, std::string key, std::string value) {
+  given.insert_or_assign(std::move(key), std::move(value));
+  return given;
+}
+const Given trusting{{"ssl.truststore.certificates", authority.certificate_pem()}};
+
+struct Outcome {
+  std::string echoed;          // what the client got back
+  std::string server_problem;  // of TLS
+  std::string client_problem;
+  std::string version;
+  bool has_client_certificate = false;
+  bool has_ended_cleanly = false;  // for the client, after the echo
+};
+
+task<std::string> read_all(runtime::Connection& connection, size_t size) {
+  std::string text;
+  while (text.size() < size) {
+    std::byte buffer[30'000];
+    const auto n = co_await connection.read(buffer);
+    if (!n || *n == 0) break;
+    text += as_text(std::span(buffer).first(*n));
+  }
+  co_return text;
+}
+
+// The client sends `text`, and the server sends it back: bytes and ranges of a file in turn.
+struct Talk {
+  Given server;
+  Given client;
+  std::string text = "hello";
+  bool client_is_plain = false;
+  bool server_is_plain = false;
+  uint64_t seed = 1;
+};
+
+task<void> echo(Environment& environment, runtime::Connection& connection, size_t size) {
+  const std::string text = co_await read_all(connection, size);
+  if (text.empty()) co_return;
+  const auto file = *co_await environment.files().open("/echo", runtime::OpenMode::create);
+  const ByteView bytes = as_bytes(text);
+  EXPECT_TRUE(co_await file->write_at(0, std::span(&bytes, 1)));
+  std::vector<OutputPart> parts;
+  for (size_t at = 0, step = 1; at < text.size(); at += step, step *= 3) {
+    step = std::min(step, text.size() - at);
+    if (parts.size() % 2 == 0)
+      parts.push_back({.bytes = bytes.subspan(at, step)});
+    else
+      parts.push_back({.file = file, .file_position = at, .file_size_bytes = step});
+  }
+  (void)co_await connection.write(parts);
+}
+
+Outcome run(const Talk& talk) {
+  Outcome outcome;
+  runtime::simulated::World world(talk.seed);
+  runtime::simulated::Node& server = world.add_node("server");
+  runtime::simulated::Node& client = world.add_node("client");
+  world.boot(server, [&](Environment& environment) -> task<void> {
+    Context context(Side::server);
+    if (!talk.server_is_plain) {
+      const auto loaded = co_await context.load(environment, Settings(talk.server));
+      EXPECT_TRUE(loaded) << (loaded ? "" : loaded.error());
+    }
+    ConnectionPtr accepted;
+    runtime::Signal came;
+    const auto listener = *environment.network().listen({"", 9092}, [&](ConnectionPtr connection) {
+      accepted = std::move(connection);
+      came.notify_all();
+    });
+    co_await came.wait();
+    if (talk.server_is_plain) {
+      co_await read_all(*accepted, 1);
+      co_return;
+    }
+    const auto connection = context.wrap(std::move(accepted));
+    co_await echo(environment, *connection, talk.text.size());
+    outcome.server_problem = connection->problem();
+    outcome.has_client_certificate = connection->peer_certificate() != nullptr;
+    co_await runtime::sleep_ms(1000);
+    connection->close();
+  });
+  world.boot(client, [&](Environment& environment) -> task<void> {
+    Context context(Side::client);
+    const auto loaded = co_await context.load(environment, Settings(talk.client));
+    EXPECT_TRUE(loaded) << (loaded ? "" : loaded.error());
+    co_await runtime::sleep_ms(500);
+    ConnectionPtr connection = *co_await environment.network().connect(server_address, 3000);
+    Connection* encrypted = nullptr;
+    if (!talk.client_is_plain) {
+      auto wrapped = context.wrap(std::move(connection), server_address.host);
+      encrypted = wrapped.get();
+      connection = std::move(wrapped);
+    }
+    const OutputPart part{.bytes = as_bytes(talk.text)};
+    if (co_await connection->write(std::span(&part, 1)))
+      outcome.echoed = co_await read_all(*connection, talk.text.size());
+    if (!outcome.echoed.empty()) {
+      std::byte more{};
+      const auto end = co_await connection->read(std::span(&more, 1));
+      outcome.has_ended_cleanly = end && *end == 0;
+    }
+    if (encrypted != nullptr) {
+      outcome.client_problem = encrypted->problem();
+      outcome.version = encrypted->version();
+    }
+  });
+  EXPECT_TRUE(world.run_until([&] { return !server.is_running() && !client.is_running(); }, 60 * second_us));
+  return outcome;
+}
+
+TEST(TlsConnection, carries_bytes_and_file_ranges_both_ways) {
+  std::string text;
+  for (int i = 0; text.size() < 300'000; ++i) text += std::to_string(i);
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    const Outcome outcome = run({.server = settings_of(of_server), .client = trusting, .text = text, .seed = seed});
+    ASSERT_TRUE(outcome.echoed == text) << "seed " << seed << ": " << outcome.client_problem << outcome.server_problem;
+    EXPECT_EQ(outcome.version, "TLSv1.3");
+    EXPECT_FALSE(outcome.has_client_certificate);
+    EXPECT_TRUE(outcome.has_ended_cleanly) << outcome.client_problem;
+  }
+}
+
+TEST(TlsConnection, agrees_on_the_version_and_the_cipher_suite_that_both_allow) {
+  const auto version = [](const std::string& key, const std::string& value) {
+    return run({.server = with(settings_of(of_server), key, value), .client = trusting}).version;
+  };
+  EXPECT_EQ(version("ssl.enabled.protocols", "TLSv1.2"), "TLSv1.2");
+  EXPECT_EQ(version("ssl.cipher.suites", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"), "TLSv1.2");
+  EXPECT_EQ(version("ssl.cipher.suites", "TLS_AES_256_GCM_SHA384"), "TLSv1.3");
+  const Outcome none = run({.server = with(settings_of(of_server), "ssl.enabled.protocols", "TLSv1.2"),
+                            .client = with(trusting, "ssl.enabled.protocols", "TLSv1.3")});
+  EXPECT_TRUE(none.client_problem.contains("version")) << none.client_problem;
+}
+
+TEST(TlsConnection, a_server_may_ask_for_a_certificate) {
+  const Given server = with(settings_of(of_server), "ssl.client.auth", "required");
+  const Outcome known = run({.server = server, .client = settings_of(of_client)});
+  EXPECT_EQ(known.echoed, "hello") << known.server_problem;
+  EXPECT_TRUE(known.has_client_certificate);
+  const Outcome nameless = run({.server = server, .client = trusting});
+  EXPECT_EQ(nameless.echoed, "");
+  EXPECT_TRUE(nameless.server_problem.contains("gave no certificate")) << nameless.server_problem;
+  EXPECT_TRUE(nameless.client_problem.contains("set ssl.keystore.location")) << nameless.client_problem;
+  const Outcome unknown = run({.server = server, .client = settings_of(stranger)});
+  EXPECT_EQ(unknown.echoed, "");
+  EXPECT_TRUE(unknown.server_problem.contains("is refused")) << unknown.server_problem;
+}
+
+TEST(TlsConnection, a_client_refuses_a_server_that_it_does_not_trust_or_did_not_ask_for) {
+  const Outcome unknown = run({.server = settings_of(stranger), .client = trusting});
+  EXPECT_EQ(unknown.echoed, "");
+  EXPECT_TRUE(unknown.client_problem.contains("is refused")) << unknown.client_problem;
+  EXPECT_TRUE(unknown.client_problem.contains("set ssl.truststore.location")) << unknown.client_problem;
+  const Outcome other = run({.server = settings_of(of_client), .client = trusting});
+  EXPECT_EQ(other.echoed, "");
+  EXPECT_TRUE(other.client_problem.contains("ostname mismatch")) << other.client_problem;
+  const Given lenient = with(trusting, "ssl.endpoint.identification.algorithm", "");
+  EXPECT_EQ(run({.server = settings_of(of_client), .client = lenient}).echoed, "hello");
+}
+
+TEST(TlsConnection, says_that_the_other_side_speaks_plain_text) {
+  const Outcome plain_client = run({.server = settings_of(of_server), .client = trusting, .client_is_plain = true});
+  EXPECT_TRUE(plain_client.server_problem.contains("plain text")) << plain_client.server_problem;
+  const Outcome plain_server = run({.server = {}, .client = trusting, .server_is_plain = true});
+  EXPECT_TRUE(plain_server.client_problem.contains("plain text")) << plain_server.client_problem;
+}
+
+std::string load_problem(Side side, const Given& given) {
+  std::string problem;
+  runtime::simulated::World world(1);
+  runtime::simulated::Node& node = world.add_node("node");
+  world.boot(node, [&](Environment& environment) -> task<void> {
+    Context context(side);
+    const auto loaded = co_await context.load(environment, Settings(given, "listener.name.outer."));
+    if (!loaded) problem = loaded.error();
+  });
+  EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60 * second_us));
+  return problem;
+}
+
+TEST(TlsContext, names_the_key_that_is_wrong) {
+  const Given good = settings_of(of_server);
+  EXPECT_EQ(load_problem(Side::server, good), "");
+  EXPECT_TRUE(load_problem(Side::server, trusting).starts_with("ssl.keystore.location: a listener with TLS needs"));
+  EXPECT_TRUE(load_problem(Side::server, {{"listener.name.outer.ssl.keystore.location", "/missing.p12"}})
+                  .starts_with("listener.name.outer.ssl.keystore.location: cannot open /missing.p12"));
+  EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.enabled.protocols", "TLSv1")).starts_with("ssl.enabled.prot"));
+  EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.cipher.suites", "TLS_FOO")).starts_with("ssl.cipher.suites"));
+  EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.cipher.suites", "TLS_RSA_WITH_FOO"))
+                  .starts_with("ssl.cipher.suites: TLS_RSA_WITH_FOO is not known"));
+}
+
+}  // namespace
+}  // namespace moldau::tls

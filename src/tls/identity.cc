@@ -1,0 +1,56 @@
+#include "tls/identity.h"
+
+#include <fmt/format.h>
+#include <openssl/asn1.h>
+#include <openssl/err.h>
+
+#include <algorithm>
+
+namespace moldau::tls {
+
+static std::string text_of(const ASN1_TIME* time) {
+  tm parts{};
+  ASN1_TIME_to_tm(time, &parts);
+  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02} UTC", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday,
+                     parts.tm_hour, parts.tm_min);
+}
+
+static bool has_signed_itself(const X509* certificate) {
+  return X509_NAME_cmp(X509_get_subject_name(certificate), X509_get_issuer_name(certificate)) == 0;
+}
+
+result<Identity, std::string> make_identity(KeyStore store) {
+  if (!store.key) return fail(std::string("it holds no private key; append it, or name the file that has both"));
+  if (store.certificates.empty())
+    return fail(std::string("it holds a private key, but no certificate; append it, and those of its issuers"));
+  auto& certificates = store.certificates;
+  const auto own = std::ranges::find_if(certificates, [&](const CertificatePtr& each) {
+    return X509_check_private_key(each.get(), store.key.get()) == 1;
+  });
+  ERR_clear_error();
+  if (own == certificates.end())
+    return fail(std::string("its private key does not belong to its certificate; put together what was made together"));
+  Identity identity{.key = std::move(store.key), .certificate = std::move(*own)};
+  certificates.erase(own);
+  const ASN1_TIME* end = X509_get0_notAfter(identity.certificate.get());
+  if (X509_cmp_current_time(end) < 0)
+    return fail(fmt::format("its certificate expired on {}; get a new one from its issuer", text_of(end)));
+  const ASN1_TIME* begin = X509_get0_notBefore(identity.certificate.get());
+  if (X509_cmp_current_time(begin) > 0)
+    return fail(fmt::format("its certificate is valid only from {}; check this machine's clock", text_of(begin)));
+  identity.has_root = has_signed_itself(identity.certificate.get());
+  for (const X509* last = identity.certificate.get(); !identity.has_root;) {
+    const auto issuer = std::ranges::find_if(certificates, [&](const CertificatePtr& each) {
+      return X509_check_issued(each.get(), const_cast<X509*>(last)) == X509_V_OK;
+    });
+    if (issuer == certificates.end()) break;
+    identity.has_root = has_signed_itself(issuer->get());
+    if (identity.has_root) break;
+    identity.issuers.push_back(std::move(*issuer));
+    certificates.erase(issuer);
+    last = identity.issuers.back().get();
+  }
+  return identity;
+}
+
+}  // namespace moldau::tls

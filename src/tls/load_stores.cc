@@ -1,0 +1,91 @@
+#include "tls/load_stores.h"
+
+#include <fmt/format.h>
+
+#include "tls/store.h"
+
+namespace moldau::tls {
+
+using runtime::task;
+
+namespace {
+
+std::string text_of(const Settings& settings, std::string_view key) {
+  const std::string* text = settings.find(key);
+  return text == nullptr ? std::string() : *text;
+}
+
+// ssl.keystore.* or ssl.truststore.*
+struct StoreKeys {
+  std::string_view location;
+  std::string_view password;
+  std::string_view certificates;  // PEM in place of a file
+};
+constexpr StoreKeys keystore{"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.certificate.chain"};
+constexpr StoreKeys truststore{"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates"};
+
+// The key that says where a store is, and its file: for errors.
+std::string place_of(const Settings& settings, const StoreKeys& keys) {
+  const std::string* path = settings.find(keys.location);
+  if (path == nullptr || settings.find(keys.certificates) != nullptr) return settings.name(keys.certificates);
+  return fmt::format("{} {}", settings.name(keys.location), *path);
+}
+
+std::string describe(const Settings& settings, const StoreKeys& keys, const StoreError& error) {
+  const std::string place = place_of(settings, keys);
+  if (error.kind == StoreError::Kind::wrong_store_password)
+    return fmt::format("{} does not open {}: {}", settings.name(keys.password), place, error.detail);
+  if (error.kind == StoreError::Kind::wrong_key_password)
+    return fmt::format("{} does not fit {}: {}", settings.name("ssl.key.password"), place, error.detail);
+  return fmt::format("{}: {}", place, error.detail);
+}
+
+// Empty if no file is named.
+task<result<Bytes, std::string>> read_store_file(runtime::Environment& environment, const Settings& settings,
+                                                 const StoreKeys& keys) {
+  const std::string path = text_of(settings, keys.location);
+  if (path.empty()) co_return Bytes{};
+  auto bytes = co_await environment.files().read_foreign(path, store_bytes_max);
+  if (!bytes)
+    co_return fail(fmt::format("{}: {}. Check the path, and that this user may read it", settings.name(keys.location),
+                               bytes.error().message()));
+  if (bytes->empty()) co_return fail(fmt::format("{}: it is empty", place_of(settings, keys)));
+  co_return *std::move(bytes);
+}
+
+}  // namespace
+
+task<result<std::optional<Identity>, std::string>> load_identity(runtime::Environment& environment,
+                                                                 const Settings& settings) {
+  MOLDAU_CO_TRY(const Bytes bytes, co_await read_store_file(environment, settings, keystore));
+  const std::string key_password = text_of(settings, "ssl.key.password");
+  const std::string inline_pem = text_of(settings, "ssl.keystore.key") + text_of(settings, keystore.certificates);
+  if (bytes.empty() && inline_pem.empty()) co_return std::nullopt;
+  const std::string password = text_of(settings, keystore.password);
+  KeyStoreResult store;
+  // Whoever made the store chose how long decrypting it takes.
+  co_await environment.run_off_shard([&] {
+    store = inline_pem.empty() ? read_key_store(bytes, {.store = password, .key = key_password})
+                               : read_pem_keys(inline_pem, key_password);
+  });
+  if (!store) co_return fail(describe(settings, keystore, store.error()));
+  auto identity = make_identity(std::move(*store));
+  if (!identity) co_return fail(fmt::format("{}: {}", place_of(settings, keystore), identity.error()));
+  co_return *std::move(identity);
+}
+
+task<result<Certificates, std::string>> load_trust(runtime::Environment& environment, const Settings& settings) {
+  MOLDAU_CO_TRY(const Bytes bytes, co_await read_store_file(environment, settings, truststore));
+  const std::string inline_pem = text_of(settings, truststore.certificates);
+  if (bytes.empty() && inline_pem.empty()) co_return Certificates{};
+  const std::string password = text_of(settings, truststore.password);
+  TrustResult trusted;
+  co_await environment.run_off_shard(
+      [&] { trusted = inline_pem.empty() ? read_trust_store(bytes, password) : read_pem_trust(inline_pem); });
+  if (!trusted) co_return fail(describe(settings, truststore, trusted.error()));
+  if (trusted->empty())
+    co_return fail(fmt::format("{}: it holds no certificate to trust", place_of(settings, truststore)));
+  co_return *std::move(trusted);
+}
+
+}  // namespace moldau::tls

@@ -1,0 +1,101 @@
+#include "tls/make_ssl_context.h"
+
+#include <fmt/format.h>
+#include <openssl/err.h>
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "tls/cipher_suites.h"
+#include "tls/doubts.h"
+#include "tls/load_stores.h"
+
+namespace moldau::tls {
+
+using runtime::task;
+using Done = result<void, std::string>;
+
+namespace {
+
+constexpr size_t client_certificate_bytes_max = 64 << 10;
+
+Done use_identity(SSL_CTX& context, const Settings& settings, const std::optional<Identity>& identity, Side side) {
+  const std::string key = settings.name("ssl.keystore.location");
+  if (!identity) {
+    if (side == Side::client) return {};
+    return fail(fmt::format(
+        "{}: a listener with TLS needs a certificate and its private key; set this to a file in PEM, PKCS#12 or JKS",
+        key));
+  }
+  ERR_clear_error();
+  if (SSL_CTX_use_certificate(&context, identity->certificate.get()) != 1 ||
+      SSL_CTX_use_PrivateKey(&context, identity->key.get()) != 1)
+    return fail(fmt::format("{}: OpenSSL refuses the certificate: {}", key, take_openssl_error()));
+  for (const CertificatePtr& issuer : identity->issuers) SSL_CTX_add1_chain_cert(&context, issuer.get());
+  return {};
+}
+
+void use_trust(SSL_CTX& context, const Certificates& trusted) {
+  if (trusted.empty()) {
+    SSL_CTX_set_default_verify_paths(&context);
+    return;
+  }
+  X509_STORE* store = SSL_CTX_get_cert_store(&context);
+  for (const CertificatePtr& certificate : trusted) X509_STORE_add_cert(store, certificate.get());
+  // As in Java, whatever is in the store is trusted, not only certificates that have signed themselves.
+  X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+}
+
+Done use_protocols(SSL_CTX& context, const Settings& settings) {
+  const std::string_view key = "ssl.enabled.protocols";
+  std::vector<std::string> names = settings.list(key);
+  if (names.empty()) names = {"TLSv1.2", "TLSv1.3"};
+  const bool has_2 = std::ranges::find(names, "TLSv1.2") != names.end();
+  const bool has_3 = std::ranges::find(names, "TLSv1.3") != names.end();
+  if (!has_2 && !has_3)
+    return fail(fmt::format("{}: Moldau has TLSv1.2 and TLSv1.3; older versions are not safe", settings.name(key)));
+  SSL_CTX_set_min_proto_version(&context, has_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
+  SSL_CTX_set_max_proto_version(&context, has_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
+  return use_cipher_suites(context, settings);
+}
+
+Done use_client_authentication(SSL_CTX& context, const Settings& settings) {
+  const std::string* mode = settings.find("ssl.client.auth");
+  if (mode == nullptr || *mode == "none") return {};
+  if (*mode != "required" && *mode != "requested")
+    return fail(fmt::format("{}: {} is none of required, requested and none", settings.name("ssl.client.auth"), *mode));
+  SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | (*mode == "required" ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
+  SSL_CTX_set_max_cert_list(&context, client_certificate_bytes_max);
+  return {};
+}
+
+}  // namespace
+
+task<result<SslContextPtr, std::string>> make_ssl_context(runtime::Environment& environment, const Settings& settings,
+                                                          Side side) {
+  MOLDAU_CO_TRY(const std::optional<Identity> identity, co_await load_identity(environment, settings));
+  MOLDAU_CO_TRY(const Certificates trusted, co_await load_trust(environment, settings));
+  ERR_clear_error();
+  SslContextPtr context(SSL_CTX_new(side == Side::server ? TLS_server_method() : TLS_client_method()), SSL_CTX_free);
+  if (!context) co_return fail("OpenSSL cannot start: " + take_openssl_error());
+  SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE |
+                                         SSL_OP_PRIORITIZE_CHACHA | SSL_OP_NO_COMPRESSION);
+  SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
+  MOLDAU_CO_CHECK(use_protocols(*context, settings));
+  MOLDAU_CO_CHECK(use_identity(*context, settings, identity, side));
+  use_trust(*context, trusted);
+  if (side == Side::client) {
+    SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
+    co_return context;
+  }
+  MOLDAU_CO_CHECK(use_client_authentication(*context, settings));
+  for (const std::string& doubt : doubts_about(settings, *identity, trusted)) log_warning("{}", doubt);
+  // Sessions are resumed by tickets, which need no memory here.
+  constexpr unsigned char session_context[] = "moldau";
+  SSL_CTX_set_session_id_context(context.get(), session_context, sizeof session_context - 1);
+  SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(context.get(), 1);
+  co_return context;
+}
+
+}  // namespace moldau::tls

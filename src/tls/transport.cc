@@ -1,0 +1,80 @@
+#include "tls/transport.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+
+namespace moldau::tls {
+
+static constexpr size_t input_min_bytes = 4 << 10;
+static constexpr size_t input_max_bytes = 128 << 10;
+static constexpr size_t long_record_bytes = 16 << 10;  // the longest there are; more will follow
+static constexpr size_t output_bytes = 68 << 10;       // for the records of one piece of a long write
+
+void Transport::attach(SSL& ssl) {
+  BIO* const bio = BIO_new(method());
+  MOLDAU_ASSERT(bio != nullptr);
+  BIO_set_data(bio, this);
+  BIO_set_init(bio, 1);
+  SSL_set_bio(&ssl, bio, bio);
+}
+
+MutableByteView Transport::space() {
+  MOLDAU_ASSERT(begin_ == end_);
+  begin_ = end_ = 0;
+  wanted_ = std::clamp(wanted_, input_min_bytes, input_max_bytes);
+  if (capacity_ != wanted_) {
+    input_ = std::make_unique_for_overwrite<std::byte[]>(wanted_);
+    capacity_ = wanted_;
+  }
+  return {input_.get(), capacity_};
+}
+
+void Transport::filled(size_t size_bytes) {
+  MOLDAU_ASSERT(size_bytes <= capacity_);
+  end_ = size_bytes;
+  if (size_bytes == capacity_)
+    wanted_ = capacity_ * 4;
+  else if (size_bytes < capacity_ / 4)
+    wanted_ = capacity_ / 2;
+}
+
+int Transport::read(BIO* bio, char* into, size_t size, size_t* done) {
+  auto& self = *static_cast<Transport*>(BIO_get_data(bio));
+  BIO_clear_retry_flags(bio);
+  *done = std::min(size, self.end_ - self.begin_);
+  if (*done == 0) {
+    BIO_set_retry_read(bio);
+    return 0;
+  }
+  std::memcpy(into, self.input_.get() + self.begin_, *done);
+  self.begin_ += *done;
+  return 1;
+}
+
+int Transport::write(BIO* bio, const char* from, size_t size, size_t* done) {
+  auto& self = *static_cast<Transport*>(BIO_get_data(bio));
+  BIO_clear_retry_flags(bio);
+  const ByteView bytes = std::as_bytes(std::span(from, size));
+  if (self.output_.empty() && size >= long_record_bytes) self.output_.reserve(output_bytes);
+  self.output_.insert(self.output_.end(), bytes.begin(), bytes.end());
+  *done = size;
+  return 1;
+}
+
+long Transport::control(BIO* /*bio*/, int command, long /*number*/, void* /*pointer*/) {
+  return command == BIO_CTRL_FLUSH ? 1 : 0;
+}
+
+BIO_METHOD* Transport::method() {
+  static BIO_METHOD* const made = [] {
+    BIO_METHOD* const fresh = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "moldau");
+    BIO_meth_set_read_ex(fresh, read);
+    BIO_meth_set_write_ex(fresh, write);
+    BIO_meth_set_ctrl(fresh, control);
+    return fresh;
+  }();
+  return made;
+}
+
+}  // namespace moldau::tls

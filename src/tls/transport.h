@@ -1,0 +1,45 @@
+// Transport: the memory that OpenSSL reads from and writes to in place of a socket. Owned by a Connection, which moves
+// the bytes between it and the network.
+#pragma once
+
+#include <memory>
+
+#include "base/bytes.h"
+#include "tls/openssl.h"
+
+namespace moldau::tls {
+
+class Transport {
+ public:
+  Transport() = default;
+  Transport(const Transport&) = delete;
+  Transport& operator=(const Transport&) = delete;
+
+  // Makes `ssl` use this object, which must outlive it.
+  void attach(SSL& ssl);
+
+  // Space for the next bytes from the network; only when all earlier ones have been read. An idle connection keeps
+  // little memory: the space grows with what arrives at once, and shrinks again.
+  [[nodiscard]] MutableByteView space();
+  void filled(size_t size_bytes);
+  [[nodiscard]] ByteView arrived() const { return {input_.get() + begin_, end_ - begin_}; }
+
+  // What OpenSSL wants to have sent. Takes it away.
+  [[nodiscard]] Bytes take_output() { return std::exchange(output_, {}); }
+  [[nodiscard]] size_t unsent_bytes() const { return output_.size(); }
+
+ private:
+  static int read(BIO* bio, char* into, size_t size, size_t* done);
+  static int write(BIO* bio, const char* from, size_t size, size_t* done);
+  static long control(BIO* bio, int command, long number, void* pointer);
+  static BIO_METHOD* method();
+
+  std::unique_ptr<std::byte[]> input_;
+  size_t capacity_ = 0;
+  size_t wanted_ = 0;
+  size_t begin_ = 0;
+  size_t end_ = 0;
+  Bytes output_;
+};
+
+}  // namespace moldau::tls
