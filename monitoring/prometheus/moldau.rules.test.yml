@@ -1,0 +1,86 @@
+# promtool test rules monitoring/prometheus/moldau.rules.test.yml
+rule_files: [moldau.rules.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: a cluster that is well, also while a node is restarted, wakes nobody
+    interval: 1m
+    input_series:
+      - {series: 'up{job="moldau", instance="a"}', values: '1x30'}
+      - {series: 'up{job="moldau", instance="b"}', values: '1x10 0 0 1x20'}
+      - {series: 'moldau_active_controller{job="moldau", instance="a"}', values: '0x10 1x22'}
+      - {series: 'moldau_active_controller{job="moldau", instance="b"}', values: '1x10 _ _ 0x20'}
+      - {series: 'moldau_fenced_brokers{job="moldau", instance="a"}', values: '0x10 1 1 0x20'}
+      - {series: 'moldau_offline_partitions{job="moldau", instance="a"}', values: '0x32'}
+      - {series: 'moldau_under_replicated_partitions{job="moldau", instance="a"}', values: '0x10 3 3 0x20'}
+      - {series: 'moldau_under_min_isr_partitions{job="moldau", instance="a"}', values: '0x32'}
+      - {series: 'moldau_group_lag_seconds{job="moldau", group="g", topic="t", partition="0"}', values: '0x10 700x5 0x17'}
+      - {series: 'moldau_log_directory_free_bytes{job="moldau", directory="/d"}', values: '9x32'}
+      - {series: 'moldau_log_directory_size_bytes{job="moldau", directory="/d"}', values: '100x32'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertstate="firing"}) or vector(0)
+        eval_time: 12m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: count(ALERTS{alertstate="firing"}) or vector(0)
+        eval_time: 30m
+        exp_samples: [{labels: '{}', value: 0}]
+
+  - name: a broker is lost for good
+    interval: 1m
+    input_series:
+      - {series: 'up{job="moldau", instance="a"}', values: '1x30'}
+      - {series: 'up{job="moldau", instance="b"}', values: '0x30'}
+      - {series: 'moldau_fenced_brokers{job="moldau", instance="a"}', values: '1x30'}
+      - {series: 'moldau_under_replicated_partitions{job="moldau", instance="a"}', values: '3x30'}
+    alert_rule_test:
+      - alertname: MoldauBrokerDown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: moldau, severity: warning}
+            exp_annotations:
+              summary: "Brokers of moldau that do not serve: 1. Another loss may stop clients"
+              runbook_url: https://moldau.example/docs/bad-days/README.md
+      - {alertname: MoldauDown, eval_time: 30m, exp_alerts: []}
+      - {alertname: MoldauReplicasBehind, eval_time: 30m, exp_alerts: []}  # it says the same
+
+  - name: a majority of the controllers is lost
+    interval: 1m
+    input_series:
+      - {series: 'moldau_active_controller{job="moldau", instance="a"}', values: '0x10'}
+    alert_rule_test:
+      - alertname: MoldauNoController
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: moldau, severity: critical}
+            exp_annotations:
+              summary: "moldau has no active controller: no leader is elected, and no topic created"
+              runbook_url: https://moldau.example/docs/bad-days/no-controller.md
+
+  - name: a consumer has stopped
+    interval: 1m
+    input_series:
+      - {series: 'moldau_group_lag_seconds{job="moldau", group="billing", topic="orders", partition="0"}', values: '0+60x40'}
+      - {series: 'moldau_group_lag_seconds{job="moldau", group="billing", topic="orders", partition="1"}', values: '0x40'}
+    alert_rule_test:
+      - {alertname: MoldauGroupBehind, eval_time: 15m, exp_alerts: []}
+      - alertname: MoldauGroupBehind
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {job: moldau, group: billing, topic: orders, severity: warning}
+            exp_annotations:
+              summary: "Group billing has left records of orders unread for 22m 0s"
+              runbook_url: https://moldau.example/docs/bad-days/group-behind.md
+
+  - name: a disk fills up, and another has been nearly full for long
+    interval: 1m
+    input_series:
+      - {series: 'moldau_log_directory_free_bytes{job="moldau", directory="/fills"}', values: '120-1x60'}
+      - {series: 'moldau_log_directory_size_bytes{job="moldau", directory="/fills"}', values: '1000x60'}
+      - {series: 'moldau_log_directory_free_bytes{job="moldau", directory="/full"}', values: '90x60'}
+      - {series: 'moldau_log_directory_size_bytes{job="moldau", directory="/full"}', values: '1000x60'}
+    promql_expr_test:
+      - expr: ALERTS{alertname="MoldauDiskAlmostFull", alertstate="firing"}
+        eval_time: 40m
+        exp_samples:
+          - labels: ALERTS{alertname="MoldauDiskAlmostFull", alertstate="firing", directory="/fills", job="moldau", severity="critical"}
+            value: 1

@@ -1,0 +1,19 @@
+{{- define "moldau.name" -}}
+{{- if contains "moldau" .Release.Name }}{{ .Release.Name }}{{ else }}{{ .Release.Name }}-moldau{{ end }}
+{{- end }}
+
+{{- define "moldau.selector" -}}
+app.kubernetes.io/name: moldau
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{- define "moldau.labels" -}}
+{{ include "moldau.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* The domain below which each pod has its name */}}
+{{- define "moldau.domain" -}}
+{{ include "moldau.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}

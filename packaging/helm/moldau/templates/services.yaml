@@ -1,0 +1,26 @@
+# Where clients connect first.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "moldau.name" . }}
+  labels: {{- include "moldau.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "moldau.selector" . | nindent 4 }}
+  ports:
+    - {name: clients, port: 9092, targetPort: clients}
+    - {name: http, port: 9644, targetPort: http}
+---
+# Gives each node its name, also before it is ready: nodes find each other by these names while they start.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "moldau.name" . }}-nodes
+  labels: {{- include "moldau.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "moldau.selector" . | nindent 4 }}
+  ports:
+    - {name: clients, port: 9092, targetPort: clients}
+    - {name: controller, port: 9093, targetPort: controller}
+    - {name: nodes, port: 9094, targetPort: nodes}
