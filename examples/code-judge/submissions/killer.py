@@ -1,0 +1,2 @@
+import os
+os.kill(os.getppid(), 9)

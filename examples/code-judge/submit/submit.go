@@ -1,0 +1,68 @@
+// Submits programs and waits for their verdicts, as the server of a website does for its users.
+//
+// usage: submit KAFKA PARTITION FILE...
+//
+// Verdicts come back in PARTITION of the topic `verdicts`. Give each running server its own.
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func main() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	partition, err := strconv.Atoi(os.Args[2])
+	check(err)
+
+	// The verdicts that matter come after the present end, which must be known before anything is submitted.
+	client, err := kgo.NewClient(kgo.SeedBrokers(os.Args[1]))
+	check(err)
+	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, "verdicts")
+	check(err)
+	end, ok := ends.Lookup("verdicts", int32(partition))
+	if !ok || end.Err != nil {
+		log.Fatalf("the topic verdicts has no partition %d: %v", partition, end.Err)
+	}
+	client.AddConsumePartitions(map[string]map[int32]kgo.Offset{"verdicts": {int32(partition): kgo.NewOffset().At(end.Offset)}})
+
+	started := time.Now()
+	waiting := map[string]string{}
+	for _, file := range os.Args[3:] {
+		program, err := os.ReadFile(file)
+		check(err)
+		id := rand.Text()
+		waiting[id] = filepath.Base(file)
+		client.Produce(ctx, &kgo.Record{
+			Topic: "submissions", Key: []byte(id), Value: program,
+			Headers: []kgo.RecordHeader{{Key: "reply-to", Value: []byte(os.Args[2])}},
+		}, func(_ *kgo.Record, err error) { check(err) })
+	}
+	for len(waiting) > 0 {
+		fetches := client.PollFetches(ctx)
+		check(fetches.Err())
+		fetches.EachRecord(func(verdict *kgo.Record) {
+			id := string(verdict.Key)
+			if name, mine := waiting[id]; mine { // else it came twice
+				fmt.Printf("%s: %s after %d ms\n", name, verdict.Value, time.Since(started).Milliseconds())
+				delete(waiting, id)
+			}
+		})
+	}
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}

@@ -1,0 +1,24 @@
+#!/usr/bin/env python3
+"""Hot partition: one customer makes most of the clicks, and all of them go to the partition of that customer's key.
+
+usage: hot_partition.py BOOTSTRAP [cured]      cured: spreads that customer over a hundred keys
+"""
+import random
+import sys
+import time
+
+from confluent_kafka import Producer
+
+from kafka_topic import create_topic
+
+bootstrap, is_cured = sys.argv[1], "cured" in sys.argv[2:]
+create_topic(bootstrap, "clicks", partitions=6)
+producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True, "linger.ms": 20})
+while True:
+    for _ in range(250):
+        customer = "giant" if random.random() < 0.8 else f"customer-{random.randrange(1000)}"
+        if is_cured and customer == "giant":
+            customer = f"giant-{random.randrange(100)}"
+        producer.produce("clicks", key=customer, value="clicked on something")
+    producer.poll(0)
+    time.sleep(0.1)
