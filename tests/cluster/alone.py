@@ -1,4 +1,6 @@
 """Nodes of the guests' kind without others: Moldau needs no JVM."""
+import collections
+import random
 import subprocess
 import time
 
@@ -19,8 +21,13 @@ def equal_nodes(world):
         java = ({"kind": "producer", "name": "java"}, {"kind": "transactions", "name": "transactions"},
                 {"kind": "copier", "name": "copier", "group": "copying-group", "to": "copies"})
         with Traffic(cluster, "moving", java, LIBRDKAFKA) as traffic:
+            reader = subprocess.Popen([cluster.guest.program, "consume", "moving", "--from-beginning", "-b", cluster.bootstrap], stdout=subprocess.DEVNULL,
+                                      stderr=subprocess.PIPE, text=True)
             move_leaders(cluster, "moving", world.given.rounds)
             log = traffic.finish()
+        ended = reader.poll()
+        reader.kill()
+        equal(ended, None, f"the command that reads has ended: {reader.communicate()[1]}")
         equal(records_of(read(cluster, "copies")), records_of(log), "the records that were copied exactly once")
         cluster.check_nodes()
     finally:
@@ -51,6 +58,57 @@ def throttled_move(world):
         check(size / rate - 3 < took < size / rate * 2 + 10, f"the copy took {took:.1f} s")
         said = cluster.tool("kafka-reassign-partitions", "--reassignment-json-file", plan, "--verify").ok()
         check("is completed" in said and "Clearing topic-level throttles" in said, said)
+        cluster.check_nodes()
+    finally:
+        cluster.close()
+
+
+@case("alone: records with delivery times come once and not too early, whichever leader dies")
+def delivery_times(world):
+    from confluent_kafka import Consumer, Producer
+    cluster = world.new_cluster("delays", controller=None, peers=0, guests=3)
+    try:
+        cluster.start()
+        cluster.create_topic("timed", [[1, 2, 3]], {"min.insync.replicas": "2", "moldau.delivery.delay.ms": "0"})
+        failed = []
+        producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "enable.idempotence": True, "message.timeout.ms": 60_000})
+        consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "group.id": "timed", "auto.offset.reset": "earliest",
+                             "session.timeout.ms": 6000})  # a coordinator may die while the consumer joins
+        consumer.subscribe(["timed"])
+        wanted, early, got = 0, [], collections.Counter()
+
+        def read(seconds):
+            end = time.time() + seconds
+            while time.time() < end:
+                for message in consumer.consume(1000, 0.1):
+                    if message.error():
+                        continue
+                    number, due_ms = map(int, message.value().split())
+                    got[number] += 1
+                    if time.time() * 1000 < due_ms:
+                        early.append(number)
+
+        for round_number in range(4):
+            for _ in range(1000):
+                now_ms = int(time.time() * 1000)
+                due_ms = now_ms + random.choice((0, 500, 2000, 5000))
+                producer.produce("timed", f"{wanted} {due_ms}".encode(), headers=[("moldau.deliver.at", str(due_ms).encode())],
+                                 on_delivery=lambda error, _: error and failed.append(error))
+                wanted += 1
+            if round_number < 3:
+                leader = cluster.broker(cluster.look().topics["timed"][0].leader)
+                leader.kill()
+                read(1)
+                cluster.make_whole()
+            producer.flush(60)
+        for _ in range(30):
+            read(1)
+            if len(got) == wanted:
+                break
+        read(1)
+        consumer.close()
+        equal((failed, early), ([], []), "records that were refused, and those that came early")
+        equal((len(got), max(got.values())), (wanted, 1), "records that came, and how often one did")
         cluster.check_nodes()
     finally:
         cluster.close()

@@ -164,6 +164,15 @@ class Days:
     def network_mended(self):
         self.cluster.network.mend()
 
+    def group_behind(self):
+        self.cluster.create_topic("invoices", [[1, 2, 3]])
+        self.write("invoices")
+        self.moldau("consume", "invoices", "-g", "billing", "--from-beginning", "-e")
+        self.write("invoices")
+
+    def nothing(self):
+        """It cannot be made to happen in seconds. The commands must work all the same."""
+
 
 # What happens before the commands of each section, by page and heading.
 DAYS = {
@@ -174,6 +183,8 @@ DAYS = {
     "disk.md": {"A disk is full or has failed": Days.disk_full, "There is room again": Days.disk_emptied,
                 "The disk has failed": Days.disk_failed},
     "network-cut.md": {"The network is cut": Days.network_cut, "The network is back": Days.network_mended},
+    "replicas-behind.md": {"A replica does not catch up": Days.nothing},
+    "group-behind.md": {"A group falls behind": Days.group_behind},
 }
 
 
@@ -181,6 +192,9 @@ def comparable(text):
     """Removes what differs between runs: ids, numbers of bytes, times, and which controller is the active one."""
     text = re.sub(r"(?<=Cluster )\S{22}", "ID", text)
     text = re.sub(r"(controller +)\d", r"\1N", text)
+    text = re.sub(r"(coordinator +)\S+", r"\1HOST", text)
+    if "BEHIND" in text:
+        text = re.sub(r" +", " ", re.sub(r"(\d+m )?\d+ ?m?s(?=  -$)", "AGE", text, flags=re.M))
     text = re.sub(r"\d+ (?=bytes|are reserved)", "N ", text)
     return re.sub(r"^\d{4}-\d\d-\d\d \S+ ", "", text, flags=re.M)
 
@@ -190,7 +204,7 @@ def check_command(days, command, shown):
     little later."""
     deadline = time.monotonic() + SECONDS_TO_RECOVER
     code, seen = days.run(command)
-    while LOOKS.search(command) and comparable(seen) != comparable(shown) and time.monotonic() < deadline:
+    while shown and LOOKS.search(command) and comparable(seen) != comparable(shown) and time.monotonic() < deadline:
         time.sleep(0.2)
         code, seen = days.run(command)
     if shown:

@@ -74,6 +74,15 @@ def check_recipe(cluster):
     check_replicas(cluster, "arranged")
 
 
+def check_settings(cluster):
+    """`config` changes settings of all brokers, and `features` shows their levels."""
+    equal(ask(cluster, "config", "--set", "log.retention.ms=123000")[0], 0, "setting a default")
+    eventually(lambda: ask(cluster, "config")[1].get("log.retention.ms") == {"value": "123000", "source": "cluster"}, "the setting is shown")
+    equal(ask(cluster, "config", "--unset", "log.retention.ms")[0], 0, "removing it")
+    check("log.retension.ms" in ask(cluster, "config", "--set", "log.retension.ms=1")[1]["error"]["message"], "a misspelled setting is refused")
+    check(ask(cluster, "features")[1]["metadata.version"]["level"] > 0, "the levels of features")
+
+
 def check_outage(cluster):
     """With one of three brokers down nobody is hurt, with two down producers are; then the preferred replicas lead again."""
     first, second, third = cluster.brokers
@@ -107,6 +116,7 @@ def operate(cluster):
     finally:
         newcomer.kill()
     check_recipe(cluster)
+    check_settings(cluster)
     check_outage(cluster)
 
 

@@ -3,6 +3,7 @@ import time
 
 from cluster.scenario import scenario
 from cluster.traffic import Traffic, read
+from exactly_once.shop import run_shop
 from harness.cluster import replicas_on
 from harness.cluster_node import INTERNAL_PARTITIONS
 from harness.runner import equal
@@ -47,3 +48,16 @@ def transactions_move(_, cluster):
     copy_while_coordinators_move(cluster, "__transaction_state", "transacted",
                                  ({"kind": "transactions", "name": "transactions"},),
                                  ({"kind": "producer", "name": "librdkafka"},))
+
+
+@scenario("coordinates: a Kafka Streams application counts exactly once while its streams group moves between both kinds of broker")
+def streams_group_moves(_, cluster):
+    cluster.make_whole()
+    cluster.reassign({("__consumer_offsets", p): replicas for p, replicas in enumerate(replicas_on(cluster.brokers, INTERNAL_PARTITIONS))})
+
+    def move(_):
+        for broker in (cluster.guest, cluster.peers[0], cluster.guest, cluster.peers[1]):
+            cluster.lead("__consumer_offsets", broker)
+            time.sleep(4)
+
+    run_shop(cluster.folder / "shop", cluster, move, protocol="streams", replicas=3)

@@ -83,16 +83,18 @@ def taken_id(_):
     return {"node.id": "1"}, "node.id=1 is in use"
 
 
-@refusal("starts: TLS on a listener is refused")
+@refusal("starts: TLS without a certificate is refused")
 def encrypted(cluster):
     address = f"SSL://127.0.0.1:{cluster.newcomer({}).port}"
     protocols = "SSL:SSL,CONTROLLER:PLAINTEXT"
-    return {"listeners": address, "inter.broker.listener.name": "SSL", "listener.security.protocol.map": protocols}, "SSL"
+    return {"listeners": address, "inter.broker.listener.name": "SSL",
+            "listener.security.protocol.map": protocols}, "ssl.keystore.location"
 
 
-@refusal("starts: SASL on the controller's listener is refused")
+@refusal("starts: controllers that ask for a login, and none to give, are refused")
 def authenticated(_):
-    return {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT"}, "CONTROLLER", "SASL"
+    return ({"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+             "sasl.mechanism.controller.protocol": "PLAIN"}, "listener.name.controller.plain.sasl.jaas.config: not set")
 
 
 @scenario("starts: without a controller the broker waits, says so, and can be stopped")
@@ -107,20 +109,3 @@ def no_controller(_, cluster):
             broker.stop(5)
     finally:
         remove(broker)
-
-
-@scenario("starts: a broker that lacks a feature of the cluster names the command that lowers it, and then joins")
-def missing_feature(_, cluster):
-    guest, peer = cluster.guest, cluster.peers[0]
-    guest.stop()
-    cluster.tool("kafka-cluster", "unregister", "--id", guest.number).ok()
-    cluster.tool("kafka-features", "upgrade", "--feature", "streams.version=1").ok()
-    started = guest.launch()
-    if guest.target == "moldau":
-        command = ("kafka-features", "downgrade", "streams.version=0")
-        eventually(lambda: all(word in guest.health() for word in command), "the health check names the command")
-        equal(guest.said(1000).count("streams.version=0"), 1, "how often the log names the command")
-        check(guest.number not in cluster.look(peer).brokers, "the broker has joined")
-    cluster.tool("kafka-features", "downgrade", "--feature", "streams.version=0").ok()
-    guest.wait_for_answer(started)
-    eventually(lambda: guest.number in cluster.look(peer).brokers, "the broker has joined")

@@ -11,7 +11,7 @@ from cluster.coordinates import records_of
 from cluster.history import longest_silence, of_kind
 from cluster.traffic import LIBRDKAFKA, Traffic, read
 from disk.volume import Volume
-from harness.cluster import LOWERED, replicas_on
+from harness.cluster import replicas_on
 from harness.network import Network
 from harness.node import moldau_binary
 from harness.runner import Skipped, case, check, equal
@@ -101,11 +101,11 @@ LIMITS = {Trial.killed: 2, Trial.stopped: 2, Trial.frozen: 15, Trial.cut_off: 15
 
 
 def format_for(release, node):
-    """Formats a node's directory with the features of an earlier release of Kafka."""
+    """Formats a node's directory with the features of an earlier release of Kafka, but without streams groups, which Moldau
+    0.2.0 does not serve."""
     node.command()  # writes its configuration
-    lowered = [word for name, level in LOWERED.items() for word in ("--feature", f"{name}={level}")]
     subprocess.run([node.program, "storage", "format", "--cluster-id", node.cluster.cluster_id, "--config",
-                    node.properties_file, "--release-version", release, *lowered], check=True, stdout=subprocess.DEVNULL)
+                    node.properties_file, "--release-version", release, "--feature", "streams.version=0"], check=True, stdout=subprocess.DEVNULL)
 
 
 @contextlib.contextmanager

@@ -73,7 +73,11 @@ class Traffic:
         self.programs = [Program(command, {**options, "clients": clients}, cluster.folder / f"{topic}-{name}.txt")
                          for name, command, clients in (("java", in_java, java), ("librdkafka", in_python, librdkafka))]
         names = set().union(*(p.names for p in self.programs))
-        settle(lambda: names - {e.client for e in self.events()}, 60)
+        try:
+            settle(lambda: names - {e.client for e in self.events()}, 60)
+        except BaseException:
+            self.__exit__()  # or they would use the next cluster
+            raise
 
     def events(self):
         for program in self.programs:

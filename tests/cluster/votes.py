@@ -1,13 +1,13 @@
 """Controllers of both kinds in one quorum, and voters that come and go."""
 import subprocess
 
-from harness.cluster import LOWERED, replicas_on
-from harness.runner import case, check
+from harness.cluster import replicas_on
+from harness.runner import case, check, equal, eventually
 
 
 @case("votes: a quorum of both kinds survives the loss of each voter, and all of them have the same metadata log")
 def mixed_quorum(world):
-    cluster = world.new_cluster("mixed", controller=None, peers=1, guests=2, features=LOWERED)
+    cluster = world.new_cluster("mixed", controller=None, peers=1, guests=2)
     try:
         cluster.start()
         for lost in cluster.brokers:
@@ -29,6 +29,35 @@ def mixed_quorum(world):
 def metadata_log(node):
     """Returns the first segment. An Apache Kafka that stops leaves zeros behind the last batch of a preallocated file."""
     return next((node.data / "__cluster_metadata-0").glob("00000000000000000000.log")).read_bytes()
+
+
+def check_take_over(cluster, survivor, lost):
+    """All disks but one are lost. Its node goes on alone when it is told to, and the others join it."""
+    subprocess.run([survivor.program, "topic", "delete", "without-the-first", "--yes", "-b", survivor.bootstrap], check=True)  # no copy here
+    cluster.create_topic("kept", replicas_on(cluster.brokers, 3))
+    records = [f"key-{i}:{i}" for i in range(300)]
+    subprocess.run([survivor.program, "produce", "kept", "-K", ":", "-b", survivor.bootstrap], input="\n".join(records), text=True, check=True)
+    for node in [*lost, survivor]:
+        node.kill()
+    for node in lost:
+        node.wipe()
+    subprocess.run([survivor.program, "storage", "take-over", "--yes", "-c", survivor.properties_file], check=True)
+    cluster.start()
+    # The last leaders may have had more than the survivor, so it leads only if an operator says so.
+    eventually(lambda: all(p.leader < 0 for p in cluster.look(survivor).topics["kept"].values()), "the lost nodes are missed")
+    for partition in range(3):
+        subprocess.run([survivor.program, "cluster", "elect", "--unclean", "--yes", "--topic", "kept", "--partition", str(partition),
+                        "-b", survivor.bootstrap], check=True, timeout=30)
+    cluster.make_whole()
+    for node in lost:
+        subprocess.run([survivor.program, "cluster", "add-voter", str(node.number), "-b", survivor.bootstrap], check=True, timeout=30)
+    survivor.kill()
+    cluster.create_topic("without-the-survivor", replicas_on(lost, 2))
+    cluster.make_whole()
+    check({"kept", "without-the-survivor"} <= cluster.look().topics.keys(), cluster.look().topics)
+    read = subprocess.run([survivor.program, "consume", "kept", "--from-beginning", "--until-end", "-f", r"%k:%v\n", "-b", cluster.bootstrap],
+                          capture_output=True, text=True, check=True)
+    equal(sorted(read.stdout.split()), sorted(records), "the records of which the survivor had a copy")
 
 
 @case("votes: one node becomes a quorum of three with Apache Kafka's tool, and goes on without the first")
@@ -53,5 +82,6 @@ def growing(world):
         cluster.make_whole()
         subprocess.run([first.program, "cluster", "add-voter", "1", "-b", others[0].bootstrap], check=True, timeout=30)
         cluster.check_nodes()
+        check_take_over(cluster, first, others)
     finally:
         cluster.close()

@@ -1,7 +1,9 @@
 """A clock that jumps a month ahead must not delete records until an operator confirms the new time."""
 import re
+import subprocess
 import time
 
+from harness.node import moldau_binary
 from harness.runner import case, check, equal, eventually
 
 TOPIC, DAY_MS = "old-ones", 86_400_000
@@ -49,8 +51,8 @@ def confirmed(world):
         tool("kafka-configs", "--alter", "--entity-type", "topics", "--entity-name", TOPIC, "--add-config", f"retention.ms={7 * DAY_MS}")
         time.sleep(3)
         equal(sorted(f.name for f in log.glob("*.log")), segments, "segments before the clock is confirmed")
-        said = eventually(lambda: re.search(r"confirm it: kafka-configs (.*)$", node.said(1000), re.M), "the log says what to do", 5)
-        tool("kafka-configs", *said.group(1).split())
+        said = eventually(lambda: re.search(r"confirm it: moldau (.*)$", node.said(1000), re.M), "the log says what to do", 5)
+        subprocess.run([moldau_binary(), *said.group(1).split(), "-b", node.bootstrap], check=True, timeout=30)
         eventually(lambda: len(list(log.glob("*.log"))) == 1, "old segments are deleted once the clock is confirmed", 20)
         eventually(lambda: metric(node, "moldau_clock_ahead_seconds") == 0, "the metric says that the clock is believed", 5)
         eventually(lambda: "clock accepted" in node.said(1000), "the log says that the clock is believed", 15)

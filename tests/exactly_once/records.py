@@ -10,10 +10,18 @@ from crash.reading import asked
 QUICK = {"log_level": 0, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100}
 
 
-def create_topics(node, *names, partitions=3):
+def create_topics(node, *names, partitions=3, replicas=1, config=None):
     admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
-    for created in admin.create_topics([NewTopic(name, partitions, 1) for name in names]).values():
+    for created in admin.create_topics([NewTopic(name, partitions, replicas, config=config or {}) for name in names]).values():
         created.result(20)
+
+
+def write(node, topic, values):
+    producer = Producer({"bootstrap.servers": node.bootstrap, **QUICK})
+    for value in values:
+        producer.produce(topic, value)
+    left = producer.flush(30)
+    assert not left, f"{left} records were not answered"
 
 
 class Input:
@@ -67,7 +75,7 @@ def committed(node, topic):
         assert time.monotonic() < deadline, f"{topic} could not be read to its end"
         for message in consumer.consume(10_000, timeout=0.2):
             if message.error() is None:
-                records.append((message.key().decode() if message.key() else None, message.value().decode()))
+                records.append(tuple(part and part.decode() for part in (message.key(), message.value())))
             elif message.error().code() == KafkaError._PARTITION_EOF:
                 left.discard(message.partition())
             else:

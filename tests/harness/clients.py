@@ -39,13 +39,55 @@ def unb64(text):
     return None if text is None else base64.b64decode(text)
 
 
+class Security:
+    """How a client protects its connection and who it is. Certificates are PEM files; without a mechanism there is no SASL."""
+
+    def __init__(self, protocol="PLAINTEXT", ca=None, certificate=None, key=None, mechanism=None, username=None, password=None):
+        self.protocol, self.ca, self.certificate, self.key = protocol, ca, certificate, key
+        self.mechanism, self.username, self.password = mechanism, username, password
+
+    def to_json(self):
+        """For the programs in other languages."""
+        return {name: str(value) for name, value in vars(self).items() if value is not None}
+
+    def for_java(self):
+        settings = {"security.protocol": self.protocol}
+        if self.ca:
+            settings |= {"ssl.truststore.type": "PEM", "ssl.truststore.location": str(self.ca)}
+        if self.certificate:
+            settings |= {"ssl.keystore.type": "PEM", "ssl.keystore.certificate.chain": pathlib.Path(self.certificate).read_text(),
+                         "ssl.keystore.key": pathlib.Path(self.key).read_text()}
+        if self.mechanism:
+            module = "plain.Plain" if self.mechanism == "PLAIN" else "scram.Scram"
+            settings |= {"sasl.mechanism": self.mechanism,
+                         "sasl.jaas.config": f"org.apache.kafka.common.security.{module}LoginModule required "
+                                             f'username="{self.username}" password="{self.password}";'}
+        return settings
+
+    def for_librdkafka(self):
+        settings = {"security.protocol": self.protocol, "ssl.ca.location": self.ca, "ssl.certificate.location": self.certificate,
+                    "ssl.key.location": self.key, "sasl.mechanism": self.mechanism, "sasl.username": self.username,
+                    "sasl.password": self.password}
+        return {name: str(value) for name, value in settings.items() if value is not None}
+
+    def for_kafka_python(self):
+        settings = {"security_protocol": self.protocol, "ssl_cafile": self.ca, "ssl_certfile": self.certificate, "ssl_keyfile": self.key,
+                    "sasl_mechanism": self.mechanism, "sasl_plain_username": self.username, "sasl_plain_password": self.password}
+        return {name: str(value) for name, value in settings.items() if value is not None}
+
+
+NO_SECURITY = Security()
+
+
 class Program:
     """A client in another language. Each call starts a process."""
 
-    def __init__(self, name, command, codecs=EVERY_CODEC, idempotent=True):
+    def __init__(self, name, command, codecs=EVERY_CODEC, idempotent=True, security=NO_SECURITY):
         self.name, self.command, self.codecs, self.idempotent = name, command, codecs, idempotent
+        self.security = security
 
     def call(self, verb, options, stdin=""):
+        options = options | {"security": self.security.to_json()}
         done = subprocess.run([*self.command, verb, json.dumps(options)], input=stdin, capture_output=True, text=True, timeout=90)
         if done.returncode:
             raise AssertionError(f"{self.name} {verb} {json.dumps(options)} failed:\n{done.stdout[-500:]}\n{done.stderr[-2000:]}")
@@ -62,11 +104,12 @@ class Program:
 
 
 class Java(Program):
-    def __init__(self, tools):
-        super().__init__("java", None)
+    def __init__(self, tools, security=NO_SECURITY):
+        super().__init__("java", None, security=security)
         self.tools = tools
 
     def call(self, verb, options, stdin=""):
+        options = options | {"settings": self.security.for_java()}
         return self.tools.run("JavaClient", verb, json.dumps(options), stdin=stdin).ok().splitlines()
 
 
@@ -75,10 +118,15 @@ class Librdkafka:
     codecs = EVERY_CODEC
     idempotent = True
 
+    def __init__(self, security=NO_SECURITY, partitioner="murmur2_random"):
+        self.security = security
+        self.partitioner = partitioner  # by default, that of the other clients
+
     def produce(self, bootstrap, topic, records, codec="none", acks="all", idempotent=False):
         from confluent_kafka import Producer
         producer = Producer({"bootstrap.servers": bootstrap, "compression.type": codec, "acks": acks, "enable.idempotence": idempotent,
-                             "linger.ms": 20, "partitioner": "murmur2_random", "message.max.bytes": 20_000_000})
+                             "linger.ms": 20, "partitioner": self.partitioner, "message.max.bytes": 20_000_000,
+                             **self.security.for_librdkafka()})
         answers = [None] * len(records)
 
         def delivered(index):
@@ -101,7 +149,7 @@ class Librdkafka:
     def consume(self, bootstrap, topic, count, group=None):
         from confluent_kafka import Consumer, TopicPartition
         consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": group or "unused", "auto.offset.reset": "earliest",
-                             "enable.auto.commit": False})
+                             "enable.auto.commit": False, **self.security.for_librdkafka()})
         if group:
             consumer.subscribe([topic])
         else:
@@ -128,11 +176,14 @@ class KafkaPython:
     codecs = EVERY_CODEC
     idempotent = True
 
+    def __init__(self, security=NO_SECURITY):
+        self.security = security
+
     def produce(self, bootstrap, topic, records, codec="none", acks="all", idempotent=False):
         from kafka import KafkaProducer
         producer = KafkaProducer(bootstrap_servers=bootstrap, compression_type=None if codec == "none" else codec,
                                  acks=acks if acks == "all" else int(acks), enable_idempotence=idempotent, linger_ms=20,
-                                 max_request_size=20_000_000)
+                                 max_request_size=20_000_000, **self.security.for_kafka_python())
         sent = [producer.send(topic, key=r.key, value=r.value, headers=list(r.headers), partition=r.partition, timestamp_ms=r.timestamp)
                 for r in records]
         producer.flush(DEADLINE_SECONDS)
@@ -143,7 +194,8 @@ class KafkaPython:
     def consume(self, bootstrap, topic, count, group=None):
         from kafka import KafkaConsumer
         from kafka import TopicPartition
-        consumer = KafkaConsumer(bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False)
+        consumer = KafkaConsumer(bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
+                                 **self.security.for_kafka_python())
         if group:
             consumer.subscribe([topic])
         else:
@@ -159,6 +211,7 @@ class KafkaPython:
         return got
 
 
-def every_client(tools):
-    return [Librdkafka(), Java(tools), KafkaPython(), Program("franz-go", [str(BUILT / "franz-go")]),
-            Program("kafkajs", ["node", str(NODE_PROGRAM)], codecs=("none", "gzip", "snappy"))]
+def every_client(tools, security=NO_SECURITY):
+    return [Librdkafka(security), Java(tools, security), KafkaPython(security),
+            Program("franz-go", [str(BUILT / "franz-go")], security=security),
+            Program("kafkajs", ["node", str(NODE_PROGRAM)], codecs=("none", "gzip", "snappy"), security=security)]

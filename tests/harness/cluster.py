@@ -18,9 +18,6 @@ from harness.requests import create_topic, metadata_of
 NEWCOMER = 9
 NEW_CONTROLLER = 7
 
-# A cluster with higher levels refuses Moldau, which does not coordinate these yet.
-LOWERED = {"share.version": 0, "streams.version": 0}
-
 INTERNAL_TOPICS = {
     "__consumer_offsets": {"cleanup.policy": "compact", "compression.type": "producer"},
     "__transaction_state": {"cleanup.policy": "compact", "compression.type": "uncompressed"},

@@ -24,3 +24,9 @@ def download(folder, *artifacts):
         partial.rename(folder / "lib")
     except OSError:  # another process was faster
         shutil.rmtree(partial)
+
+
+def copy(folder, artifact):
+    """Puts a single artifact (group:name:version, or group:name:version:type:classifier) into the folder."""
+    subprocess.run(["mvn", "-q", "-B", "dependency:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={folder}"],
+                   check=True, stdout=subprocess.DEVNULL, cwd=folder)

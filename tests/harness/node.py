@@ -19,6 +19,10 @@ from harness import apache_kafka
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 API_VERSIONS_V0 = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 
+# The kernel takes the local ports of outgoing connections from here on. One of those blocks a listener, even for a minute
+# after it was closed, so nodes must listen below.
+FIRST_OUTGOING_PORT = int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+
 # Exit codes of crashes: a ThreadSanitizer report (66), a failed assertion (SIGABRT), or a memory error.
 ENDED_BY_A_FAULT = (66, -signal.SIGABRT, -signal.SIGSEGV, -signal.SIGBUS, -signal.SIGILL)
 
@@ -36,6 +40,8 @@ class Node:
 
     def __init__(self, target, folder, port, properties=None, shards=None, environment=None, jvm=apache_kafka.SMALL_JVM,
                  version=apache_kafka.VERSION, program=None):
+        if port + 10 > FIRST_OUTGOING_PORT:
+            raise ValueError(f"port {port}: choose one below {FIRST_OUTGOING_PORT - 10}, which no outgoing connection can occupy")
         self.target = target  # "moldau" or "kafka"
         self.program = program or moldau_binary()
         self.version = version  # of Apache Kafka

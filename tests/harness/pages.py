@@ -18,3 +18,9 @@ def sections(page):
     """Yields (heading, text) for each section of a page."""
     _, *parts = HEADING.split(re.sub(r"^```properties\n.*?^```$", "", page, flags=re.M | re.S))
     yield from zip(parts[::2], parts[1::2])
+
+
+def anchors(page):
+    """The anchors that a git host gives to the headings of a page."""
+    headings = re.findall(r"^#+ (.+)$", re.sub(r"^```.*?^```$", "", page, flags=re.M | re.S), re.M)
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}

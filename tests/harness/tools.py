@@ -24,13 +24,13 @@ class Answer:
 
 
 class Tools:
-    def __init__(self, version=apache_kafka.VERSION):
-        self.version = version
+    def __init__(self, version=apache_kafka.VERSION, jvm=()):
+        self.version, self.jvm = version, (*JVM, *jvm)
         self.process = None
 
     def start(self):
         if self.process is None or self.process.poll() is not None:
-            command = apache_kafka.java("ToolServer", jvm=JVM, level="ERROR", classpath=[CLASSES], version=self.version)
+            command = apache_kafka.java("ToolServer", jvm=self.jvm, level="ERROR", classpath=[CLASSES], version=self.version)
             self.process = subprocess.Popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                             stderr=subprocess.DEVNULL)
 

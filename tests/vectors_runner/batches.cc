@@ -6,9 +6,9 @@
 
 #include <algorithm>
 
+#include "base/base64.h"
 #include "protocol/batch_validation.h"
 #include "protocol/control_record.h"
-#include "protocol/json/base64.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_batch.h"
 #include "protocol/record_places.h"

@@ -2,11 +2,11 @@
 #include <fmt/format.h>
 #include <zlib.h>
 
+#include "base/base64.h"
 #include "base/crc32c.h"
 #include "base/uuid.h"
 #include "client/partitioner.h"
 #include "groups/coordinator_placement.h"
-#include "protocol/json/base64.h"
 #include "protocol/reader.h"
 #include "protocol/topic_name.h"
 #include "protocol/writer.h"
@@ -19,9 +19,7 @@ namespace json = boost::json;
 
 namespace {
 
-Bytes base64_of(const json::object& line, std::string_view field) {
-  return protocol::from_base64(text_of(line, field)).value();
-}
+Bytes base64_of(const json::object& line, std::string_view field) { return from_base64(text_of(line, field)).value(); }
 
 template <class Number>
 std::string unlike(std::string_view what, Number got, Number wanted) {

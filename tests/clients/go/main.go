@@ -4,18 +4,29 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 type options struct {
 	Bootstrap, Topic, Codec, Acks, Group string
 	Idempotent                           bool
 	Count                                int
+	Security                             security
+}
+
+type security struct {
+	Protocol, Ca, Certificate, Key, Mechanism, Username, Password string
 }
 
 type record struct {
@@ -63,9 +74,38 @@ func partitioned() kgo.Partitioner {
 	})
 }
 
+// connected returns the options that all clients need: where the brokers are, and how to reach them.
+func connected(o options) []kgo.Opt {
+	opts := []kgo.Opt{kgo.SeedBrokers(o.Bootstrap)}
+	s := o.Security
+	if strings.HasSuffix(s.Protocol, "SSL") {
+		config := &tls.Config{RootCAs: x509.NewCertPool()}
+		ca, err := os.ReadFile(s.Ca)
+		must(err)
+		config.RootCAs.AppendCertsFromPEM(ca)
+		if s.Certificate != "" {
+			own, err := tls.LoadX509KeyPair(s.Certificate, s.Key)
+			must(err)
+			config.Certificates = []tls.Certificate{own}
+		}
+		opts = append(opts, kgo.DialTLSConfig(config))
+	}
+	switch s.Mechanism {
+	case "PLAIN":
+		opts = append(opts, kgo.SASL(plain.Auth{User: s.Username, Pass: s.Password}.AsMechanism()))
+	case "OAUTHBEARER":
+		opts = append(opts, kgo.SASL(oauth.Auth{Token: s.Password}.AsMechanism()))
+	case "SCRAM-SHA-256":
+		opts = append(opts, kgo.SASL(scram.Auth{User: s.Username, Pass: s.Password}.AsSha256Mechanism()))
+	case "SCRAM-SHA-512":
+		opts = append(opts, kgo.SASL(scram.Auth{User: s.Username, Pass: s.Password}.AsSha512Mechanism()))
+	}
+	return opts
+}
+
 func produce(o options) {
-	opts := []kgo.Opt{kgo.SeedBrokers(o.Bootstrap), kgo.ProducerBatchCompression(codecs[o.Codec]), kgo.RecordPartitioner(partitioned()),
-		kgo.ProducerLinger(20 * time.Millisecond), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchMaxBytes(16 << 20)}
+	opts := append(connected(o), kgo.ProducerBatchCompression(codecs[o.Codec]), kgo.RecordPartitioner(partitioned()),
+		kgo.ProducerLinger(20 * time.Millisecond), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchMaxBytes(16<<20))
 	switch o.Acks {
 	case "0":
 		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()))
@@ -109,7 +149,7 @@ func produce(o options) {
 }
 
 func consume(o options) {
-	opts := []kgo.Opt{kgo.SeedBrokers(o.Bootstrap), kgo.ConsumeTopics(o.Topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+	opts := append(connected(o), kgo.ConsumeTopics(o.Topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if o.Group != "" {
 		opts = append(opts, kgo.ConsumerGroup(o.Group), kgo.DisableAutoCommit())
 	}

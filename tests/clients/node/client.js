@@ -1,11 +1,19 @@
 // Command line for KafkaJS, with the same two commands as the other clients of the suite: see tests/clients/README.md.
 const { Kafka, CompressionTypes, CompressionCodecs, Partitioners, logLevel } = require("kafkajs");
+const { readFileSync } = require("fs");
 const SnappyCodec = require("kafkajs-snappy");
 CompressionCodecs[CompressionTypes.Snappy] = SnappyCodec;
 
 const [verb, text] = process.argv.slice(2);
 const options = JSON.parse(text);
-const kafka = new Kafka({ brokers: [options.bootstrap], clientId: "interop-kafkajs", logLevel: logLevel.NOTHING });
+const security = options.security || {};
+const file = (path) => (path ? readFileSync(path) : undefined);
+const kafka = new Kafka({
+  brokers: [options.bootstrap], clientId: "interop-kafkajs", logLevel: logLevel.NOTHING,
+  ssl: /SSL$/.test(security.protocol) ? { ca: file(security.ca), cert: file(security.certificate), key: file(security.key) } : undefined,
+  sasl: security.mechanism
+    ? { mechanism: security.mechanism.toLowerCase(), username: security.username, password: security.password } : undefined,
+});
 const bytes = (base64) => (base64 === null || base64 === undefined ? null : Buffer.from(base64, "base64"));
 const base64 = (value) => (value === null || value === undefined ? null : Buffer.from(value).toString("base64"));
 const codecs = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP, snappy: CompressionTypes.Snappy };

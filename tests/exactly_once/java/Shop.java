@@ -9,7 +9,7 @@ import org.apache.kafka.streams.kstream.JoinWindows;
 
 /**
  * A Kafka Streams application that processes exactly once: it counts the words of `lines` in `counts`, and joins each
- * of `orders` with its payment in `paid`. Arguments: ADDRESS FOLDER GUARANTEE
+ * of `orders` with its payment in `paid`. Arguments: ADDRESS FOLDER GUARANTEE PROTOCOL REPLICAS
  */
 public final class Shop {
     public static void main(String[] args) {
@@ -23,8 +23,10 @@ public final class Shop {
         settings.put("default.value.serde", Serdes.StringSerde.class);
         settings.put("statestore.cache.max.bytes", 0);  // so that every single count is written
         settings.put("commit.interval.ms", 100);
-        // A restarted instance takes the place of the killed one at once.
-        settings.put("group.instance.id", "one");
+        settings.put("group.protocol", args[3]);
+        settings.put("replication.factor", args[4]);
+        // A restarted instance takes the place of the killed one at once. In a streams group it could not.
+        if (args[3].equals("classic")) settings.put("group.instance.id", "one");
 
         StreamsBuilder builder = new StreamsBuilder();
         builder.<String, String>stream("lines").flatMapValues(line -> List.of(line.split(" ")))

@@ -1,6 +1,12 @@
 """The moldau command with a full disk or a closed pipe as its output, without a group coordinator, and with newer groups."""
+import contextlib
 import json
+import os
+import pathlib
+import signal
 import subprocess
+import sys
+import tempfile
 import time
 
 from harness.clients import Record
@@ -111,3 +117,35 @@ def consumer_group(world):
         equal(group("list"), [], "the list at the end")
     finally:
         kafka.kill()
+
+
+@case("command: dev runs a broker of its own for each test, and leaves nothing")
+def dev(world):
+    if world.node.target == "kafka":
+        return
+    def folders():
+        return {path for place in ("/dev/shm", tempfile.gettempdir()) for path in pathlib.Path(place).glob("moldau-dev-*")}
+    before = folders()
+    brokers = [subprocess.Popen([moldau_binary(), "dev"], stdout=subprocess.PIPE, text=True) for _ in range(2)]
+    addresses = [broker.stdout.readline().strip() for broker in brokers]
+    check(addresses[0] != addresses[1], f"both are at {addresses[0]}")
+    client = world.client("librdkafka")
+    for address in addresses:
+        client.produce(address, "tried", [Record(b"k", address.encode())])
+        equal([r.value for r in client.consume(address, "tried", 1, group="testers")], [address.encode()], "what the broker has")
+    for broker in brokers:
+        broker.terminate()
+        equal(broker.wait(10), 0, "its exit code")
+    # Its parent is killed.
+    parent = subprocess.Popen([sys.executable, "-c", f"import subprocess, time; subprocess.Popen([{str(moldau_binary())!r}, 'dev']); time.sleep(60)"],
+                              stdout=subprocess.PIPE, text=True)
+    parent.stdout.readline()
+    parent.kill()
+    parent.wait()
+    eventually(lambda: folders() <= before, "the folders are gone")
+    # Its parent has ended before it starts.
+    script = subprocess.Popen(["sh", "-c", f"(sleep 0.5; exec {moldau_binary()} dev) 2>&1 &"], stdout=subprocess.PIPE, text=True, start_new_session=True)
+    said = script.stdout.readline()
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(script.pid, signal.SIGKILL)
+    check("has ended" in said, f"it goes on: {said}")

@@ -18,17 +18,6 @@ def nothing_to_describe(world):
         t.run("kafka-topics", "--delete", "--topic", "elected")
 
 
-@case("unbuilt: what would change a part that is not there is refused with a reason, never acknowledged")
-def changes_are_refused(world):
-    if world.node.target == "kafka":
-        return
-    for words, reason in (
-            (("--entity-type", "clients", "--entity-name", "app", "--add-config", "producer_byte_rate=1000"), "does not enforce quotas"),
-            (("--entity-type", "users", "--entity-name", "ann", "--add-config", "SCRAM-SHA-256=[iterations=4096,password=x]"), "no SASL listeners")):
-        answer = world.tool("kafka-configs", "--alter", *words)
-        check(reason in answer.out + answer.err, f"{words} was answered with {answer.out}{answer.err}")
-
-
 @case("unbuilt: kafka-python takes the node for the newest release that it knows")
 def guessed_version(world):
     from kafka import KafkaAdminClient

@@ -1,0 +1,52 @@
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.consumer.AcknowledgeType;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.serialization.StringDeserializer;
+
+/**
+ * A member of a share group. The first word of each value says what it does with the record: `accept`, `reject`,
+ * `release` (always), `retry` (release once, then accept), `crash` (the first member that gets it dies). Prints each
+ * delivery as `NUMBER VALUE`, and ends after `idle_ms` without any.
+ */
+public final class ShareWorker {
+    public static void main(String[] args) throws Exception {
+        JsonNode options = new ObjectMapper().readTree(args[0]);
+        Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", options.get("bootstrap").asText(),
+            "group.id", options.get("group").asText(), "share.acknowledgement.mode", "explicit"));
+        options.path("settings").fields().forEachRemaining(e -> settings.put(e.getKey(), e.getValue().asText()));
+        try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            consumer.subscribe(List.of(options.get("topic").asText()));
+            System.out.println("subscribed");
+            long idleSince = System.nanoTime();
+            boolean isFirst = true;
+            while (System.nanoTime() - idleSince < (isFirst ? 20_000 : options.get("idle_ms").asLong()) * 1_000_000) {
+                for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(200))) {
+                    isFirst = false;
+                    idleSince = System.nanoTime();
+                    int delivery = record.deliveryCount().orElse((short) 0);
+                    System.out.println(delivery + " " + record.value());
+                    switch (record.value().split(" ")[0]) {
+                        case "accept" -> consumer.acknowledge(record, AcknowledgeType.ACCEPT);
+                        case "reject" -> consumer.acknowledge(record, AcknowledgeType.REJECT);
+                        case "release" -> consumer.acknowledge(record, AcknowledgeType.RELEASE);
+                        case "retry" -> consumer.acknowledge(record, delivery == 1 ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT);
+                        default -> {
+                            if (delivery == 1) {
+                                System.out.flush();
+                                Runtime.getRuntime().halt(1);
+                            }
+                            consumer.acknowledge(record, AcknowledgeType.ACCEPT);
+                        }
+                    }
+                }
+                consumer.commitSync();
+            }
+        }
+    }
+}

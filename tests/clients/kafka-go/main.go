@@ -1,0 +1,73 @@
+// Command line for kafka-go, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+// All settings are kafka-go's defaults.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"log"
+	"os"
+	"time"
+
+	"github.com/segmentio/kafka-go"
+)
+
+type options struct {
+	Bootstrap, Topic, Group string
+	Count                   int
+}
+
+type record struct {
+	Partition int         `json:"p"`
+	Offset    int64       `json:"o"`
+	Timestamp int64       `json:"t"`
+	Key       []byte      `json:"k"`
+	Value     []byte      `json:"v"`
+	Headers   [][2]string `json:"h"`
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func main() {
+	var o options
+	must(json.Unmarshal([]byte(os.Args[2]), &o))
+	until, finish := context.WithTimeout(context.Background(), 30*time.Second)
+	defer finish()
+	if os.Args[1] == "produce" {
+		produce(until, o)
+	} else {
+		consume(until, o)
+	}
+}
+
+func produce(until context.Context, o options) {
+	var messages []kafka.Message
+	for records := json.NewDecoder(os.Stdin); ; {
+		var r struct{ K, V []byte }
+		if err := records.Decode(&r); err == io.EOF {
+			break
+		} else {
+			must(err)
+		}
+		messages = append(messages, kafka.Message{Key: r.K, Value: r.V})
+	}
+	writer := &kafka.Writer{Addr: kafka.TCP(o.Bootstrap), Topic: o.Topic}
+	must(writer.WriteMessages(until, messages...))
+	must(writer.Close())
+}
+
+func consume(until context.Context, o options) {
+	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{o.Bootstrap}, GroupID: o.Group, Topic: o.Topic})
+	for lines := json.NewEncoder(os.Stdout); o.Count > 0; o.Count-- {
+		message, err := reader.ReadMessage(until) // commits it
+		must(err)
+		key := append([]byte{}, message.Key...) // kafka-go returns nil for an empty one
+		must(lines.Encode(record{message.Partition, message.Offset, message.Time.UnixMilli(), key, message.Value, [][2]string{}}))
+	}
+	must(reader.Close())
+}

@@ -1,0 +1,102 @@
+// Command line for sarama, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+// All settings are sarama's defaults.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"log"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+)
+
+var printed sync.Mutex // each partition has a goroutine of its own
+
+type options struct {
+	Bootstrap, Topic, Group string
+	Count                   int
+}
+
+type record struct {
+	Partition int32       `json:"p"`
+	Offset    int64       `json:"o"`
+	Timestamp int64       `json:"t"`
+	Key       []byte      `json:"k"`
+	Value     []byte      `json:"v"`
+	Headers   [][2]string `json:"h"`
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func main() {
+	var o options
+	must(json.Unmarshal([]byte(os.Args[2]), &o))
+	if os.Args[1] == "produce" {
+		produce(o)
+	} else {
+		consume(o)
+	}
+}
+
+func produce(o options) {
+	config := sarama.NewConfig()
+	config.Producer.Return.Successes = true // SyncProducer demands it
+	producer, err := sarama.NewSyncProducer([]string{o.Bootstrap}, config)
+	must(err)
+	answers := json.NewEncoder(os.Stdout)
+	for records := json.NewDecoder(os.Stdin); ; {
+		var r struct{ K, V []byte }
+		if err := records.Decode(&r); err == io.EOF {
+			break
+		} else {
+			must(err)
+		}
+		message := &sarama.ProducerMessage{Topic: o.Topic, Key: sarama.ByteEncoder(r.K), Value: sarama.ByteEncoder(r.V)}
+		partition, offset, err := producer.SendMessage(message)
+		must(err)
+		must(answers.Encode(record{Partition: partition, Offset: offset}))
+	}
+	must(producer.Close())
+}
+
+// member prints the records that it is given, and marks them as processed.
+type member struct {
+	left   int
+	finish context.CancelFunc
+}
+
+func (*member) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (*member) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for message := range claim.Messages() {
+		printed.Lock()
+		must(json.NewEncoder(os.Stdout).Encode(record{message.Partition, message.Offset, message.Timestamp.UnixMilli(), message.Key,
+			message.Value, [][2]string{}}))
+		session.MarkMessage(message, "")
+		if m.left--; m.left == 0 {
+			m.finish()
+		}
+		printed.Unlock()
+	}
+	return nil
+}
+
+func consume(o options) {
+	config := sarama.NewConfig()
+	config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	group, err := sarama.NewConsumerGroup([]string{o.Bootstrap}, o.Group, config)
+	must(err)
+	until, finish := context.WithTimeout(context.Background(), 30*time.Second)
+	defer finish()
+	must(group.Consume(until, []string{o.Topic}, &member{o.Count, finish}))
+	must(group.Close()) // commits what is marked
+}

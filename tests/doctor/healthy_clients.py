@@ -1,0 +1,30 @@
+#!/usr/bin/env python3
+"""Clients without fault, that keep a broker busy: a topic with many keys, an unequal load, and a group of two members.
+
+usage: healthy_clients.py BOOTSTRAP
+"""
+import pathlib
+import random
+import sys
+import time
+
+from confluent_kafka import Consumer, Producer
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "examples" / "pitfalls"))
+from kafka_topic import create_topic  # noqa: E402
+
+bootstrap = sys.argv[1]
+create_topic(bootstrap, "visits", partitions=6)
+producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 10})  # as most programs leave it, not idempotent
+consumers = []
+for member in range(2):
+    consumers.append(Consumer({"bootstrap.servers": bootstrap, "group.id": "counters", "auto.offset.reset": "earliest"}))
+    consumers[-1].subscribe(["visits"])
+while True:
+    for _ in range(200):
+        visitor = int(random.paretovariate(0.5)) % 5000
+        producer.produce("visits", key=f"visitor-{visitor}", value="x" * random.randrange(2000))
+    producer.poll(0)
+    for consumer in consumers:
+        consumer.consume(1000, timeout=0.02)
+    time.sleep(0.05)

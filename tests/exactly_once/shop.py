@@ -1,0 +1,69 @@
+"""Runs java/Shop.java, a program of Kafka Streams, and compares what it wrote with what it should have written."""
+import collections
+import contextlib
+import pathlib
+
+from exactly_once.records import Input, committed, create_topics
+from harness.application import JavaApplication
+from harness.runner import check, eventually
+
+SHOP = pathlib.Path(__file__).resolve().parent / "java" / "Shop.java"
+VERSION = "4.4.0"
+
+
+def records_of(number):
+    """A line of three words, an order and its payment."""
+    yield "lines", None, " ".join(f"word-{number * factor % 23}" for factor in (1, 5, 7))
+    yield "orders", f"{number}", f"order-{number}"
+    yield "payments", f"{number}", f"payment-{number}"
+
+
+def expected_counts(numbers):
+    """Each word with the counts 1, 2, 3, ..."""
+    words = collections.Counter(word for n in range(numbers) for word in next(records_of(n))[2].split(" "))
+    return {word: [str(count) for count in range(1, times + 1)] for word, times in words.items()}
+
+
+def counts(node):
+    by_word = collections.defaultdict(list)
+    for word, count in committed(node, "counts"):
+        by_word[word].append(count)
+    return dict(by_word)
+
+
+def first_difference(seen, wanted):
+    return next((f"{key}: {seen.get(key)} instead of {value}"[:1500] for key, value in wanted.items() if seen.get(key) != value),
+                f"unexpected keys: {seen.keys() - wanted.keys()}")
+
+
+def run_shop(folder, node, disturb, guarantee="exactly_once_v2", protocol="classic", replicas=1):
+    """Fails if the output differs from that of a program that nobody disturbs. `disturb` gets a function that kills an
+    instance and starts it again. With the protocol "streams" (KIP-1071), two instances share the work."""
+    folder.mkdir()
+    with contextlib.ExitStack() as running:
+        shops = [running.enter_context(JavaApplication(folder / name, SHOP, f"org.apache.kafka:kafka-streams:{VERSION}"))
+                 for name in ("one", "two")[:1 if protocol == "classic" else 2]]
+        create_topics(node, "lines", "orders", "payments", "counts", "paid", replicas=replicas)
+
+        def start(shop):
+            shop.start(node.bootstrap, shop.folder / "state", guarantee, protocol, str(replicas))
+
+        def restart():
+            shops[0].kill()
+            start(shops[0])
+
+        for shop in shops:
+            start(shop)
+        with Input(node, records_of) as lines:
+            disturb(restart)
+            numbers = lines.finish()
+        eventually(lambda: len(committed(node, "counts")) >= 3 * numbers and len(committed(node, "paid")) >= numbers,
+                   f"{numbers} lines are counted and {numbers} orders are paid", 120)
+        for shop in shops:
+            shop.stop()
+        seen, wanted = counts(node), expected_counts(numbers)
+        check(seen == wanted, f"the counts differ: {first_difference(seen, wanted)}")
+        paid = collections.Counter(committed(node, "paid"))
+        wanted = collections.Counter((f"{n}", f"order-{n} payment-{n}") for n in range(numbers))
+        check(paid == wanted, f"the join differs: {(paid - wanted).total()} too many, {(wanted - paid).total()} missing")
+        print(f"    {numbers} lines, orders and payments; {sum(shop.said().count('a thread is replaced') for shop in shops)} threads were replaced")

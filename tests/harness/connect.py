@@ -1,0 +1,51 @@
+"""Worker: a distributed worker of Kafka Connect."""
+import json
+import urllib.error
+import urllib.request
+
+from harness import maven
+from harness.application import INSTALLED, JavaApplication
+
+VERSION = "4.4.0"
+# Of 4.4.0, Maven Central has no connector for files. This one uses a class that Connect 4.4 lacks, so its folder must
+# also have the clients of 4.3.1.
+FILES = "org.apache.kafka:connect-file:4.3.1"
+PROPERTIES = {
+    "group.id": "workers",
+    "config.storage.topic": "connect-configs", "config.storage.replication.factor": 1,
+    "offset.storage.topic": "connect-offsets", "offset.storage.replication.factor": 1, "offset.storage.partitions": 1,
+    "status.storage.topic": "connect-status", "status.storage.replication.factor": 1, "status.storage.partitions": 1,
+    "key.converter": "org.apache.kafka.connect.storage.StringConverter",
+    "value.converter": "org.apache.kafka.connect.storage.StringConverter",
+}
+
+
+class Worker(JavaApplication):
+    def __init__(self, folder, node, port, connector, properties=None):
+        """`connector` is the artifact with the connectors' classes, `port` that of the worker's REST interface."""
+        super().__init__(folder, "org.apache.kafka.connect.cli.ConnectDistributed",
+                         f"org.apache.kafka:connect-runtime:{VERSION}")
+        self.port, self.properties_file = port, self.folder / "worker.properties"
+        plugins = INSTALLED / "-".join(connector.split(":")[1:])
+        maven.download(plugins, connector)
+        properties = {"bootstrap.servers": node.bootstrap, "listeners": f"http://127.0.0.1:{port}",
+                      "plugin.path": plugins, **PROPERTIES, **(properties or {})}
+        self.properties_file.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
+
+    def start(self):
+        super().start(self.properties_file)
+
+    def run(self, name, configuration):
+        """Gives the worker a connector, once it has started."""
+        self.expect(lambda: self.ask(f"/connectors/{name}/config", configuration), f"Connect has connector {name}", 90)
+
+    def ask(self, path, body=None):
+        """Returns the worker's answer, or None while it has none or refuses."""
+        data = body and json.dumps(body).encode()
+        request = urllib.request.Request(f"http://127.0.0.1:{self.port}{path}", data, method="PUT" if body else "GET",
+                                         headers={"Content-Type": "application/json"})
+        try:
+            with urllib.request.urlopen(request, timeout=10) as answer:
+                return json.load(answer)
+        except (OSError, urllib.error.HTTPError):
+            return None

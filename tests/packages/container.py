@@ -1,0 +1,253 @@
+"""The container image, unpacked and entered on a host of its own, as an engine would.
+
+Each of Testcontainers' modules for Kafka starts a container whose command waits for a script, writes that script when
+it knows the address from outside, and waits for a line of the log. VARIANTS are what they do: Testcontainers for Java
+2.0, for Python 4.15, for Go 0.45.
+"""
+import contextlib
+import json
+import os
+import re
+import signal
+import subprocess
+import tarfile
+import time
+import urllib.request
+
+from harness.node import moldau_binary
+from harness.runner import case, check, equal, eventually
+from packages.commands import run
+
+TOPICS = {
+    "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1", "KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS": "1",
+    "KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS": "0"
+}
+INTERNAL = {"KAFKA_INTER_BROKER_LISTENER_NAME": "BROKER"}
+CONTROLLER = {
+    "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9094", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+    "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_NODE_ID": "1", **INTERNAL, **TOPICS
+}
+TRANSACTIONS = {
+    "KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR": "1", "KAFKA_TRANSACTION_STATE_LOG_MIN_ISR": "1",
+    "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": "9223372036854775807"
+}
+CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
+
+
+class Variant:
+    def __init__(self, port, shell, script, start, line, environment):
+        self.port, self.shell, self.script = port, shell, script  # `shell` runs the script, if that does not run itself
+        self.start, self.line, self.environment = start, line, environment
+
+
+VARIANTS = {
+    "Java": Variant(
+        9092, "", "/tmp/testcontainers_start.sh",
+        "#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://{host}:9092,BROKER://{name}:9093\n"
+        "/etc/kafka/docker/run \n",
+        ".*Transitioning from RECOVERY to RUNNING.*", {
+            "CLUSTER_ID": CLUSTER_ID,
+            "KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093,CONTROLLER://0.0.0.0:9094", **CONTROLLER,
+            **TRANSACTIONS
+        }),
+    "Go": Variant(
+        9093, "bash ", "/usr/sbin/testcontainers_start.sh",
+        "#!/bin/bash\nsource /etc/confluent/docker/bash-config\n"
+        "export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://{host}:9093,BROKER://{name}:9092\n"
+        "echo Starting Kafka KRaft mode\n"
+        "sed -i '/KAFKA_ZOOKEEPER_CONNECT/d' /etc/confluent/docker/configure\n"
+        "echo 'kafka-storage format --ignore-formatted -t \"$(kafka-storage random-uuid)\""
+        " -c /etc/kafka/kafka.properties' >> /etc/confluent/docker/configure\n"
+        "echo '' > /etc/confluent/docker/ensure\n/etc/confluent/docker/configure\n/etc/confluent/docker/launch",
+        ".*Transitioning from RECOVERY to RUNNING.*", {
+            "KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9093,BROKER://0.0.0.0:9092,CONTROLLER://0.0.0.0:9094",
+            "KAFKA_BROKER_ID": "1", "KAFKA_REST_BOOTSTRAP_SERVERS": "PLAINTEXT://0.0.0.0:9093", **CONTROLLER,
+            **TRANSACTIONS
+        }),
+    "Python": Variant(
+        9093, "sh ", "/tc-start.sh",
+        "#!/bin/bash\n\nsed -i '/KAFKA_ZOOKEEPER_CONNECT/d' /etc/confluent/docker/configure\n"
+        f"echo 'kafka-storage format --ignore-formatted -t {CLUSTER_ID} -c /etc/kafka/kafka.properties'"
+        " >> /etc/confluent/docker/configure\n\n"
+        "export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://{host}:9093,BROKER://$(hostname -i):9092\n"
+        ". /etc/confluent/docker/bash-config\n/etc/confluent/docker/configure\n/etc/confluent/docker/launch",
+        ".*Kafka Server started.*", {
+            "CLUSTER_ID": CLUSTER_ID,
+            "KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9093,BROKER://0.0.0.0:9092,CONTROLLER://0.0.0.0:9094",
+            "KAFKA_BROKER_ID": "1", "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": "10000000", **CONTROLLER
+        }),
+    "Python, with ZooKeeper": Variant(
+        9093, "sh ", "/tc-start.sh",
+        "#!/bin/bash\n\necho 'clientPort=2181' > zookeeper.properties\n"
+        "echo 'dataDir=/var/lib/zookeeper/data' >> zookeeper.properties\n"
+        "echo 'dataLogDir=/var/lib/zookeeper/log' >> zookeeper.properties\n"
+        "zookeeper-server-start zookeeper.properties &\n"
+        "export KAFKA_ZOOKEEPER_CONNECT='localhost:2181'\n\n"
+        "export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://{host}:9093,BROKER://$(hostname -i):9092\n"
+        ". /etc/confluent/docker/bash-config\n/etc/confluent/docker/configure\n/etc/confluent/docker/launch",
+        r".*\[KafkaServer id=\d+\] started.*", {
+            "KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9093,BROKER://0.0.0.0:9092", "KAFKA_BROKER_ID": "1",
+            "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+            "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": "10000000", **INTERNAL, **TOPICS
+        }),
+}
+
+
+def certificates(folder, name):
+    """Writes an authority, ca.crt, and a certificate for the host `name` that it has signed, node.crt and node.key."""
+    folder.mkdir()
+    (folder / "names").write_text(f"subjectAltName=DNS:{name}\n")
+    for command in ("req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.crt -subj /CN=authority -days 2",
+                    "req -newkey rsa:2048 -nodes -keyout node.key -out node.csr -subj /CN=node",
+                    "x509 -req -in node.csr -CA ca.crt -CAkey ca.key -CAcreateserial -out node.crt -days 2 -extfile names"):
+        run("openssl", *command.split(), cwd=folder)
+
+
+class Container:
+    """A new container of the image, on a host of the test's network. `command` takes the place of the image's."""
+    def __init__(self, world, environment=None, command=None, files=None, host=1, hostname="moldau-test"):
+        self.folder = world.folder / f"container-{len(list(world.folder.glob('container-*')))}"
+        self.root = self.folder / "root"
+        self.inside = world.network.inside(host)
+        self.host, self.name = world.network.address(host), hostname
+        with tarfile.open(world.package("moldau-*-image.tar", "image")) as image:
+            manifest = json.load(image.extractfile("manifest.json"))[0]
+            config = json.load(image.extractfile(manifest["Config"]))["config"]
+            for layer in manifest["Layers"]:
+                with tarfile.open(fileobj=image.extractfile(layer)) as content:
+                    content.extractall(self.root, numeric_owner=True)
+        for mounted in ("dev", "proc"):
+            (self.root / mounted).mkdir()
+        for path, text in ({"/etc/hosts": f"127.0.0.1 localhost\n{self.host} {self.name}\n"} | (files or {})).items():
+            self.write(path, text)
+        user = run("chroot", self.root, "id", "-u", config["User"]).strip()
+        variables = [
+            *config["Env"], f"HOSTNAME={self.name}", *(f"{key}={value}" for key, value in (environment or {}).items())
+        ]
+        enter = (
+            'mount --rbind /dev "$0/dev"; mount -t proc proc "$0/proc"; hostname "$1"; '
+            'exec chroot --userspec "$3:$3" --groups "" "$0" /bin/sh -c \'cd "$0"; exec env -i "$@"\' "$2" "${@:4}"')
+        self.log_file = self.folder / "log"
+        with open(self.log_file, "wb") as log:
+            self.process = subprocess.Popen([
+                *self.inside, "unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "bash", "-c", enter,
+                str(self.root), self.name, config["WorkingDir"], user, *variables, *(command or config["Cmd"])
+            ], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def write(self, path, content, mode=0o644):
+        """Puts a file into the container, complete from the first moment."""
+        target = self.root / path[1:]
+        new = target.with_name(target.name + ".new")
+        new.write_bytes(content if isinstance(content, bytes) else content.encode())
+        new.chmod(mode)
+        new.rename(target)
+
+    def said(self):
+        return self.log_file.read_text(errors="replace")
+
+    def wait_for_line(self, pattern):
+        def is_there():
+            check(self.process.poll() is None, f"the container has ended; its log:\n{self.said()[-2000:]}")
+            return re.search(pattern, self.said())
+
+        eventually(is_there, f"the log has a line {pattern}", seconds=60)
+
+    def first_process(self):
+        return int(run("pgrep", "--parent", self.process.pid))
+
+    def execute(self, *words):
+        """Runs a command inside, as `docker exec` does."""
+        return run("nsenter", "--target", self.first_process(), "--all", "--root", "--wd=/", "env",
+                   "PATH=/usr/bin:/bin", *words)
+
+    def close(self):
+        if self.process.poll() is None:
+            os.kill(self.first_process(), signal.SIGKILL)  # and with it, all that runs inside
+        self.process.wait(30)
+
+
+def use(address):
+    """Writes a record from outside and reads it back."""
+    moldau = [moldau_binary(), "--bootstrap-server", address]
+    run(*moldau, "topic", "create", "greetings")
+    run("bash", "-c", 'echo hello | "$@"', "bash", *moldau, "produce", "greetings")
+    equal(run(*moldau, "consume", "greetings", "--from-beginning", "--until-end"), "hello\n", "the records")
+
+
+def start_as_testcontainers(world, name):
+    variant = VARIANTS[name]
+    wait = f"while [ ! -f {variant.script} ]; do sleep 0.1; done; {variant.shell}{variant.script}"
+    with contextlib.closing(Container(world, variant.environment, ["sh", "-c", wait])) as container:
+        started = time.monotonic()
+        container.write(variant.script,
+                        variant.start.replace("{host}", container.host).replace("{name}", container.name), 0o777)
+        container.wait_for_line(variant.line)
+        print(f"    ready {time.monotonic() - started:.2f} s after the script was there")
+        use(f"{container.host}:{variant.port}")
+
+
+for title in VARIANTS:
+    case(f"container: Testcontainers for {title} starts it, and clients outside use it")(
+        lambda world, title=title: start_as_testcontainers(world, title))
+
+
+@case("container: it works without any setting, and tells its health; SIGTERM ends it in an orderly way")
+def plain(world):
+    files = {"/etc/hosts": "127.0.0.1 localhost\n"}
+    with contextlib.closing(Container(world, files=files)) as container:
+        container.wait_for_line("RUNNING")
+        container.execute("wget", "-q", "-O", "/dev/null", "http://127.0.0.1:9644/ready")
+        container.execute("moldau", "topic", "create", "inside")
+        for path, content in {"/ready": b"ready", "/": b"", "/api/topics": b"inside"}.items():
+            # What a browser asks when the port is published on its machine.
+            question = urllib.request.Request(f"http://{container.host}:9644{path}", headers={"Host": "localhost:9644"})
+            page = urllib.request.urlopen(question, timeout=5).read()
+            check(content in page, f"{path} from outside: {page[:500]}")
+        os.kill(container.first_process(), signal.SIGTERM)
+        eventually(lambda: container.process.poll() is not None, "the container has ended")
+        check("stopped cleanly" in container.said(), f"its log:\n{container.said()[-1000:]}")
+
+
+@case("container: settings come from a mounted file and from variables, which win")
+def settings(world):
+    environment = {
+        "KAFKA_NUM_PARTITIONS": "4", "KAFKA_LOG_RETENTION_MS": "3600000", "KAFKA_HEAP_OPTS": "-Xmx1g",
+        "KAFKA_LOG_DIRS": "/tmp/a_b"
+    }
+    mounted = ("process.roles=broker,controller\nnode.id=7\nlisteners=PLAINTEXT://:9092\nnum.partitions=9\n"
+               "advertised.listeners=PLAINTEXT://localhost:9092\nauto.create.topics.enable=false")
+    files = {"/mnt/shared/config/server.properties": mounted}
+    with contextlib.closing(Container(world, environment, files=files)) as container:
+        container.wait_for_line("node 7: ready")
+        shown = container.execute("moldau", "cluster", "config", "--broker", "7", "--all")
+        seen = dict(re.findall(r"^(\S+) +(\S+)", shown, re.M))
+        wanted = {
+            "num.partitions": "4", "log.retention.ms": "3600000", "auto.create.topics.enable": "false",
+            "log.dirs": "/tmp/a_b"
+        }
+        equal({key: seen.get(key) for key in wanted}, wanted, "the settings")
+
+
+@case("container: key stores and their passwords are files in /etc/kafka/secrets, as for Apache Kafka's image")
+def key_stores(world):
+    folder = world.folder / "stores"
+    certificates(folder, "localhost")
+    for command in ("-inkey node.key -in node.crt -out node.p12", "-nokeys -in ca.crt -out trusted.p12"):
+        run("openssl", "pkcs12", "-export", "-passout", "pass:secret", *command.split(), cwd=folder)
+    environment = {
+        "KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_LISTENERS": "SSL://:9093",
+        "KAFKA_ADVERTISED_LISTENERS": "SSL://localhost:9093", "KAFKA_SECURITY_INTER_BROKER_PROTOCOL": "SSL",
+        "KAFKA_SSL_CLIENT_AUTH": "required", "KAFKA_SSL_KEYSTORE_FILENAME": "node.p12",
+        "KAFKA_SSL_TRUSTSTORE_FILENAME": "trusted.p12", "KAFKA_SSL_KEY_CREDENTIALS": "password",
+        "KAFKA_SSL_KEYSTORE_CREDENTIALS": "password", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS": "password"
+    }
+    client = "security.protocol=SSL\n" + "".join(
+        f"ssl.{kind}.location=/etc/kafka/secrets/{name}.p12\nssl.{kind}.type=PKCS12\nssl.{kind}.password=secret\n"
+        for kind, name in {"keystore": "node", "truststore": "trusted"}.items())
+    files = {f"/etc/kafka/secrets/{name}": (folder / name).read_bytes() for name in ("node.p12", "trusted.p12")}
+    files |= {"/etc/kafka/secrets/password": "secret\n", "/tmp/client.properties": client}
+    with contextlib.closing(Container(world, environment, files=files)) as container:
+        container.wait_for_line("RUNNING")
+        said = container.execute("moldau", "-b", "localhost:9093", "-C", "/tmp/client.properties", "cluster", "status")
+        check("healthy" in said, said)

@@ -1,0 +1,162 @@
+"""Debian's package: what is in it, and how it comes, grows older and goes in a clean Debian."""
+import contextlib
+import functools
+import os
+import re
+import shutil
+import signal
+import subprocess
+
+from harness.node import ROOT, Node, moldau_binary
+from harness.runner import Skipped, case, check, equal, eventually
+from packages.commands import run
+
+CONFIGURATION = "etc/moldau/server.properties"
+PROGRAM = "usr/bin/moldau"
+
+
+@case("debian: the package holds the program, its service, its configuration, the manual, alert rules, and completions")
+def content(world):
+    package = world.package("moldau_*_amd64.deb", "deb")
+    files = set(re.findall(r" \./(\S*[^/\s])$", run("dpkg-deb", "--contents", package), re.M))
+    help_text = run(moldau_binary(), "--help").split("Subcommands:\n")[1].split("\n\n")[0]
+    commands = re.findall(r"^  ([a-z-]+) ", help_text, re.M)
+    wanted = {
+        PROGRAM, CONFIGURATION, "lib/systemd/system/moldau.service", "usr/lib/sysusers.d/moldau.conf",
+        "usr/share/doc/moldau/copyright", "usr/share/bash-completion/completions/moldau",
+        "usr/share/zsh/vendor-completions/_moldau", "usr/share/fish/vendor_completions.d/moldau.fish",
+        "usr/share/moldau/CHANGELOG.md", "usr/share/moldau/docs/install.md",
+        "usr/share/moldau/monitoring/prometheus/moldau.rules.yml",
+        "usr/share/man/man1/moldau.1.gz", *(f"usr/share/man/man1/moldau-{command}.1.gz" for command in commands)
+    }
+    check(len(commands) > 10 and wanted <= files, f"not in the package: {wanted - files}")
+    equal(run("dpkg-deb", "--info", package, "conffiles").split(), [f"/{CONFIGURATION}"], "conffiles")
+    check("libc6" in run("dpkg-deb", "--field", package, "Depends"), "it does not depend on the C library")
+
+
+@case("debian: bash completes commands and options")
+def completes(world):
+    unpacked = world.folder / "deb"
+    run("dpkg-deb", "--extract", world.package("moldau_*_amd64.deb", "deb"), unpacked)
+    run("man", "--warnings", "--local-file", unpacked / "usr/share/man/man1/moldau-topic.1.gz")
+    script = (f'source {unpacked}/usr/share/bash-completion/completions/moldau\n'
+              'COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))\n'
+              '$(complete -p moldau | sed "s/.*-F //; s/ .*//")\necho "${COMPREPLY[@]}"')
+    expected = {"moldau doct": "doctor", "moldau topic cr": "create", "moldau --json topic create x --par": "--partitions"}
+    for typed, completed in expected.items():
+        equal(run("bash", "-c", script, "bash", *typed.split()).strip(), completed, typed)
+
+
+class Debian:
+    """A clean Debian 12, without an init process, on a host of its own."""
+    def __init__(self, world):
+        if world.given.light:
+            raise Skipped("this takes minutes")
+        self.inside = world.network.inside(2)
+        pristine = ROOT / "build" / "debian-root"
+        if not (pristine / "etc/debian_version").exists():
+            shutil.rmtree(pristine, ignore_errors=True)
+            run("debootstrap", "--variant=minbase", "--include=systemd-standalone-sysusers", "bookworm", pristine,
+                seconds=900)
+        self.root = world.folder / "debian"
+        run("cp", "-a", pristine, self.root)
+
+    def run(self, *words, **options):
+        return run("chroot", self.root, *words, environment={"DEBIAN_FRONTEND": "noninteractive"}, **options)
+
+    def install(self, package):
+        shutil.copy(package, self.root / "tmp/moldau.deb")
+        self.run("dpkg", "--force-confold", "--install", "/tmp/moldau.deb")
+
+    @contextlib.contextmanager
+    def service(self):
+        """Does what systemd does for the unit, as far as a process without it can."""
+        unit = (self.root / "lib/systemd/system/moldau.service").read_text()
+        start, = re.findall(r"^ExecStart=(.*)$", unit, re.M)
+        user, = re.findall(r"^User=(.*)$", unit, re.M)
+        state, = re.findall(r"^StateDirectory=(.*)$", unit, re.M)
+        self.run("install", "--directory", f"--owner={user}", "--mode=750", f"/var/lib/{state}")
+        log = self.root / "tmp/log"
+        with open(log, "wb") as output, subprocess.Popen(
+            [*self.inside, "chroot", f"--userspec={user}:{user}", self.root, *start.split()], stdout=output,
+                stderr=output) as process:
+            try:
+                eventually(lambda: ": ready" in log.read_text() or process.poll(), "the node is ready")
+                check(process.poll() is None, log.read_text())
+                yield [*self.inside, "chroot", self.root, "moldau"]
+            finally:
+                process.terminate()
+                equal(process.wait(60), 0, "the node's exit code")
+
+
+def newer(world, package):
+    """The same package with a later version, and a line more in its configuration."""
+    folder = world.folder / "newer"
+    run("dpkg-deb", "--raw-extract", package, folder)
+    control = folder / "DEBIAN/control"
+    control.write_text(re.sub(r"^Version: .*$", "Version: 99.0", control.read_text(), flags=re.M))
+    with open(folder / CONFIGURATION, "a") as configuration:
+        configuration.write("\n# new in 99.0\n")
+    run("dpkg-deb", "--root-owner-group", "-Zgzip", "--build", folder, world.folder / "newer.deb")
+    return world.folder / "newer.deb"
+
+
+@case("debian: install, start, upgrade, remove and purge in a clean Debian")
+def life(world):
+    debian, package = Debian(world), world.package("moldau_*_amd64.deb", "deb")
+    debian.install(package)
+    check("moldau" in debian.run("getent", "passwd", "moldau"), "there is no user moldau")
+    configuration, data = debian.root / CONFIGURATION, debian.root / "var/lib/moldau"
+    with debian.service() as moldau:
+        run(*moldau, "topic", "create", "kept")
+        run("bash", "-c", 'echo hello | "$@"', "bash", *moldau, "produce", "kept")
+        listening = run(*debian.inside, "ss", "--listening", "--tcp", "--numeric")
+        equal(set(re.findall(r"(\S+):(?:9092|9644)\s", listening)), {"127.0.0.1"}, "the addresses that it listens on")
+
+    configuration.write_text(configuration.read_text() + "num.partitions=5\n")
+    debian.install(newer(world, package))
+    check("num.partitions=5" in configuration.read_text(), "the changed configuration is gone")
+    with debian.service() as moldau:
+        equal(run(*moldau, "consume", "kept", "--from-beginning", "--until-end"), "hello\n", "the records")
+        run(*moldau, "topic", "create", "five")
+        check(re.search(r"^five +5\b", run(*moldau, "topic", "list"), re.M), "the changed configuration does not count")
+
+    debian.run("dpkg", "--remove", "moldau")
+    check(not (debian.root / PROGRAM).exists() and configuration.exists() and any(data.iterdir()),
+          "remove must leave the configuration and the data")
+    debian.run("dpkg", "--purge", "moldau")
+    left = run("find", debian.root, "-xdev", "-name", "*moldau*", "-not", "-path", "*/tmp/*").split()
+    equal(left, [], "what purge leaves")
+
+
+@case("debian: every system call of a busy node is one that the unit allows")
+def allowed_calls(world):
+    if world.given.light:
+        raise Skipped("strace makes it slow")
+    calls, program = world.folder / "calls", world.folder / "traced"
+    program.write_text(f'#!/bin/sh\nexec strace --follow-forks --quiet=all --output={calls} {moldau_binary()} "$@"\n')
+    program.chmod(0o755)
+    node = Node("moldau", world.folder / "traced-node", world.port + 20, program=program)
+    node.start()
+    for command in ("topic create traced", "group list", "doctor", "topic delete traced -y"):
+        subprocess.run([moldau_binary(), "-b", node.bootstrap, *command.split()], stdout=subprocess.DEVNULL, timeout=60)
+    os.kill(int(run("pgrep", "--parent", node.process.pid)), signal.SIGTERM)
+    node.stop()
+    used = set(re.findall(r"^\d+ +(\w+)\(", calls.read_text(), re.M))
+    check("pwritev2" in used, f"strace saw only {used}")
+    used |= {"adjtimex", "clock_adjtime"}  # from time to time: is the clock synchronized?
+    unit = (ROOT / "packaging/debian/moldau.service").read_text()
+    allowed = set()
+    for line in re.findall(r"^SystemCallFilter=(.*)$", unit, re.M):
+        named = functools.reduce(set.union, (members(name) for name in line.strip("~").split()), set())
+        allowed = allowed - named if line[0] == "~" else allowed | named
+    equal(used - allowed, set(), "calls that the unit forbids")
+
+
+@functools.cache
+def members(name):
+    """The system calls of a group of systemd's, @service for example, or the one that has this name."""
+    if name[0] != "@":
+        return {name}
+    listed = [line.strip() for line in run("systemd-analyze", "syscall-filter", name).splitlines()[1:]]
+    return functools.reduce(set.union, (members(each) for each in listed if each and each[0] != "#"), set())

@@ -1,0 +1,148 @@
+"""Kafka Connect, and what runs in it."""
+import json
+
+from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
+from confluent_kafka.admin import AdminClient, ConfigResource
+from exactly_once.records import QUICK, committed, create_topics, write
+from harness.application import JavaApplication
+from harness.connect import FILES, VERSION, Worker
+from harness.node import Node
+from harness.postgres import Postgres
+from harness.runner import equal
+from programs.catalog import program
+
+
+@program("Kafka Connect", VERSION, "processing",
+         "a distributed worker copies a file into a topic, and the topic into a file")
+def connect(world):
+    lines = [f"line {number}" for number in range(1000)]
+    source, sink = world.folder / "source.txt", world.folder / "sink.txt"
+    source.write_text("".join(f"{line}\n" for line in lines))
+    with world.node() as node, Worker(world.folder / "connect", node, world.port + 10, FILES) as worker:
+        create_topics(node, "lines", partitions=1)
+        worker.start()
+        worker.run("source", {"connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
+                              "file": str(source), "topic": "lines"})
+        worker.run("sink", {"connector.class": "org.apache.kafka.connect.file.FileStreamSinkConnector",
+                            "file": str(sink), "topics": "lines"})
+        worker.expect(lambda: sink.exists() and sink.read_text().count("\n") >= len(lines), "the lines are copied")
+        worker.stop()
+        equal([value for _, value in committed(node, "lines")], lines, "the topic")
+        equal(sink.read_text().splitlines(), lines, "the sink's file")
+
+
+MIRROR = "4.3.2"  # of 4.4.0, Maven Central has no MirrorMaker
+MIRROR_PROPERTIES = """clusters=here,there
+here.bootstrap.servers={here}
+there.bootstrap.servers={there}
+here->there.enabled=true
+there->here.enabled=true
+topics=orders
+sync.group.offsets.enabled=true
+# Offsets of groups are translated exactly, instead of to at most 100 records before.
+offset.lag.max=0
+emit.checkpoints.interval.seconds=1
+sync.group.offsets.interval.seconds=1
+refresh.groups.interval.seconds=1
+replication.factor=1
+checkpoints.topic.replication.factor=1
+heartbeats.topic.replication.factor=1
+offset-syncs.topic.replication.factor=1
+offset.storage.replication.factor=1
+status.storage.replication.factor=1
+config.storage.replication.factor=1
+"""
+
+
+def read_as_member(node, group, topic, count):
+    """Returns the next `count` values that a group reads from a topic of one partition, and commits them."""
+    consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, "auto.offset.reset": "earliest",
+                         **QUICK})
+    consumer.subscribe([topic])
+    messages = consumer.consume(count, timeout=30)
+    consumer.close()
+    return [message.value().decode() for message in messages]
+
+
+def offset_of(node, group, topic):
+    """Returns what a group has committed for partition 0, or a negative number."""
+    admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
+    asked = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, 0)])
+    return admin.list_consumer_group_offsets([asked])[group].result(20).topic_partitions[0].offset
+
+
+def setting(node, topic, name):
+    admin, resource = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK}), ConfigResource("topic", topic)
+    return admin.describe_configs([resource])[resource].result(20)[name].value
+
+
+@program("MirrorMaker 2", MIRROR, "processing",
+         "mirrors a topic with its settings to Apache Kafka and another one back; a group goes on at the other cluster "
+         "where it was")
+def mirror_maker(world):
+    def orders(name, start, end):
+        return [f"{name} {number}" for number in range(start, end)]
+
+    with world.node() as here, Node("kafka", world.folder / "there", world.port + 20) as there, \
+            JavaApplication(world.folder / "mirror", "org.apache.kafka.connect.mirror.MirrorMaker",
+                            f"org.apache.kafka:connect-mirror:{MIRROR}") as mirror:
+        there.start()
+        clusters = [("here", here, there), ("there", there, here)]
+        for name, node, _ in clusters:
+            create_topics(node, "orders", partitions=1, config={"max.message.bytes": "123456"})
+            write(node, "orders", orders(name, 0, 100))
+            equal(read_as_member(node, f"group-{name}", "orders", 100), orders(name, 0, 100), f"what group-{name} read")
+        properties = mirror.folder / "mirror.properties"
+        properties.write_text(MIRROR_PROPERTIES.format(here=here.bootstrap, there=there.bootstrap))
+        mirror.start(properties)
+        for name, _, other in clusters:
+            mirror.expect(lambda: offset_of(other, f"group-{name}", f"{name}.orders") == 100,
+                          f"group-{name} has its offset at the other cluster", 120)
+        for name, node, other in clusters:
+            write(node, "orders", orders(name, 100, 150))
+            equal(read_as_member(other, f"group-{name}", f"{name}.orders", 50), orders(name, 100, 150),
+                  f"what group-{name} read after it had moved to the other cluster")
+            equal([value for _, value in committed(other, f"{name}.orders")], orders(name, 0, 150), "the mirror")
+            equal(setting(other, f"{name}.orders", "max.message.bytes"), "123456", "max.message.bytes of the mirror")
+
+
+DEBEZIUM = "3.7.1.Final"
+JSON = {f"{part}.converter{name}": value for part in ("key", "value")
+        for name, value in (("", "org.apache.kafka.connect.json.JsonConverter"), (".schemas.enable", "false"))}
+
+
+@program("Debezium", DEBEZIUM, "processing",
+         "publishes the rows of a PostgreSQL table, and then each change exactly once, although Connect is killed")
+def debezium(world):
+    with world.node() as node, Postgres(world.folder / "postgres", world.port + 11, wal_level="logical") as database, \
+            Worker(world.folder / "debezium", node, world.port + 10,
+                   f"io.debezium:debezium-connector-postgres:{DEBEZIUM}",
+                   {"exactly.once.source.support": "enabled", **JSON}) as worker:
+        database.sql("CREATE TABLE fruit (name text PRIMARY KEY, pieces int)")
+        database.sql("INSERT INTO fruit VALUES ('apple', 1), ('pear', 2)")
+        worker.start()
+        worker.run("shop", {
+            "connector.class": "io.debezium.connector.postgresql.PostgresConnector", "exactly.once.support": "required",
+            "database.hostname": "127.0.0.1", "database.port": database.port, "database.user": "me",
+            "database.dbname": "postgres", "plugin.name": "pgoutput", "topic.prefix": "shop"})
+
+        def changes():
+            """Returns (name, operation, pieces) of each record. A tombstone has only the name."""
+            for key, value in committed(node, "shop.public.fruit"):
+                change = json.loads(value) if value else {}
+                yield json.loads(key)["name"], change.get("op"), (change.get("after") or {}).get("pieces")
+
+        wanted = [("apple", "r", 1), ("pear", "r", 2)]
+        worker.expect(lambda: len(list(changes())) >= 2, "the rows are in the topic")
+        database.sql("UPDATE fruit SET pieces = 3 WHERE name = 'apple'")
+        wanted += [("apple", "u", 3)]
+        worker.expect(lambda: len(list(changes())) >= 3, "the update is in the topic", 30)
+        worker.kill()
+        database.sql("DELETE FROM fruit WHERE name = 'pear'")
+        database.sql("INSERT INTO fruit VALUES ('plum', 4)")
+        wanted += [("pear", "d", None), ("pear", None, None), ("plum", "c", 4)]
+        worker.start()
+        worker.expect(lambda: len(list(changes())) >= len(wanted), "the changes made meanwhile are in the topic", 90)
+        equal(list(changes()), wanted, "the changes in the topic")
+    return ("set `exactly.once.support=required`: otherwise, a kill soon after the snapshot repeats it, without the "
+            "deletes made meanwhile")

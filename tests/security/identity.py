@@ -1,0 +1,208 @@
+"""Logins whose secrets others keep: an OpenID provider, a Kerberos realm, and delegation tokens."""
+import functools
+import json
+import os
+import subprocess
+import urllib.parse
+import urllib.request
+
+from harness.clients import BUILT, KafkaPython, Librdkafka, Program, Record, Security
+from harness.node import ROOT, Node, moldau_binary
+from harness.runner import case, check, equal, eventually
+from harness.tools import Tools
+
+PROVIDER_PORT, KDC_PORT, NODE_PORT = 60, 61, 62  # behind the suite's own
+OAUTH_CLASSES = "org.apache.kafka.common.security.oauthbearer"
+
+
+class Provider:
+    """An OpenID provider with the clients alice and bob."""
+
+    def __init__(self, port):
+        self.port, self.url, self.process = port, f"http://127.0.0.1:{port}", None
+
+    def start(self, key_id):
+        self.process = subprocess.Popen(["node", "provider.js", str(self.port), key_id, "alice", "bob"], cwd=BUILT / "provider",
+                                        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        check(self.process.stdout.readline() == "ready\n", "the OpenID provider does not start")
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()
+
+    def token(self, client):
+        request = urllib.request.Request(f"{self.url}/token", urllib.parse.urlencode({
+            "grant_type": "client_credentials", "client_id": client, "client_secret": f"{client}-secret"}).encode())
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        return json.load(opener.open(request, timeout=10))["access_token"]
+
+
+class Identities:
+    """A node whose clients are known to the provider, the realm, or by a delegation token."""
+
+    def __init__(self, world):
+        self.port = world.port + NODE_PORT
+        self.folder = world.folder / "identities"
+        self.folder.mkdir()
+        self.provider = Provider(world.port + PROVIDER_PORT)
+        self.provider.start("first")
+        self.kdc = subprocess.Popen([ROOT / "tests" / "kerberos" / "kdc", self.folder, str(world.port + KDC_PORT), "alice", "kafka/localhost"],
+                                    stdout=subprocess.PIPE, text=True)
+        check(self.kdc.stdout.readline().startswith("ready"), "the KDC does not start")
+        self.krb5_conf = self.folder / "krb5.conf"
+        listeners = {"PLAINTEXT": self.port, "CONTROLLER": self.port + 1, "OAUTH": self.port + 3, "KERBEROS": self.port + 4}
+        self.node = Node(world.given.target, self.folder / "node", self.port, {
+            "listeners": ",".join(f"{name}://127.0.0.1:{at}" for name, at in listeners.items()),
+            "advertised.listeners": ",".join(f"{name}://localhost:{at}" for name, at in listeners.items()),
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OAUTH:SASL_PLAINTEXT,KERBEROS:SASL_PLAINTEXT",
+            "listener.name.oauth.sasl.enabled.mechanisms": "OAUTHBEARER,SCRAM-SHA-256",
+            "listener.name.oauth.scram-sha-256.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+            "listener.name.oauth.oauthbearer.sasl.jaas.config": f"{OAUTH_CLASSES}.OAuthBearerLoginModule required;",
+            "listener.name.oauth.oauthbearer.sasl.server.callback.handler.class": f"{OAUTH_CLASSES}.OAuthBearerValidatorCallbackHandler",
+            "sasl.oauthbearer.jwks.endpoint.url": f"{self.provider.url}/jwks",
+            "sasl.oauthbearer.expected.issuer": self.provider.url,
+            "sasl.oauthbearer.expected.audience": "kafka",
+            "listener.name.kerberos.sasl.enabled.mechanisms": "GSSAPI",
+            "listener.name.kerberos.gssapi.sasl.jaas.config": self.krb5_login("kafka/localhost", "kafka.localhost"),
+            "sasl.kerberos.service.name": "kafka",
+            "delegation.token.secret.key": "a secret of all nodes",
+        }, shards=world.shards, environment={"KRB5_CONFIG": str(self.krb5_conf)})
+        self.node.start()
+        self.tools = Tools(jvm=[f"-Djava.security.krb5.conf={self.krb5_conf}",
+                                f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={self.provider.url}/token"])
+
+    def krb5_login(self, principal, keytab):
+        return (f'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true '
+                f'keyTab="{self.folder / keytab}.keytab" principal="{principal}@MOLDAU.TEST";')
+
+    def at(self, listener):
+        return f"localhost:{self.port + {'OAUTH': 3, 'KERBEROS': 4}[listener]}"
+
+    def oauth(self, client, secret=None):
+        """The settings of a client in Java."""
+        return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER",
+                "sasl.login.callback.handler.class": f"{OAUTH_CLASSES}.OAuthBearerLoginCallbackHandler",
+                "sasl.jaas.config": f"{OAUTH_CLASSES}.OAuthBearerLoginModule required;",
+                "sasl.oauthbearer.token.endpoint.url": f"{self.provider.url}/token",
+                "sasl.oauthbearer.client.credentials.client.id": client,
+                "sasl.oauthbearer.client.credentials.client.secret": secret or f"{client}-secret"}
+
+    def kerberos(self):
+        return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI", "sasl.kerberos.service.name": "kafka",
+                "sasl.jaas.config": self.krb5_login("alice", "alice")}
+
+    def token(self, token_id, secret):
+        return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-256",
+                "sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required "
+                                    f'username="{token_id}" password="{secret}" tokenauth="true";'}
+
+    def properties(self, settings):
+        file = self.folder / "client.properties"
+        file.write_text("".join(f"{key}={value}\n" for key, value in
+                                {**settings, "default.api.timeout.ms": "10000", "request.timeout.ms": "9000"}.items()))
+        return file
+
+    def java(self, tool, *words, listener, settings):
+        return self.tools.run(tool, "--bootstrap-server", self.at(listener), "--command-config", self.properties(settings), *words)
+
+    def moldau(self, *words, listener, settings):
+        return subprocess.run([moldau_binary(), *words, "-b", self.at(listener), "-C", self.properties(settings)], capture_output=True, text=True,
+                              timeout=60, env={**os.environ, "KRB5_CONFIG": str(self.krb5_conf), "no_proxy": "*"})
+
+    def close(self):
+        self.node.kill()
+        self.provider.stop()
+        self.kdc.terminate()
+        self.tools.close()
+
+
+@functools.cache
+def identities(world):
+    here = Identities(world)
+    world.at_end.callback(here.close)
+    return here
+
+
+def writes_and_reads(client, bootstrap):
+    topic = f"by-{client.name}"
+    client.produce(bootstrap, topic, [Record(b"k", b"v")])
+    equal([r.value for r in client.consume(bootstrap, topic, 1)], [b"v"], client.name)
+
+
+@case("identity: clients of an OpenID provider log in with its tokens")
+def openid(world):
+    here = identities(world)
+    here.java("kafka-topics", "--create", "--topic", "by-java", listener="OAUTH", settings=here.oauth("alice")).ok()
+    said = here.moldau("topic", "list", listener="OAUTH", settings=here.oauth("bob"))
+    check("by-java" in said.stdout, f"moldau: {said.stdout}{said.stderr}")
+    said = here.moldau("consume", "by-java", "--group", "of-bob", "--from-beginning", "--until-end", listener="OAUTH", settings=here.oauth("bob"))
+    equal((said.returncode, said.stdout, said.stderr), (0, "", ""), "moldau as a member of a group")
+
+    from kafka.net.sasl.oauth import AbstractTokenProvider
+
+    class Tokens(AbstractTokenProvider):
+        def token(self):
+            return here.provider.token("alice")
+
+    class Oauth(Security):
+        def for_librdkafka(self):
+            return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.method": "oidc",
+                    "sasl.oauthbearer.client.id": "alice", "sasl.oauthbearer.client.secret": "alice-secret",
+                    "sasl.oauthbearer.token.endpoint.url": f"{here.provider.url}/token"}
+
+        def for_kafka_python(self):
+            return {"security_protocol": "SASL_PLAINTEXT", "sasl_mechanism": "OAUTHBEARER", "sasl_oauth_token_provider": Tokens()}
+
+    security = Oauth("SASL_PLAINTEXT", mechanism="OAUTHBEARER", username="alice", password=here.provider.token("alice"))
+    for client in (Librdkafka(security), KafkaPython(security), Program("franz-go", [str(BUILT / "franz-go")], security=security)):
+        writes_and_reads(client, here.at("OAUTH"))
+
+
+@case("identity: tokens that the provider did not sign are refused, and its new keys are found")
+def keys_change(world):
+    here = identities(world)
+    forged = here.folder / "forged"
+    forged.write_text(here.provider.token("alice")[:-8] + "AAAAAAAA")
+    said = here.moldau("topic", "list", listener="OAUTH", settings={**here.oauth("alice"), "sasl.oauthbearer.token.endpoint.url": f"file:{forged}"})
+    check(said.returncode != 0 and "invalid_token" in said.stderr, f"a forged token: {said.stdout}{said.stderr}")
+    here.provider.stop()
+    here.provider.start("second")
+    eventually(lambda: here.moldau("topic", "list", listener="OAUTH", settings=here.oauth("alice")).returncode == 0,
+               "a token that is signed with the provider's new key is accepted")
+
+
+@case("identity: clients with a ticket of Kerberos log in")
+def kerberos(world):
+    here = identities(world)
+    here.java("kafka-topics", "--create", "--topic", "by-kerberos", listener="KERBEROS", settings=here.kerberos()).ok()
+    said = here.moldau("topic", "list", listener="KERBEROS", settings=here.kerberos())
+    check("by-kerberos" in said.stdout, f"moldau: {said.stdout}{said.stderr}")
+    # librdkafka takes the ticket from the keytab by itself, without kinit.
+    settings = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI", "sasl.kerberos.service.name": "kafka", "sasl.kerberos.kinit.cmd": "true"}
+    done = subprocess.run(["kcat", "-L", "-b", here.at("KERBEROS"), *(f"-X{key}={value}" for key, value in settings.items())],
+                          capture_output=True, text=True, timeout=60,
+                          env={**os.environ, "KRB5_CONFIG": str(here.krb5_conf), "KRB5_CLIENT_KTNAME": str(here.folder / "alice.keytab"),
+                               "KRB5CCNAME": str(here.folder / "tickets")})
+    check("by-kerberos" in done.stdout, f"kcat: {done.stdout}{done.stderr}")
+    wrong = {**here.kerberos(), "sasl.jaas.config": here.krb5_login("alice", "kafka.localhost")}
+    check(here.moldau("topic", "list", listener="KERBEROS", settings=wrong).returncode != 0, "a client without alice's key was alice")
+
+
+@case("identity: a delegation token lets its holder in as its owner until it expires")
+def delegation_token(world):
+    here = identities(world)
+    created = here.java("kafka-delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob",
+                        listener="OAUTH", settings=here.oauth("alice")).ok()
+    row = created.strip().splitlines()[-1].split()
+    token = here.token(row[0], row[1])
+    here.java("kafka-topics", "--list", listener="OAUTH", settings=token).ok()
+    said = here.moldau("topic", "list", listener="OAUTH", settings=token)
+    equal(said.returncode, 0, f"moldau: {said.stdout}{said.stderr}")
+    answer = here.java("kafka-delegation-tokens", "--create", "--max-life-time-period", "-1", listener="OAUTH", settings=token)
+    check("not allowed" in answer.out + answer.err, f"a token gave another token: {answer.out}{answer.err}")
+    renewed = here.java("kafka-delegation-tokens", "--renew", "--renew-time-period", "-1", "--hmac", row[1], listener="OAUTH", settings=here.oauth("bob")).ok()
+    check("Completed renew" in renewed, renewed)
+    described = here.java("kafka-delegation-tokens", "--describe", "--owner-principal", "User:alice", listener="OAUTH", settings=here.oauth("alice")).ok()
+    check(row[0] in described, described)
+    here.java("kafka-delegation-tokens", "--expire", "--expiry-time-period", "-1", "--hmac", row[1], listener="OAUTH", settings=here.oauth("alice")).ok()
+    check(here.moldau("topic", "list", listener="OAUTH", settings=token).returncode != 0, "an expired token was accepted")
