@@ -6,6 +6,9 @@ target_link_libraries(moldau_load PRIVATE moldau_protocol moldau_runtime)
 # The load of bench/coordinators.
 add_executable(moldau_coordinator_load EXCLUDE_FROM_ALL coordinator_load.cc)
 target_link_libraries(moldau_coordinator_load PRIVATE moldau_protocol moldau_runtime)
+# The load of bench/queues/run.
+add_executable(moldau_share_load EXCLUDE_FROM_ALL queues/share_load.cc)
+target_link_libraries(moldau_share_load PRIVATE moldau_protocol moldau_runtime)
 # What bench/durable compares with.
 add_executable(moldau_disk_floor disk_floor.cc)
 target_link_libraries(moldau_disk_floor PRIVATE moldau_base)

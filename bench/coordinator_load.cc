@@ -20,8 +20,6 @@
 #include "protocol/messages/consumer_group_heartbeat_response.h"
 #include "protocol/messages/end_txn_request.h"
 #include "protocol/messages/end_txn_response.h"
-#include "protocol/messages/find_coordinator_request.h"
-#include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
 #include "protocol/messages/produce_request.h"
@@ -51,30 +49,6 @@ struct Run {
     end_us = started_us + seconds * 1'000'000;
   }
 };
-
-task<void> sleep_until(int64_t us) {
-  runtime::Signal never;
-  while (co_await never.wait_until(us)) continue;
-}
-
-void must(ErrorCode error, const char* what) {
-  if (error == ErrorCode::none) return;
-  std::fprintf(stderr, "%s failed with error %d\n", what, static_cast<int>(error));
-  std::_Exit(1);
-}
-
-// Waits until there is one: the first question creates the coordinators' topic. `type` 0 is for groups, 1 for
-// transactions.
-task<void> find_coordinator(Session& session, const std::string& key, int8_t type) {
-  protocol::FindCoordinatorRequest request;
-  request.key_type = type;
-  request.coordinator_keys = {key};
-  while (true) {
-    const auto response = co_await session.ask<protocol::FindCoordinatorResponse>(request, 4);
-    if (!response.coordinators.empty() && response.coordinators[0].error_code == ErrorCode::none) co_return;
-    co_await sleep_until(Shard::current().now_us() + 50'000);
-  }
-}
 
 // --- transactions ---
 

@@ -14,7 +14,8 @@
 // N brokers with commas, partition p must be led by the one at place p modulo N. With --keys N, the records of a batch
 // have N different keys. `latency` measures the time from sending a record to its acknowledgement and to its arrival at
 // a consumer; `produce --rate` from the moment when a request is due to its answer, so that a slow server cannot hide
-// behind requests that were sent late. --limit-bytes ends a run early, before the memory is full.
+// behind requests that were sent late. --limit-bytes and --limit-records end a run early, for example before the memory
+// is full. `produce --header KEY=VALUE` gives each record this header.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -51,6 +52,7 @@ struct Load {
   int64_t record_bytes = settings.number("size", 100);
   int64_t seconds = settings.number("seconds", 5);
   int64_t limit_bytes = settings.number("limit-bytes", INT64_MAX);  // stops after this many bytes
+  int64_t limit_records = settings.number("limit-records", INT64_MAX);
 
   int64_t started_us = 0;
   int64_t end_us = 0;
@@ -65,7 +67,9 @@ struct Load {
     started_us = Shard::current().now_us();
     end_us = started_us + seconds * 1'000'000;
   }
-  [[nodiscard]] bool is_over() const { return Shard::current().now_us() >= end_us || bytes >= limit_bytes; }
+  [[nodiscard]] bool is_over() const {
+    return Shard::current().now_us() >= end_us || bytes >= limit_bytes || records >= limit_records;
+  }
 };
 
 int64_t connections_of(const Load& load) { return load.settings.number("connections", 8); }
@@ -82,11 +86,14 @@ task<std::unique_ptr<Connection>> open(Load& load, int64_t partition) {
   return connect(load.environment, server_of(load, partition));
 }
 
-Bytes make_batch(int64_t records, ByteView value, int64_t now_ms, int64_t keys) {
+Bytes make_batch(int64_t records, ByteView value, int64_t now_ms, int64_t keys, const std::string& header = "") {
   protocol::BatchBuilder builder({});
+  std::vector<protocol::RecordHeader> headers;
+  if (const size_t end = header.find('='); end != std::string::npos)
+    headers.push_back({std::string_view(header).substr(0, end), as_bytes(std::string_view(header).substr(end + 1))});
   for (int64_t i = 0; i < records; ++i) {
     const std::string key = keys > 0 ? fmt::format("key-{}", i % keys) : "";
-    builder.append(now_ms, keys > 0 ? std::optional(as_bytes(key)) : std::nullopt, value);
+    builder.append(now_ms, keys > 0 ? std::optional(as_bytes(key)) : std::nullopt, value, headers);
   }
   return builder.finish();
 }
@@ -164,7 +171,8 @@ task<void> produce_on(Load& load, int64_t index, int64_t now_ms) {
   const int64_t partition = index % load.partitions;
   const auto connection = co_await open(load, partition);
   const int64_t records = load.settings.number("records", 1);
-  const Bytes batch = make_batch(records, random_value(load.record_bytes), now_ms, load.settings.number("keys", 0));
+  const Bytes batch = make_batch(records, random_value(load.record_bytes), now_ms, load.settings.number("keys", 0),
+                                 load.settings.text("header", ""));
   const Bytes frame = produce_frame(load, partition, batch);
   FrameStream frames(*connection);
   Window window;

@@ -12,7 +12,10 @@
 #include <vector>
 
 #include "frames.h"
+#include "protocol/messages/find_coordinator_request.h"
+#include "protocol/messages/find_coordinator_response.h"
 #include "runtime/environment.h"
+#include "runtime/signal.h"
 
 namespace moldau::bench {
 
@@ -101,5 +104,29 @@ class Session {
   std::unique_ptr<Connection> connection_;
   FrameStream frames_;
 };
+
+inline task<void> sleep_until(int64_t us) {
+  runtime::Signal never;
+  while (co_await never.wait_until(us)) continue;
+}
+
+inline void must(protocol::ErrorCode error, const char* what) {
+  if (error == protocol::ErrorCode::none) return;
+  std::fprintf(stderr, "%s failed with error %d\n", what, static_cast<int>(error));
+  std::_Exit(1);
+}
+
+// Waits until there is one: the first question creates the coordinators' topic. `type` 0 is for groups, 1 for
+// transactions.
+inline task<void> find_coordinator(Session& session, const std::string& key, int8_t type) {
+  protocol::FindCoordinatorRequest request;
+  request.key_type = type;
+  request.coordinator_keys = {key};
+  while (true) {
+    const auto response = co_await session.ask<protocol::FindCoordinatorResponse>(request, 4);
+    if (!response.coordinators.empty() && response.coordinators[0].error_code == protocol::ErrorCode::none) co_return;
+    co_await sleep_until(runtime::Shard::current().now_us() + 50'000);
+  }
+}
 
 }  // namespace moldau::bench
