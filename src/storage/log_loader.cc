@@ -106,9 +106,10 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
     MOLDAU_CO_CHECK(co_await rebuild_producers(end));
   else if (log_.producers.is_far_from_snapshot())
     co_await log_.producers.write_passing_snapshot(held_);
-  // A producer whose answer was lost with the last process may send its batch again.
+  // The producers of recovered batches may send them again, because the answers were lost with the last process.
   const int64_t now_ms = log_.options.expiry_now_ms();
-  log_.producers.seen_since(log_.active().base_offset(), now_ms);
+  if (!log_.options.had_clean_shutdown)
+    log_.producers.seen_since(std::min(log_.options.recovery_point, log_.active().base_offset()), now_ms);
   log_.producers.expire(now_ms);
   co_return log_result<>{};
 }

@@ -75,7 +75,7 @@ TEST(LogProducers, a_producer_whose_records_were_all_deleted_is_known_after_a_st
 // Whoever copies old records keeps their timestamps, and is as alive as anybody.
 TEST(LogProducers, a_repeat_is_recognized_however_old_its_records_are) {
   LogWorld world;
-  world.environment.clock_ms = time_ms + 2 * world.producers.producer_id_expiration_ms;
+  world.environment.advance_ms(2 * world.producers.producer_id_expiration_ms);
   world.open();
   const auto expect_repeat = [&world](const char* when) {
     const auto repeat = append(world, batch_of_producer(1, 0));
@@ -90,6 +90,8 @@ TEST(LogProducers, a_repeat_is_recognized_however_old_its_records_are) {
   ASSERT_TRUE(now(world.log->roll()));
   reopen_after(world, true, Offset(0), Offset(0));
   expect_repeat("after a kill, from a segment before the last");
+  reopen_after(world, false, Offset(0), Offset(0));
+  expect_repeat("after a power cut");
   ASSERT_TRUE(now(world.log->flush()));
   ASSERT_TRUE(now(world.log->close()));
   world.reopen(true, Offset(1), Offset(0), Offset(1));
@@ -101,6 +103,9 @@ TEST(LogProducers, a_repeat_is_recognized_however_old_its_records_are) {
   world.environment.clock_ms += world.producers.producer_id_expiration_ms;
   world.log->expire_producers();
   EXPECT_EQ(world.log->producers().find(producer), nullptr) << "it has been silent for long";
+  ASSERT_TRUE(now(world.log->close()));
+  world.reopen(true, Offset(1), Offset(0), Offset(1));
+  EXPECT_EQ(world.log->producers().find(producer), nullptr) << "a restart does not bring it back";
 }
 
 // The newest snapshot stands behind the end, as no kill leaves it: everything is read, from the right one on.

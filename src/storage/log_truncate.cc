@@ -75,7 +75,6 @@ task<log_result<>> Log::finish_truncation(const Held& held) {
   if (state_.epochs.truncate_from_end(end_.offset)) state_.epochs_changed = true;
   MOLDAU_CO_CHECK(co_await state_.write_epochs(held));
   MOLDAU_CO_CHECK(co_await state_.producers.rebuild(held, end_.offset, false));
-  state_.producers.seen_since(active().base_offset(), expiry_now_ms());
   // A snapshot of the old history must not come back when the new one has reached its offset.
   MOLDAU_CO_CHECK(co_await sync_directory());
   is_truncation_unfinished_ = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <map>
 
 #include "base/log.h"
 #include "base/mutant.h"
@@ -145,6 +146,30 @@ task<log_result<>> ProducerHistory::end_cleaned_transaction(ProducerEntry& entry
   co_return log_result<>{};
 }
 
+namespace {
+
+// Snapshots and batches hold only the timestamps of records, which may be far older than their append. The time when a
+// segment was last modified is an upper bound for the appends to it. Reads that time once for each segment.
+class AppendTimes {
+ public:
+  explicit AppendTimes(const SegmentMap& segments) : segments_(segments) {}
+
+  // Returns -1 if no segment holds the offset.
+  task<log_result<int64_t>> latest_ms(Offset offset) {
+    const SegmentPtr segment = floor_segment(segments_, offset);
+    if (segment == nullptr) co_return -1;
+    if (const auto known = known_.find(segment->base_offset()); known != known_.end()) co_return known->second;
+    MOLDAU_CO_TRY(const int64_t modified_ms, co_await segment->modified_ms());
+    co_return known_[segment->base_offset()] = modified_ms;
+  }
+
+ private:
+  const SegmentMap& segments_;
+  std::map<Offset, int64_t> known_;  // by base offset
+};
+
+}  // namespace
+
 task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first) {
   const int64_t now_ms = options_.expiry_now_ms();
   while (!snapshots_.empty()) {
@@ -157,10 +182,11 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
     } else if (const auto decoded = decode_snapshot(*contents); !decoded) {
       problem = decoded.error();
     } else {
+      AppendTimes append_times(segments_);
       for (SnapshotProducer producer : *decoded) {
-        const bool wrote_lately = !segments_.empty() && producer.entry.last_data_offset() >= segments_.rbegin()->first;
-        if ((is_expired(producer.entry, now_ms) && !wrote_lately) || MOLDAU_MUTANT("producer-snapshot-not-loaded"))
-          continue;
+        if (MOLDAU_MUTANT("producer-snapshot-not-loaded")) continue;
+        MOLDAU_CO_TRY(producer.entry.last_seen_ms, co_await append_times.latest_ms(producer.entry.last_data_offset()));
+        if (is_expired(producer.entry, now_ms)) continue;
         MOLDAU_CO_CHECK(co_await end_cleaned_transaction(producer.entry));
         load(producer.id, producer.entry);
       }
@@ -256,6 +282,7 @@ task<log_result<>> ProducerHistory::replay(const Held&, SegmentPtr segment, Offs
   MOLDAU_CO_TRY(const std::optional<BatchPlace> begin, co_await segment->find(from));
   if (!begin) co_return log_result<>{};
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+  MOLDAU_CO_TRY(const int64_t modified_ms, co_await segment->modified_ms());
   BatchScanner headers(file, begin->position, segment->size_bytes());
   Bytes control;
   while (true) {
@@ -276,7 +303,7 @@ task<log_result<>> ProducerHistory::replay(const Held&, SegmentPtr segment, Offs
     }
     ProducerAppend producer = prepare(batch.producer_id, AppendOrigin::replication);
     MOLDAU_CO_TRY(const auto completed, feed_producer(producer, batch, control, -1));
-    apply(producer);
+    apply(producer, modified_ms);
     if (!completed) continue;
     if (completed->is_aborted && notes_aborted)
       co_await segment->append_aborted(

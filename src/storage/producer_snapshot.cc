@@ -1,7 +1,5 @@
 #include "storage/producer_snapshot.h"
 
-#include <algorithm>
-
 #include "base/crc32c.h"
 
 namespace moldau::storage {
@@ -10,7 +8,6 @@ constexpr int16_t snapshot_version = 1;
 constexpr size_t checked_from = 6;
 constexpr size_t header_size = 10;
 constexpr size_t producer_size = 46;
-constexpr int64_t usual_record_age_ms = 3'600'000;
 }  // namespace
 
 Bytes encode_snapshot(const ProducerState& state) {
@@ -26,8 +23,7 @@ Bytes encode_snapshot(const ProducerState& state) {
     store_be(at + 10, entry.last_sequence());
     store_be(at + 14, entry.last_data_offset().value());
     store_be(at + 22, entry.last_offset_delta());
-    // Where records are much older than their append, that is what tells whether the producer is alive.
-    store_be(at + 26, std::max(entry.last_timestamp_ms, entry.last_seen_ms - usual_record_age_ms));
+    store_be(at + 26, entry.last_timestamp_ms);
     store_be(at + 34, entry.coordinator_epoch);
     store_be(at + 38, entry.transaction_first_offset.value());
     at += producer_size;
