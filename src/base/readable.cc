@@ -57,18 +57,27 @@ std::string counted(size_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count_text(static_cast<int64_t>(count)), noun, count == 1 ? "" : "s");
 }
 
+// Returns the length of the first character in bytes; 0 if it is not UTF-8.
+static size_t first_character_bytes(std::string_view text) {
+  for (size_t length = 1; length <= 4 && length <= text.size(); ++length)
+    if (is_utf8(text.substr(0, length))) return length;
+  return 0;
+}
+
 std::string printable(std::string_view text) {
   std::string shown;
-  for (const char c : text) {
-    const auto code = static_cast<unsigned char>(c);
-    if (c == '\n')
+  while (!text.empty()) {
+    const auto code = static_cast<unsigned char>(text.front());
+    const size_t length = code < 0x80 ? 1 : first_character_bytes(text);
+    if (code == '\n')
       shown += "\\n";
-    else if (c == '\t')
+    else if (code == '\t')
       shown += "\\t";
-    else if (code < 0x20 || code == 0x7F)
+    else if (code < 0x20 || code == 0x7F || length == 0)
       shown += fmt::format("\\x{:02x}", code);
     else
-      shown += c;
+      shown += text.substr(0, length);
+    text.remove_prefix(std::max<size_t>(length, 1));
   }
   return shown;
 }

@@ -17,7 +17,7 @@ namespace moldau {
 [[nodiscard]] std::string count_text(int64_t count);
 // "1 partition", "1,234 partitions".
 [[nodiscard]] std::string counted(size_t count, std::string_view noun);
-// Replaces control characters by \n, \t or \xNN.
+// Replaces control characters and bytes that are not UTF-8 by \n, \t or \xNN.
 [[nodiscard]] std::string printable(std::string_view text);
 [[nodiscard]] bool is_utf8(std::string_view text);
 

@@ -25,5 +25,10 @@ TEST(Readable, only_valid_utf8_counts_as_text) {
     EXPECT_FALSE(is_utf8(text));
 }
 
+TEST(Readable, printable_text_is_valid_utf8_whatever_the_bytes_are) {
+  EXPECT_EQ(printable("größer\n€\x1b"), "größer\\n€\\x1b");
+  EXPECT_EQ(printable("\xff€\xe2\x82"), "\\xff€\\xe2\\x82");
+}
+
 }  // namespace
 }  // namespace moldau
