@@ -1,5 +1,6 @@
 #include "broker/fetch_read.h"
 
+#include "base/mutant.h"
 #include "broker/partition_requests.h"
 #include "delivery/readable_records.h"
 
@@ -138,8 +139,9 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
     if (call.result->answer.preferred_read_replica >= 0) terms.max_bytes = 0;
   }
   // Producers may go on while this reads.
-  const Offset end_before =
+  Offset end_before =
       call.terms->read_committed ? partition.log().last_stable_offset() : partition.log().high_watermark();
+  if (MOLDAU_MUTANT("open-transaction-stops-priorities")) end_before = partition.log().high_watermark();
   replicas::ReadAnswer read = co_await partition.read(Offset(item.fetch_offset), std::move(terms));
   if (read.error != ErrorCode::none) {
     call.result->answer.aborted_transactions.reset();

@@ -102,6 +102,7 @@ task<void> DeliveryQueue::run() {
     if (must_begin_anew_) begin_anew();
     const bool works = co_await read_on() && (next_offset_ < history_end_ || co_await deliver_due());
     if (!is_over_) {
+      if (MOLDAU_MUTANT("changed-delay-forgotten")) must_begin_anew_ = false;
       must_begin_anew_ = must_begin_anew_ || was_damage_repaired();
       co_await look_at_old_records();
       if (works)
@@ -266,7 +267,9 @@ task<bool> DeliveryQueue::end_transaction(const RecordBatchHeader& header, ByteV
   if (type != protocol::ControlRecordType::commit && type != protocol::ControlRecordType::abort) co_return true;
   const auto ended = open_transactions_.extract(header.producer_id);
   const std::vector<WaitingRecord>& all = ended.mapped();
-  if (skipped_damage_.empty()) {
+  bool trusts_marker = skipped_damage_.empty();
+  if (MOLDAU_MUTANT("damaged-abort-marker-ignored")) trusts_marker = true;
+  if (trusts_marker) {
     if (type == protocol::ControlRecordType::commit)
       for (const WaitingRecord& waiting : all) waiting_.add(waiting);
     co_return true;

@@ -5,10 +5,16 @@
 
 #include "delivery/record_times.h"
 #include "protocol/batch_builder.h"
+#include "protocol/messages/end_txn_request.h"
+#include "protocol/messages/end_txn_response.h"
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/fetch_response.h"
+#include "protocol/messages/find_coordinator_request.h"
+#include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/incremental_alter_configs_request.h"
 #include "protocol/messages/incremental_alter_configs_response.h"
+#include "protocol/messages/init_producer_id_request.h"
+#include "protocol/messages/init_producer_id_response.h"
 #include "protocol/messages/produce_request.h"
 #include "protocol/messages/produce_response.h"
 #include "replicas/log_directories_for_test.h"
@@ -26,14 +32,15 @@ using testing::IsEmpty;
 const std::vector<std::string> durable = {"log.dirs=/a", "moldau.durable.acks=true"};
 
 // Writes a record whose value is `value` and which waits for `delay_ms`; -1: it does not say.
-task<ErrorCode> write_delayed(TestBroker& broker, std::string value, int64_t delay_ms, Codec codec = Codec::none) {
-  BatchBuilder builder({.codec = codec});
+task<ErrorCode> write_delayed(TestBroker& broker, std::string value, int64_t delay_ms, BatchOptions options = {}) {
+  BatchBuilder builder(options);
   const std::string delay = std::to_string(delay_ms);
   const RecordHeader header{delivery::deliver_after_header, as_bytes(delay)};
   builder.append(broker.broker().replicas.wall_clock_ms(), std::nullopt, as_bytes(value),
                  {&header, delay_ms < 0 ? size_t{0} : size_t{1}});
   const Bytes batch = builder.finish();
   ProduceRequest request;
+  if (options.is_transactional) request.transactional_id = "tx";
   request.acks = -1;
   request.timeout_ms = 1000;
   auto& topic = request.topic_data.emplace_back();
@@ -43,10 +50,61 @@ task<ErrorCode> write_delayed(TestBroker& broker, std::string value, int64_t del
   co_return response.responses.at(0).partition_responses.at(0).error_code;
 }
 
+task<ErrorCode> set_delay(TestBroker& broker, std::string delay_ms) {
+  IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = 2;  // topic
+  resource.resource_name = "t";
+  auto& config = resource.configs.emplace_back();
+  config.name = "moldau.delivery.delay.ms";
+  config.value = std::move(delay_ms);
+  co_return (co_await broker.ask<IncrementalAlterConfigsResponse>(request)).responses.at(0).error_code;
+}
+
+// Writes transactions of one record each.
+struct TransactionalWriter {
+  TestBroker& broker;
+  int64_t producer_id = -1;
+  int16_t epoch = -1;
+
+  task<void> write(std::string value, int64_t delay_ms) {
+    while (producer_id < 0) {
+      FindCoordinatorRequest find;
+      find.key_type = 1;
+      find.coordinator_keys = {"tx"};
+      (void)co_await broker.ask<FindCoordinatorResponse>(find);
+      InitProducerIdRequest request;
+      request.transactional_id = "tx";
+      request.transaction_timeout_ms = 60'000;
+      const auto response = co_await broker.ask<InitProducerIdResponse>(request, 5);
+      producer_id = response.producer_id;
+      epoch = response.producer_epoch;
+      co_await runtime::sleep_ms(50);
+    }
+    const BatchOptions options{.producer_id = ProducerId(producer_id),
+                               .producer_epoch = ProducerEpoch(epoch),
+                               .base_sequence = 0,
+                               .is_transactional = true};
+    EXPECT_EQ(co_await write_delayed(broker, std::move(value), delay_ms, options), ErrorCode::none);
+  }
+  task<void> end(bool commits) {
+    EndTxnRequest request;
+    request.transactional_id = "tx";
+    request.producer_id = producer_id;
+    request.producer_epoch = epoch;
+    request.committed = commits;
+    const auto response = co_await broker.ask<EndTxnResponse>(request, 5);
+    EXPECT_EQ(response.error_code, ErrorCode::none);
+    epoch = response.producer_epoch;
+    co_await runtime::sleep_ms(1'000);  // for the marker
+  }
+};
+
 // A consumer that reads on where it was.
 struct Reader {
   TestBroker& broker;
   int64_t offset = 0;
+  bool reads_committed = false;  // it stops at open transactions, but does not skip aborted ones
 
   // The values that arrive until `until_ms` have passed.
   task<std::vector<std::string>> read(int64_t for_ms) {
@@ -55,6 +113,7 @@ struct Reader {
     while (runtime::Shard::current().now_ms() < end_ms) {
       FetchRequest fetch;
       fetch.max_wait_ms = static_cast<int32_t>(end_ms - runtime::Shard::current().now_ms());
+      fetch.isolation_level = reads_committed ? 1 : 0;
       fetch.min_bytes = 1;
       fetch.max_bytes = 1 << 20;
       auto& topic = fetch.topics.emplace_back();
@@ -104,21 +163,52 @@ TEST(DeliveryQueues, the_delay_of_a_topic_applies_to_all_that_do_not_say_it_them
     EXPECT_THAT(co_await reader.read(1'900), ElementsAre("now"));
     EXPECT_THAT(co_await reader.read(200), ElementsAre("first", "second"));
     (void)co_await write_delayed(broker, "third", -1);
-    IncrementalAlterConfigsRequest request;
-    auto& resource = request.resources.emplace_back();
-    resource.resource_type = 2;  // topic
-    resource.resource_name = "t";
-    auto& config = resource.configs.emplace_back();
-    config.name = "moldau.delivery.delay.ms";
-    config.value = "100";
-    EXPECT_EQ((co_await broker.ask<IncrementalAlterConfigsResponse>(request)).responses.at(0).error_code,
-              ErrorCode::none);
+    EXPECT_EQ(co_await set_delay(broker, "100"), ErrorCode::none);
     EXPECT_THAT(co_await reader.read(200), ElementsAre("third")) << "the new delay applies to it";
-    config.value = "-1";
-    EXPECT_EQ((co_await broker.ask<IncrementalAlterConfigsResponse>(request)).responses.at(0).error_code,
-              ErrorCode::invalid_config);
+    EXPECT_EQ(co_await set_delay(broker, "-1"), ErrorCode::invalid_config);
   };
   server::with_broker(story, 2, durable);
+}
+
+TEST(DeliveryQueues, a_delay_that_changes_during_a_delivery_applies_to_the_records_that_wait) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1, {{"moldau.delivery.delay.ms", "3600000"}, {"max.message.bytes", "200"}});
+    (void)co_await write_delayed(broker, "patient", -1);
+    // These are due together, and each copy is an append of its own.
+    const int64_t due_ms = broker.broker().replicas.wall_clock_ms() + 10'000;
+    const auto ms_left = [&] { return due_ms - broker.broker().replicas.wall_clock_ms(); };
+    for (int i = 0; i < 300; ++i) (void)co_await write_delayed(broker, std::string(80, 'x'), ms_left());
+    co_await runtime::sleep_ms(ms_left() + 1);
+    EXPECT_EQ(co_await set_delay(broker, "0"), ErrorCode::none);
+    EXPECT_LT(replicas::find(broker, "t", 0)->log().log_end_offset(), Offset(601)) << "the delivery has ended already";
+    Reader reader{broker};
+    const std::vector<std::string> all = co_await reader.read(5'000);
+    EXPECT_EQ(all.size(), 301);
+    EXPECT_EQ(std::ranges::count(all, "patient"), 1);
+  };
+  server::with_broker(story, 2, durable);
+}
+
+TEST(DeliveryQueues, aborted_records_are_not_delivered_if_their_marker_is_damaged) {
+  Machine machine;
+  const server::Story story = [&machine](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1, {{"moldau.delivery.delay.ms", "0"}});
+    const storage::Log& log = replicas::find(broker, "t", 0)->log();
+    (void)co_await write_delayed(broker, "first", 30'000);
+    TransactionalWriter writer{broker};
+    co_await writer.write("aborted", 30'000);
+    co_await writer.end(false);
+    const uint64_t end_of_marker = log.size_bytes();
+    co_await writer.write("committed", 30'000);
+    co_await writer.end(true);
+    machine.node.disk.flip_bit("/a/t-0/00000000000000000000.log", end_of_marker - 2, 0);
+    co_await runtime::sleep_ms(10'000);
+    EXPECT_EQ(log.quarantined().size(), 1) << "the scrubber has found the damage";
+    EXPECT_EQ(co_await set_delay(broker, "1"), ErrorCode::none) << "which makes the leader read the log again";
+    Reader reader{broker, log.log_end_offset().value()};
+    EXPECT_THAT(co_await reader.read(30'000), ElementsAre("first", "committed"));
+  };
+  machine.run(story, {"log.dirs=/a", "moldau.durable.acks=true", "moldau.scrub.interval.ms=1000"});
 }
 
 // Both make the leader rewrite what the producer has sent.
@@ -169,7 +259,8 @@ TEST(DeliveryQueues, a_copy_may_exceed_the_limit_that_its_record_just_kept) {
     co_await replicas::create(broker, "t", 1,
                               {{"moldau.delivery.delay.ms", "0"}, {"max.decompressed.message.bytes", "1000"}});
     size_t size = 1'000;
-    while (co_await write_delayed(broker, std::string(size, 'x'), 1'000, Codec::gzip) != ErrorCode::none) --size;
+    while (co_await write_delayed(broker, std::string(size, 'x'), 1'000, {.codec = Codec::gzip}) != ErrorCode::none)
+      --size;
     EXPECT_LT(size, 1'000) << "the limit has an effect";
     (void)co_await write_delayed(broker, "next", 1'000);
     Reader reader{broker};
@@ -191,6 +282,23 @@ TEST(DeliveryQueues, records_with_priorities_expire_if_nobody_reads_them) {
   server::with_broker(
       story, 2,
       {"log.dirs=/a", "log.flush.offset.checkpoint.interval.ms=1000", "log.retention.check.interval.ms=1000"});
+}
+
+// Such a reader cannot get beyond the open transaction, and still it has read all that it can.
+TEST(DeliveryQueues, readers_of_committed_data_demand_records_with_priorities_while_a_transaction_is_open) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1,
+                              {{"moldau.delivery.delay.ms", "0"}, {"moldau.delivery.priorities", "10"}});
+    (void)co_await write_delayed(broker, "job", -1);
+    TransactionalWriter writer{broker};
+    co_await writer.write("open", -1);
+    Reader reader{.broker = broker, .reads_committed = true};
+    EXPECT_THAT(co_await reader.read(1'000), IsEmpty());
+    EXPECT_EQ(replicas::find(broker, "t", 0)->log().log_end_offset(), Offset(3)) << "the job has been delivered";
+    co_await writer.end(true);
+    EXPECT_THAT(co_await reader.read(1'000), ElementsAre("job", "open"));
+  };
+  server::with_broker(story, 2, durable);
 }
 
 // The file tells a new process that the first record does not wait, which is wrong here, to show whether it is used.
