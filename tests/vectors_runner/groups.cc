@@ -1,11 +1,14 @@
-// values/assign-server-*.jsonl and values/topic-hash.jsonl: what the coordinator of consumer groups computes.
+// values/assign-server-*.jsonl and values/topic-hash.jsonl: what the coordinator of groups computes.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
+#include <set>
 #include <utility>
 
 #include "groups/assignor.h"
+#include "groups/share_assignor.h"
 #include "groups/topic_hash.h"
 #include "vectors_runner/json_lines.h"
 #include "vectors_runner/kinds.h"
@@ -85,13 +88,13 @@ Quality quality_of(const AssignorInput& input, const std::vector<Partitions>& as
 }
 
 // Calls compare(input, got, wanted) for each line; the assignments are in the order of the members.
-template <class Compare>
-void check_assignor(groups::Assignor assignor, const std::filesystem::path& path, std::string_view file, Report& report,
+template <class Assign, class Compare>
+void check_assignor(Assign assign, const std::filesystem::path& path, std::string_view file, Report& report,
                     Compare compare) {
   for_each_line(path, [&](const json::object& line) {
     const AssignorInput input = input_of(line);
     std::vector<Partitions> got;
-    for (const groups::PartitionsPtr& partitions : groups::assign(assignor, input)) got.push_back(*partitions);
+    for (const groups::PartitionsPtr& partitions : assign(input)) got.push_back(*partitions);
     std::vector<Partitions> wanted;
     for (const SubscribedMember& member : input.members) {
       const json::value* assigned = find(object_of(line, "assignment"), member.id);
@@ -100,6 +103,21 @@ void check_assignor(groups::Assignor assignor, const std::filesystem::path& path
     report.add(file, fmt::format("group-{}-round-{}", number_of(line, "group"), number_of(line, "round")),
                compare(input, got, wanted));
   });
+}
+
+std::vector<groups::PartitionsPtr> share_all(const AssignorInput& input) {
+  Partitions all;
+  for (const auto& [topic, count] : input.partition_counts)
+    for (int32_t index = 0; index < count; ++index) all[topic].push_back(index);
+  return groups::assign_shared(input.members, all);
+}
+
+std::set<std::pair<Uuid, int32_t>> assigned_partitions(const std::vector<Partitions>& assignment) {
+  std::set<std::pair<Uuid, int32_t>> all;
+  for (const Partitions& of_member : assignment)
+    for (const auto& [topic, partitions] : of_member)
+      for (const int32_t partition : partitions) all.emplace(topic, partition);
+  return all;
 }
 
 std::string check_topic_hash(const json::object& line) {
@@ -126,7 +144,7 @@ std::string check_topic_hash(const json::object& line) {
 
 void check_range_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_assignor(
-      groups::Assignor::range, path, file, report,
+      std::bind_front(groups::assign, groups::Assignor::range), path, file, report,
       [](const AssignorInput& input, const std::vector<Partitions>& got, const std::vector<Partitions>& wanted) {
         const auto [one, other] = std::ranges::mismatch(got, wanted);
         return one == got.end()
@@ -138,13 +156,26 @@ void check_range_assignor(const std::filesystem::path& path, std::string_view fi
 // Kafka breaks ties by the order of a hash map, so its very assignment cannot be predicted.
 void check_uniform_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
   check_assignor(
-      groups::Assignor::uniform, path, file, report,
+      std::bind_front(groups::assign, groups::Assignor::uniform), path, file, report,
       [](const AssignorInput& input, const std::vector<Partitions>& got, const std::vector<Partitions>& wanted) {
         const Quality ours = quality_of(input, got);
         const Quality kafkas = quality_of(input, wanted);
         if (ours.sum_of_squares > kafkas.sum_of_squares) return "is less even than Kafka's";
         return ours > kafkas ? "moves more partitions than Kafka" : "";
       });
+}
+
+// Members share partitions, so it matters only that every partition is read and that every member has work.
+void check_share_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
+  check_assignor(share_all, path, file, report,
+                 [](const AssignorInput& input, const std::vector<Partitions>& got,
+                    const std::vector<Partitions>& wanted) -> std::string {
+                   if (assigned_partitions(got) != assigned_partitions(wanted))
+                     return "assigns other partitions than Kafka";
+                   for (std::size_t i = 0; i < got.size(); ++i)
+                     if (got[i].empty() && !wanted[i].empty()) return "has no partition for " + input.members[i].id;
+                   return "";
+                 });
 }
 
 void check_topic_hashes(const std::filesystem::path& path, std::string_view file, Report& report) {

@@ -17,6 +17,7 @@ std::span<const Kind> kinds() {
       {"values/share-partition.jsonl", check_share_partitions},
       {"values/assign-server-range.jsonl", check_range_assignor},
       {"values/assign-server-uniform.jsonl", check_uniform_assignor},
+      {"values/assign-server-share-simple.jsonl", check_share_assignor},
       {"values/scram.jsonl", check_scram},
       {"values/topic-hash.jsonl", check_topic_hashes},
       {"tables/errors.json", check_errors},

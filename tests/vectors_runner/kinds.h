@@ -34,6 +34,7 @@ void check_coordinator_partitions(const std::filesystem::path& path, std::string
 void check_share_partitions(const std::filesystem::path& path, std::string_view file, Report& report);
 void check_range_assignor(const std::filesystem::path& path, std::string_view file, Report& report);
 void check_uniform_assignor(const std::filesystem::path& path, std::string_view file, Report& report);
+void check_share_assignor(const std::filesystem::path& path, std::string_view file, Report& report);
 void check_topic_hashes(const std::filesystem::path& path, std::string_view file, Report& report);
 void check_scram(const std::filesystem::path& path, std::string_view file, Report& report);
 void check_errors(const std::filesystem::path& path, std::string_view file, Report& report);
