@@ -1,13 +1,15 @@
 import { useState } from "./vendor/hooks.js";
 import { ask, session, useLive } from "./api.js";
 import { Findings } from "./findings.js";
-import { Command, Dialog, Field, Figure, Search, Trouble, Waiting, command, html, to } from "./parts.js";
+import { Command, Dialog, Field, Figure, Search, Settings, Tabs, Trouble, Waiting, command, html, to, toRecord } from "./parts.js";
 import { brief, count, duration, plural, state, time } from "./words.js";
 
 const causes = {
   joined: "joined", left: "left", "came back": "came back as a new member: it restarted, or was expelled",
   "poll timeout": "took longer between two polls than it may", unchanged: "a subscription changed, or a topic got partitions",
 };
+
+const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 
 /** A user without the right to see a group is told nothing of it. */
 export const noGroup = () => (session.user ? "There is no group that this user may see." : "No group has read anything yet.");
@@ -29,7 +31,7 @@ export function useLag(group, topic) {
   const read = (data?.partitions ?? []).filter((p) => !topic || p.topic === topic);
   return {
     isKnown: !!data,
-    records: read.reduce((sum, p) => sum + (p.lag ?? 0), 0),
+    records: sum(read.map((p) => p.lag ?? 0)),
     seconds: Math.max(0, ...read.map((p) => p.lag_seconds ?? 0)),
     untilLoss: Math.min(...read.map((p) => p.seconds_to_loss ?? Infinity)),
   };
@@ -104,38 +106,81 @@ function Move({ group, onClose }) {
   <//>`;
 }
 
-export function Group({ name }) {
-  const { data, error, refresh } = useLive(`groups/${encodeURIComponent(name)}`, 3000);
+function rangeState({ state, remaining_ms }) {
+  if (state === "given up") return "waits for the dead-letter topic";
+  return remaining_ms > 0 ? `${state}, ${duration(Math.ceil(remaining_ms / 1000))} left` : state;
+}
+
+const rangesPerPartition = 10;
+
+/** The first records of each partition that a share group has begun and not done. */
+function InFlight({ partitions, memberName }) {
+  const known = partitions.filter((p) => p.in_flight);
+  const ranges = known.flatMap((p) => p.in_flight.ranges.slice(0, rangesPerPartition).map((range) => ({ ...range, topic: p.topic, partition: p.partition })));
+  const byKey = sum(known.map((p) => p.in_flight.waiting_for_key));
+  const notListed = sum(known.map((p) => p.in_flight.records)) - byKey - sum(ranges.map((r) => r.last - r.first + 1));
+  return html`<section class="card in-flight"><h2>In flight</h2>
+    ${ranges.length === 0 ? html`<p class="quiet">No member has a record.</p>` : html`<div class="scrolls"><table>
+      <thead><tr><th scope="col">Records</th><th scope="col" class="number">Deliveries</th><th scope="col">State</th><th scope="col" class="extra">Member</th></tr></thead>
+      <tbody>${ranges.map((r) => html`<tr key=${`${r.topic}:${r.partition}:${r.first}`}>
+        <th scope="row"><a href=${toRecord(r.topic, r.partition, r.first)}>${r.topic}-${r.partition}@${r.first}${r.last > r.first && `..${r.last}`}</a></th>
+        <td class="number">${r.deliveries}</td><td class=${r.state === "given up" ? "warning" : ""}>${rangeState(r)}</td><td class="cut extra">${memberName(r.member)}</td></tr>`)}</tbody></table></div>`}
+    ${notListed > 0 && html`<p class="quiet">And ${count(notListed)} more.</p>`}
+    ${byKey > 0 && html`<p class="quiet">Waiting for an earlier record with the same key: ${count(byKey)}</p>`}</section>`;
+}
+
+function Rebalances({ rebalances, isKnown }) {
+  return html`<section class="card"><h2>Rebalances of the last ten minutes</h2>
+    ${rebalances.length ? html`<ul>${rebalances.map((r) => html`<li>${time(r.time)}: ${r.client && html`<b>${r.client}</b> at ${r.host} `}${causes[r.cause]}${r.times > 1 && `, ${r.times} times since ${time(r.since)}`}</li>`)}</ul>`
+      : html`<p class="quiet">${isKnown ? "None." : "Looking …"}</p>`}</section>`;
+}
+
+/** In a share group, the members work on each partition together. */
+function Positions({ partitions, isShared, memberName }) {
+  return html`<div class="wide"><table>
+    <thead><tr><th scope="col">Topic</th><th scope="col" class="number">Partition</th><th scope="col" class="number extra">${isShared ? "First not done" : "Committed"}</th><th scope="col" class="number extra">End</th>
+      <th scope="col" class="number">${isShared ? "Not done yet" : "Not read yet"}</th><th scope="col" class="number">Behind</th><th scope="col" class="number extra">Deleted in</th>
+      ${isShared ? html`<th scope="col" class="number extra">In flight</th>` : html`<th scope="col" class="extra">Read by</th>`}</tr></thead>
+    <tbody>${partitions.map((p) => html`<tr key=${`${p.topic}:${p.partition}`}><th scope="row"><a href=${to("topics", p.topic)}>${p.topic}</a></th><td class="number">${p.partition}</td>
+      <td class="number extra">${p.committed == null ? "–" : count(p.committed)}</td><td class="number extra">${count(p.end)}</td><td class="number">${p.lag == null ? "–" : count(p.lag)}</td>
+      <td class="number">${duration(p.lag_seconds)}</td><td class="number extra ${p.seconds_to_loss < 3600 ? "critical" : ""}">${duration(p.seconds_to_loss)}</td>
+      ${isShared ? html`<td class="number extra">${p.in_flight ? count(p.in_flight.records) : "–"}</td>` : html`<td class="cut extra">${memberName(p.member)}</td>`}</tr>`)}</tbody></table></div>`;
+}
+
+export function Group({ name, tab = "partitions" }) {
+  const path = `groups/${encodeURIComponent(name)}`;
+  const { data, error, refresh } = useLive(path, 3000);
+  const settings = useLive(`${path}/settings`, 10_000);
   const doctor = useLive("doctor", 60_000);
   const [isMoving, setMoving] = useState(false);
   const head = html`<p><a href=${to("groups")}>Groups</a></p>`;
   if (!data) return html`${head}<h1>${name}</h1><${Waiting} error=${error} />`;
-  const lag = data.partitions.reduce((sum, p) => sum + (p.lag ?? 0), 0);
   const behind = Math.max(0, ...data.partitions.map((p) => p.lag_seconds ?? 0));
   const losses = data.partitions.map((p) => p.seconds_to_loss).filter((s) => s != null);
-  const rebalances = merged(doctor.data?.rebalances[name] ?? []);
   const findings = doctor.data?.findings.filter((f) => f.group === name) ?? [];
-  const members = new Map(data.members.map((m) => [m.member, m]));
-  const isShared = data.type === "share"; // its members work on each partition together
-  const owner = (p) => (isShared ? "every member" : p.member ? `${members.get(p.member)?.client ?? p.member} at ${members.get(p.member)?.host ?? "?"}` : "–");
+  const members = new Map(data.members.map((m) => [m.member, `${m.client} at ${m.host}`]));
+  const memberName = (id) => members.get(id) ?? id ?? "–";
+  const isShared = data.type === "share";
+  const letters = isShared && settings.data?.["errors.deadletterqueue.topic.name"]?.value;
+  const change = async (setting, value) => {
+    await ask(path, { method: "PATCH", body: { settings: { [setting]: value } } });
+    settings.refresh();
+  };
   return html`${head}<div class="bar"><h1>${name}</h1><span class="rest" /><button onClick=${() => setMoving(true)} disabled=${data.members.length > 0}>Move offsets</button></div>
     <${Trouble} error=${error} />
     ${data.members.length > 0 && html`<p class="quiet">Offsets can be moved while the group has no members.</p>`}
     <dl class="figures">
       <${Figure} name="State" value=${state(data.state)} /><${Figure} name="Members" value=${data.members.length} />
-      <${Figure} name=${isShared ? "Not done yet" : "Not read yet"} value=${brief(lag)} /><${Figure} name="Behind" value=${duration(behind)} />
+      <${Figure} name=${isShared ? "Not done yet" : "Not read yet"} value=${brief(sum(data.partitions.map((p) => p.lag ?? 0)))} /><${Figure} name="Behind" value=${duration(behind)} />
       ${losses.length > 0 && html`<${Figure} name="Until unread records are deleted" value=${duration(Math.min(...losses))} />`}
     </dl>
+    ${letters && html`<p>Records that the group gives up go to <a href=${to("topics", letters, "dead-letters")}>${letters}</a>.</p>`}
     ${findings.length > 0 && html`<section class="card"><${Findings} findings=${findings} isOpen /></section>`}
-    <div class="wide"><table>
-      <thead><tr><th scope="col">Topic</th><th scope="col" class="number">Partition</th><th scope="col" class="number extra">${isShared ? "First not done" : "Committed"}</th><th scope="col" class="number extra">End</th>
-        <th scope="col" class="number">${isShared ? "Not done yet" : "Not read yet"}</th><th scope="col" class="number">Behind</th><th scope="col" class="number extra">Deleted in</th><th scope="col" class="extra">Read by</th></tr></thead>
-      <tbody>${data.partitions.map((p) => html`<tr key=${`${p.topic}:${p.partition}`}><th scope="row"><a href=${to("topics", p.topic)}>${p.topic}</a></th><td class="number">${p.partition}</td>
-        <td class="number extra">${p.committed == null ? "–" : count(p.committed)}</td><td class="number extra">${count(p.end)}</td><td class="number">${p.lag == null ? "–" : count(p.lag)}</td>
-        <td class="number">${duration(p.lag_seconds)}</td><td class="number extra ${p.seconds_to_loss < 3600 ? "critical" : ""}">${duration(p.seconds_to_loss)}</td><td class="cut extra">${owner(p)}</td></tr>`)}</tbody></table></div>
-    ${!isShared && html`<section class="card"><h2>Rebalances of the last ten minutes</h2>
-      ${rebalances.length ? html`<ul>${rebalances.map((r) => html`<li>${time(r.time)}: ${r.client && html`<b>${r.client}</b> at ${r.host} `}${causes[r.cause]}${r.times > 1 && `, ${r.times} times since ${time(r.since)}`}</li>`)}</ul>`
-        : html`<p class="quiet">${doctor.data ? "None." : "Looking …"}</p>`}</section>`}
+    <${Tabs} label="Parts of the group" path=${["groups", name]} tabs=${{ partitions: "Partitions", settings: "Settings" }} current=${tab} />
+    ${tab === "partitions" && html`<${Positions} partitions=${data.partitions} isShared=${isShared} memberName=${memberName} />
+      ${isShared ? html`<${InFlight} partitions=${data.partitions} memberName=${memberName} />`
+        : html`<${Rebalances} rebalances=${merged(doctor.data?.rebalances[name] ?? [])} isKnown=${!!doctor.data} />`}`}
+    ${tab === "settings" && (settings.data ? html`<${Settings} settings=${settings.data} own="group" onChange=${change} />` : html`<${Waiting} error=${settings.error} />`)}
     <${Command} text=${`moldau group describe ${name}`} />
     ${isMoving && html`<${Move} group=${name} onClose=${() => (setMoving(false), refresh())} />`}`;
 }

@@ -6,6 +6,7 @@ import { session } from "./api.js";
 
 export const html = htm.bind(h);
 export const to = (...parts) => `#/${parts.map(encodeURIComponent).join("/")}`;
+export const toRecord = (topic, partition, offset) => `${to("topics", topic, "records")}?from=offset&at=${offset}&partitions=${partition}`;
 
 /** What a view shows until it has data, and what went wrong since. */
 export function Trouble({ error }) {
@@ -16,6 +17,11 @@ export const Waiting = ({ error }) => (error ? html`<${Trouble} error=${error} /
 
 export function Figure({ name, value, children }) {
   return html`<div class="figure"><dt>${name}</dt><dd>${value}${children}</dd></div>`;
+}
+
+/** Links to the parts of the view at `path`; `tabs` has their names by id. */
+export function Tabs({ label, path, tabs, current }) {
+  return html`<nav class="tabs" aria-label=${label}>${Object.entries(tabs).map(([id, text]) => html`<a href=${to(...path, id)} aria-current=${id === current ? "page" : null}>${text}</a>`)}</nav>`;
 }
 
 /** A line of past values. */

@@ -1,13 +1,14 @@
 import { useState } from "./vendor/hooks.js";
 import { ask, useLive } from "./api.js";
 import { Readers } from "./groups.js";
-import { Dialog, Field, Figure, Settings, Spread, Trouble, Waiting, html, to } from "./parts.js";
+import { DeadLetters, takesLetters } from "./letters.js";
+import { Dialog, Field, Figure, Settings, Spread, Tabs, Trouble, Waiting, html, to } from "./parts.js";
 import { note, rateOf, ratesOf } from "./rates.js";
 import { Records } from "./records.js";
 import { recordsIn, spreadOf, total } from "./topics.js";
 import { brief, bytes, count, measured } from "./words.js";
 
-const tabs = { records: "Records", partitions: "Partitions", groups: "Groups", settings: "Settings" };
+const commonTabs = { records: "Records", partitions: "Partitions", groups: "Groups", settings: "Settings" };
 
 function Partitions({ topic }) {
   const rates = ratesOf(topic.topic);
@@ -45,13 +46,15 @@ function Write({ topic, onClose }) {
   <//>`;
 }
 
-export function Topic({ name, tab = "records", query }) {
+export function Topic({ name, tab: chosen, query }) {
   const path = `topics/${encodeURIComponent(name)}`;
   const { data, at, error, refresh } = useLive(path, 2000);
   const [dialog, setDialog] = useState();
   const isGone = error?.status === 404;
   if (!data || isGone) return html`<p><a href=${to("topics")}>Topics</a></p><h1>${name}</h1><${Waiting} error=${error} />`;
   note([data], at);
+  const tabs = takesLetters(data) ? { "dead-letters": "Dead letters", ...commonTabs } : commonTabs;
+  const tab = chosen ?? Object.keys(tabs)[0];
   const close = () => setDialog();
   const change = async (setting, value) => {
     await ask(path, { method: "PATCH", body: { settings: { [setting]: value } } });
@@ -73,7 +76,8 @@ export function Topic({ name, tab = "records", query }) {
       <${Figure} name="Size" value=${bytes(total(data.partitions.map((p) => p.size_bytes)))} />
       <${Figure} name="Spread over partitions"><${Spread} ...${spreadOf(data)} /><//>
     </dl>
-    <nav class="tabs" aria-label="Parts of the topic">${Object.entries(tabs).map(([id, text]) => html`<a href=${to("topics", name, id)} aria-current=${id === tab ? "page" : null}>${text}</a>`)}</nav>
+    <${Tabs} label="Parts of the topic" path=${["topics", name]} tabs=${tabs} current=${tab} />
+    ${tab === "dead-letters" && html`<${DeadLetters} topic=${name} />`}
     ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} query=${query} />`}
     ${tab === "partitions" && html`<${Partitions} topic=${data} />`}
     ${tab === "groups" && html`<${Readers} topic=${name} />`}

@@ -34,21 +34,6 @@ std::string value_text(const DeadLetter& letter) {
   return letter.record.value->size() > shown_value_bytes ? text + "…" : text;
 }
 
-boost::json::object letter_json(const DeadLetter& letter) {
-  boost::json::object json{
-      {"partition", letter.topic.partition},
-      {"offset", letter.offset},
-      {"timestamp", letter.timestamp_ms},
-      {"group", letter.group},
-      {"reason", letter.reason},
-      {"deliveries", letter.deliveries},
-      {"source",
-       {{"topic", letter.source.topic}, {"partition", letter.source.partition}, {"offset", letter.source_offset}}}};
-  if (letter.record.key) json["key"] = printable(as_text(*letter.record.key));
-  if (letter.record.value) json["value"] = printable(as_text(*letter.record.value));
-  return json;
-}
-
 task<ExitCode> list(const Context& context, const ListOptions& options, client::Cluster& cluster) {
   DeadLetterReader reader(cluster, options.topic);
   if (const auto begun = co_await reader.begin(options.all); !begun) co_return fail_with(context, begun.error());

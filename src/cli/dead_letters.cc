@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/readable.h"
+#include "client/configs.h"
 #include "client/groups.h"
 
 namespace moldau::cli {
@@ -43,8 +45,11 @@ task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read() {
       const int64_t end = ends_[one.partition];
       for (const client::FetchedRecord& record : one.records) {
         if (record.offset >= end) break;
-        MOLDAU_CO_TRY(auto letter, client::read_dead_letter(one.partition, record));
-        letters.push_back(std::move(letter));
+        auto letter = client::read_dead_letter(one.partition, record);
+        if (letter)
+          letters.push_back(*std::move(letter));
+        else if (!co_await may_skip_strays())
+          co_return fail(std::move(letter).error());
       }
       if (one.error && !client::is_worth_retrying(*one.error)) co_return fail(*one.error);
       positions_[one.partition] = std::min(one.next_offset, end);
@@ -52,6 +57,38 @@ task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read() {
     }
   }
   co_return letters;
+}
+
+int64_t DeadLetterReader::unread() const {
+  int64_t count = 0;
+  for (const auto& [partition, offset] : positions_) count += std::max<int64_t>(ends_.at(partition) - offset, 0);
+  return count;
+}
+
+// Anybody may write to a topic of dead letters, and a stray record must not hold up the letters behind it. In any other
+// topic, such a record shows that the user has named the wrong one.
+task<bool> DeadLetterReader::may_skip_strays() {
+  if (!takes_dead_letters_) {
+    const std::string name(client::takes_dead_letters_config);
+    auto configs = co_await client::configs_of_topics(cluster_, {topic_}, {name});
+    takes_dead_letters_ = configs && (*configs)[topic_][name].value == "true";
+  }
+  co_return takes_dead_letters_;
+}
+
+boost::json::object letter_json(const DeadLetter& letter) {
+  boost::json::object json{
+      {"partition", letter.topic.partition},
+      {"offset", letter.offset},
+      {"timestamp", letter.timestamp_ms},
+      {"group", letter.group},
+      {"reason", letter.reason},
+      {"deliveries", letter.deliveries},
+      {"source",
+       {{"topic", letter.source.topic}, {"partition", letter.source.partition}, {"offset", letter.source_offset}}}};
+  if (letter.record.key) json["key"] = printable(as_text(*letter.record.key));
+  if (letter.record.value) json["value"] = printable(as_text(*letter.record.value));
+  return json;
 }
 
 }  // namespace moldau::cli

@@ -1,6 +1,7 @@
 // The dead letters of a topic.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <map>
 #include <string>
 #include <vector>
@@ -21,13 +22,20 @@ class DeadLetterReader {
   client::task<client::client_result<std::vector<client::DeadLetter>>> read();
   // Where each partition goes on after what read() has returned.
   [[nodiscard]] const std::map<client::TopicPartition, int64_t>& positions() const { return positions_; }
+  // The number of offsets between positions() and the end.
+  [[nodiscard]] int64_t unread() const;
 
  private:
+  client::task<bool> may_skip_strays();
+
   client::Cluster& cluster_;
   std::string topic_;
   client::Fetcher fetcher_;
   std::map<client::TopicPartition, int64_t> positions_;
   std::map<client::TopicPartition, int64_t> ends_;
+  bool takes_dead_letters_ = false;  // the topic's setting, once it has been read
 };
+
+[[nodiscard]] boost::json::object letter_json(const client::DeadLetter& letter);
 
 }  // namespace moldau::cli

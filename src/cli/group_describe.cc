@@ -1,9 +1,11 @@
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "cli/commands.h"
 #include "cli/group_output.h"
 #include "cli/session.h"
+#include "cli/settings.h"
 
 namespace moldau::cli {
 
@@ -21,12 +23,16 @@ task<ExitCode> describe(const Context& context, const std::vector<std::string>& 
     }
     const auto lags = co_await group_lag(cluster, *group);
     if (!lags) co_return fail_with(context, lags.error());
+    // The caller may lack the right to see them, and brokers before Kafka 4.0 have none.
+    const auto settings = co_await client::configs_of_group(cluster, name);
     if (context.is_json) {
-      print_json(group_json(*group, *lags));
+      boost::json::object json = group_json(*group, *lags);
+      json["settings"] = settings ? boost::json::value(settings_json(std::views::values(*settings))) : nullptr;
+      print_json(json);
       continue;
     }
     if (!std::exchange(is_first, false)) print("\n");
-    print(group_text(*group, *lags));
+    print(group_text(*group, *lags, settings.value_or(client::ConfigEntries())));
   }
   co_return exit_code;
 }
@@ -35,7 +41,7 @@ task<ExitCode> describe(const Context& context, const std::vector<std::string>& 
 
 void add_group_describe(Command group, Context& context) {
   auto names = std::make_shared<std::vector<std::string>>();
-  Command command = group.add_command("describe", "Show members, committed offsets, and lag in records and time");
+  Command command = group.add_command("describe", "Show members, settings, offsets, lag and records in flight");
   command.add_option("name", *names, "Groups to describe").required();
   command.runs([names, &context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return describe(context, *names, cluster); });

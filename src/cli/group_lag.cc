@@ -4,7 +4,6 @@
 #include <map>
 
 #include "client/fetcher.h"
-#include "client/share_groups.h"
 
 namespace moldau::cli {
 
@@ -44,6 +43,15 @@ task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionL
   co_return client_result<>{};
 }
 
+task<void> find_in_flight(client::Cluster& cluster, std::string group_id, std::vector<PartitionLag>& lags) {
+  std::vector<client::TopicPartition> partitions;
+  for (const PartitionLag& lag : lags)
+    if (!lag.error) partitions.push_back(lag.partition);
+  auto found = co_await client::records_in_flight(cluster, std::move(group_id), std::move(partitions));
+  for (PartitionLag& lag : lags)
+    if (const auto one = found.find(lag.partition); one != found.end()) lag.in_flight = std::move(one->second);
+}
+
 }  // namespace
 
 task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluster, client::GroupDescription group) {
@@ -80,6 +88,7 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
     else
       lags[i].end = end.offset;
   }
+  if (is_shared) co_await find_in_flight(cluster, group.id, lags);
   MOLDAU_CO_CHECK(co_await find_ages(cluster, lags));
   co_return lags;
 }

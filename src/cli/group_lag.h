@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/groups.h"
+#include "client/share_groups.h"
 
 namespace moldau::cli {
 
@@ -16,9 +16,10 @@ struct PartitionLag {
   std::optional<int64_t> left;  // only in share groups: number of records that are not done; -1: unknown
   int64_t start = -1;
   int64_t end = -1;
-  int64_t age_ms = -1;           // of the first unread record; -1: unknown; 0: everything is read
-  std::string member_id;         // the member that reads the partition; empty: none
-  std::string target_member_id;  // the member that is to read it; another one while partitions move
+  int64_t age_ms = -1;                        // of the first unread record; -1: unknown; 0: everything is read
+  std::string member_id;                      // the member that reads the partition; empty: none
+  std::string target_member_id;               // the member that is to read it; another one while partitions move
+  std::optional<client::InFlight> in_flight;  // only in share groups, if the leader knows
   std::optional<client::Error> error;
 
   // Number of unread records, in a share group of those that are not done; -1: unknown. Deleted records, before the log

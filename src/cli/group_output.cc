@@ -5,7 +5,9 @@
 
 #include <algorithm>
 #include <boost/json/array.hpp>
+#include <ranges>
 
+#include "cli/settings.h"
 #include "cli/table.h"
 #include "cli/units.h"
 
@@ -15,6 +17,7 @@ namespace {
 
 using client::GroupDescription;
 using client::GroupMember;
+using client::InFlight;
 using enum Table::Align;
 
 boost::json::value known(int64_t number) {
@@ -50,6 +53,26 @@ boost::json::object member_json(const GroupMember& member, const std::string& gr
   return json;
 }
 
+std::string_view state_name(const InFlight::Range& range) {
+  if (range.state == InFlight::Range::State::acquired) return "locked";
+  if (range.state == InFlight::Range::State::archiving) return "given up";
+  return range.remaining_ms > 0 ? "backing off" : "available";
+}
+
+boost::json::object in_flight_json(const InFlight& records) {
+  boost::json::array ranges;
+  for (const InFlight::Range& range : records.ranges) {
+    boost::json::object json{{"first", range.first_offset},
+                             {"last", range.last_offset},
+                             {"state", state_name(range)},
+                             {"deliveries", range.deliveries},
+                             {"remaining_ms", range.remaining_ms}};
+    if (!range.member_id.empty()) json["member"] = range.member_id;
+    ranges.push_back(std::move(json));
+  }
+  return {{"records", records.count}, {"waiting_for_key", records.waiting_for_key}, {"ranges", std::move(ranges)}};
+}
+
 boost::json::object lag_json(const PartitionLag& lag) {
   boost::json::object json{
       {"topic", lag.partition.topic},
@@ -61,6 +84,7 @@ boost::json::object lag_json(const PartitionLag& lag) {
       {"lag_seconds",
        lag.age_ms < 0 ? boost::json::value(nullptr) : boost::json::value(static_cast<double>(lag.age_ms) / 1000)}};
   if (!lag.member_id.empty()) json["member"] = lag.member_id;
+  if (lag.in_flight) json["in_flight"] = in_flight_json(*lag.in_flight);
   if (lag.error) json["error"] = lag.error->message;
   return json;
 }
@@ -94,20 +118,65 @@ std::string summary_text(const GroupDescription& group) {
   return text + "\n";
 }
 
+std::string settings_text(const client::ConfigEntries& settings) {
+  std::string text;
+  for (const auto& [name, entry] : settings)
+    if (entry.source == client::ConfigEntry::Source::group)
+      text += fmt::format("  {:13}{}={}\n", text.empty() ? "settings" : "", name, printable(value_of(entry)));
+  return text;
+}
+
+std::string range_state_text(const InFlight::Range& range) {
+  if (range.state == InFlight::Range::State::archiving) return "waits for the dead-letter topic";
+  if (range.remaining_ms == 0) return std::string(state_name(range));
+  return fmt::format("{}, {} left", state_name(range), duration_text(range.remaining_ms));
+}
+
+// Lists the first records in flight of each partition: these hold up the group's start offset.
+std::string in_flight_text(const std::vector<PartitionLag>& lags) {
+  constexpr size_t ranges_per_partition = 5;
+  Table table({{"IN FLIGHT"}, {"DELIVERIES", right}, {"STATE"}, {"MEMBER"}});
+  int64_t waiting_for_key = 0;
+  int64_t not_listed = 0;
+  for (const PartitionLag& lag : lags) {
+    if (!lag.in_flight) continue;
+    waiting_for_key += lag.in_flight->waiting_for_key;
+    not_listed += lag.in_flight->count - lag.in_flight->waiting_for_key;
+    for (const InFlight::Range& range : lag.in_flight->ranges | std::views::take(ranges_per_partition)) {
+      std::string place = fmt::format("{}-{}@{}", lag.partition.topic, lag.partition.partition, range.first_offset);
+      if (range.last_offset > range.first_offset) place += fmt::format("..{}", range.last_offset);
+      table.add({place, std::to_string(range.deliveries), range_state_text(range), or_dash(range.member_id)});
+      not_listed -= range.last_offset - range.first_offset + 1;
+    }
+  }
+  if (table.is_empty()) return "";
+  std::string text = "\n" + table.to_string();
+  if (not_listed > 0) text += fmt::format("In flight, but not listed: {}\n", count_text(not_listed));
+  if (waiting_for_key > 0)
+    text += fmt::format("Waiting for an earlier record with the same key: {}\n", count_text(waiting_for_key));
+  return text;
+}
+
 // Of a share group, whose members all read all partitions that are assigned to them.
 std::string shared_lags_text(const std::vector<PartitionLag>& lags) {
   if (lags.empty()) return "The group has not read anything yet.\n";
-  Table table(
-      {{"TOPIC"}, {"PARTITION", right}, {"FIRST LEFT", right}, {"END", right}, {"LEFT", right}, {"OLDEST", right}});
+  Table table({{"TOPIC"},
+               {"PARTITION", right},
+               {"FIRST LEFT", right},
+               {"END", right},
+               {"LEFT", right},
+               {"IN FLIGHT", right},
+               {"OLDEST", right}});
   int64_t total = 0;
   for (const PartitionLag& lag : lags) {
     const int64_t left = lag.records();
     total += std::max<int64_t>(0, left);
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
                lag.committed < 0 ? "-" : count_text(lag.committed), lag.end < 0 ? "?" : count_text(lag.end),
-               left < 0 ? "-" : count_text(left), lag.age_ms < 0 ? "-" : duration_text(lag.age_ms)});
+               left < 0 ? "-" : count_text(left), lag.in_flight ? count_text(lag.in_flight->count) : "-",
+               lag.age_ms < 0 ? "-" : duration_text(lag.age_ms)});
   }
-  return table.to_string() + fmt::format("Records that are not done: {}\n", count_text(total));
+  return table.to_string() + fmt::format("Records that are not done: {}\n", count_text(total)) + in_flight_text(lags);
 }
 
 std::string lags_text(const std::vector<PartitionLag>& lags) {
@@ -150,9 +219,10 @@ std::string members_text(const std::vector<GroupMember>& members) {
 
 }  // namespace
 
-std::string group_text(const GroupDescription& group, const std::vector<PartitionLag>& lags) {
-  std::string text =
-      summary_text(group) + "\n" + (group.type == client::share_group_type ? shared_lags_text(lags) : lags_text(lags));
+std::string group_text(const GroupDescription& group, const std::vector<PartitionLag>& lags,
+                       const client::ConfigEntries& settings) {
+  std::string text = summary_text(group) + settings_text(settings) + "\n" +
+                     (group.type == client::share_group_type ? shared_lags_text(lags) : lags_text(lags));
   if (!group.members.empty()) text += "\n" + members_text(group.members);
   return text;
 }

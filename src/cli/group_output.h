@@ -6,10 +6,13 @@
 #include <vector>
 
 #include "cli/group_lag.h"
+#include "client/configs.h"
 
 namespace moldau::cli {
 
-[[nodiscard]] std::string group_text(const client::GroupDescription& group, const std::vector<PartitionLag>& lags);
+// Shows those of `settings` that were set for the group itself.
+[[nodiscard]] std::string group_text(const client::GroupDescription& group, const std::vector<PartitionLag>& lags,
+                                     const client::ConfigEntries& settings = {});
 [[nodiscard]] boost::json::object group_json(const client::GroupDescription& group,
                                              const std::vector<PartitionLag>& lags);
 

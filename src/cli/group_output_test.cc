@@ -87,12 +87,43 @@ TEST(GroupOutput, shows_what_a_share_group_has_not_done) {
   group.members = {{.id = "a", .has_classic_protocol = false}};
   const std::vector<PartitionLag> lags{
       {.partition = {"jobs", 0}, .committed = 1200, .left = 3, .start = 0, .end = 1500, .age_ms = 4000}};
-  EXPECT_THAT(group_text(group, lags), ::testing::HasSubstr("TOPIC  PARTITION  FIRST LEFT    END  LEFT  OLDEST\n"
-                                                            "jobs           0       1,200  1,500     3   4.0 s\n"
-                                                            "Records that are not done: 3\n"));
+  EXPECT_THAT(group_text(group, lags),
+              ::testing::HasSubstr("TOPIC  PARTITION  FIRST LEFT    END  LEFT  IN FLIGHT  OLDEST\n"
+                                   "jobs           0       1,200  1,500     3          -   4.0 s\n"
+                                   "Records that are not done: 3\n"));
   const boost::json::object json = group_json(group, lags);
   EXPECT_EQ(json.at("partitions").at(0).at("lag"), 3);
   EXPECT_EQ(json.at("members").at(0).at("protocol"), "share");
+}
+
+TEST(GroupOutput, lists_the_records_in_flight_and_counts_the_rest) {
+  using enum client::InFlight::Range::State;
+  const client::GroupDescription group{.id = "workers", .state = "Stable", .type = "share"};
+  const client::InFlight records{.count = 50,
+                                 .waiting_for_key = 30,
+                                 .ranges = {{7, 7, archiving, 5, "", 0},
+                                            {8, 8, available, 2, "", 4'000},
+                                            {9, 9, available, 1, "", 0},
+                                            {10, 19, acquired, 1, "a", 27'000}}};
+  const std::vector<PartitionLag> lags{{.partition = {"jobs", 0}, .committed = 7, .left = 60, .in_flight = records}};
+  EXPECT_THAT(group_text(group, lags),
+              ::testing::HasSubstr("IN FLIGHT      DELIVERIES  STATE                            MEMBER\n"
+                                   "jobs-0@7                5  waits for the dead-letter topic  -\n"
+                                   "jobs-0@8                2  backing off, 4.0 s left          -\n"
+                                   "jobs-0@9                1  available                        -\n"
+                                   "jobs-0@10..19           1  locked, 27.0 s left              a\n"
+                                   "In flight, but not listed: 7\n"
+                                   "Waiting for an earlier record with the same key: 30\n"));
+  EXPECT_EQ(group_json(group, lags).at("partitions").at(0).at("in_flight").at("ranges").at(3).at("member"), "a");
+}
+
+TEST(GroupOutput, shows_only_the_settings_of_the_group_itself) {
+  using enum client::ConfigEntry::Source;
+  const client::ConfigEntries settings{{"a", {.name = "a", .value = "1", .source = group}},
+                                       {"b", {.name = "b", .value = "2", .source = fallback}},
+                                       {"c", {.name = "c", .value = "3", .source = group}}};
+  EXPECT_THAT(group_text(moving_group(), lags(), settings),
+              ::testing::HasSubstr("  settings     a=1\n               c=3\n\n"));
 }
 
 }  // namespace

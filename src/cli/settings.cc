@@ -28,6 +28,8 @@ std::string_view source_name(client::ConfigEntry::Source source) {
   switch (source) {
     case Source::topic:
       return "topic";
+    case Source::group:
+      return "group";
     case Source::broker_dynamic:
       return "broker";
     case Source::cluster_dynamic:

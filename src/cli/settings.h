@@ -1,6 +1,8 @@
-// Settings of topics and brokers on the command line: changes that the user asks for, and how settings are shown.
+// Settings of topics, groups and brokers on the command line: changes that the user asks for, and how settings are
+// shown.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,8 +18,18 @@ namespace moldau::cli {
                                                                               const std::vector<std::string>& set,
                                                                               const std::vector<std::string>& unset);
 
-// Who has set the value: "topic", "broker", "cluster", "server.properties" or "default".
+// Who has set the value: "topic", "group", "broker", "cluster", "server.properties" or "default".
 [[nodiscard]] std::string_view source_name(client::ConfigEntry::Source source);
 [[nodiscard]] std::string value_of(const client::ConfigEntry& entry);
+
+// Returns {"retention.ms": {"value": "1000", "source": "topic"}, ...} for a range of client::ConfigEntry.
+template <class Entries>
+[[nodiscard]] boost::json::object settings_json(const Entries& entries) {
+  boost::json::object json;
+  for (const client::ConfigEntry& entry : entries)
+    json[entry.name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
+                                           {"source", source_name(entry.source)}};
+  return json;
+}
 
 }  // namespace moldau::cli

@@ -45,16 +45,11 @@ void show_json(const client::TopicMetadata& topic, const Settings& configs,
                                              {"start_offset", offsets[i].start},
                                              {"end_offset", offsets[i].end}});
   }
-  boost::json::object settings;
-  for (const auto& entry : configs.value_or(std::vector<client::ConfigEntry>())) {
-    settings[entry.name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
-                                               {"source", source_name(entry.source)}};
-  }
   print_json(boost::json::object{{"topic", topic.name},
                                  {"id", topic.id.to_string()},
                                  {"internal", topic.is_internal},
                                  {"partitions", std::move(partitions)},
-                                 {"settings", configs ? boost::json::value(std::move(settings)) : nullptr}});
+                                 {"settings", configs ? boost::json::value(settings_json(*configs)) : nullptr}});
 }
 
 void show(const client::TopicMetadata& topic, const Settings& configs, const std::vector<PartitionOffsets>& offsets,

@@ -114,6 +114,11 @@ task<client_result<std::map<std::string, ConfigEntries>>> configs_of_groups(Clus
   return configs_of(cluster, group_type, std::move(groups), std::move(names), refused);
 }
 
+task<client_result<ConfigEntries>> configs_of_group(Cluster& cluster, std::string group) {
+  MOLDAU_CO_TRY(auto configs, co_await configs_of_groups(cluster, {group}, {}));
+  co_return std::move(configs[group]);
+}
+
 task<client_result<ConfigEntries>> configs_of_broker(Cluster& cluster, std::optional<int32_t> broker_id,
                                                      std::optional<std::vector<std::string>> names) {
   protocol::DescribeConfigsRequest request;

@@ -7,6 +7,8 @@
 
 #include "protocol/messages/alter_share_group_offsets_request.h"
 #include "protocol/messages/alter_share_group_offsets_response.h"
+#include "protocol/messages/describe_producers_request.h"
+#include "protocol/messages/describe_producers_response.h"
 #include "protocol/messages/describe_share_group_offsets_request.h"
 #include "protocol/messages/describe_share_group_offsets_response.h"
 #include "protocol/messages/share_group_describe_request.h"
@@ -77,7 +79,50 @@ ErrorCode error_of_only_group(const Response& response) {
   return response.groups.empty() ? ErrorCode::group_id_not_found : response.groups.front().error_code;
 }
 
+InFlight in_flight_of(const protocol::DescribeProducersResponse::PartitionResponse& partition) {
+  InFlight records{.count = partition.in_flight_count, .waiting_for_key = partition.waiting_for_key_count};
+  for (const auto& range : partition.in_flight_ranges)
+    records.ranges.push_back({.first_offset = range.first_offset,
+                              .last_offset = range.last_offset,
+                              .state = static_cast<InFlight::Range::State>(range.delivery_state),
+                              .deliveries = range.delivery_count,
+                              .member_id = range.member_id,
+                              .remaining_ms = range.remaining_ms});
+  return records;
+}
+
 }  // namespace
+
+task<std::map<TopicPartition, InFlight>> records_in_flight(Cluster& cluster, std::string group_id,
+                                                           std::vector<TopicPartition> partitions) {
+  std::map<std::string, std::vector<int32_t>> by_topic;
+  for (const auto& [topic, index] : partitions) by_topic[topic].push_back(index);
+  std::map<int32_t, protocol::DescribeProducersRequest> by_leader;
+  for (const auto& [name, indexes] : by_topic) {
+    const auto topic = co_await cluster.topic(name, false, false);
+    if (!topic) continue;
+    for (const int32_t index : indexes) {
+      if (index < 0 || std::cmp_greater_equal(index, (*topic)->partitions.size())) continue;
+      const int32_t leader = (*topic)->partitions[static_cast<size_t>(index)].leader_id;
+      if (leader < 0) continue;
+      auto& topics = by_leader[leader].topics;
+      if (topics.empty() || topics.back().name != name) topics.emplace_back().name = name;
+      topics.back().partition_indexes.push_back(index);
+    }
+  }
+  std::map<TopicPartition, InFlight> found;
+  for (auto& [leader, request] : by_leader) {
+    request.share_group_id = group_id;
+    const auto broker = co_await cluster.broker(leader);
+    if (!broker) continue;
+    const auto reply = co_await (*broker)->call<protocol::DescribeProducersResponse>(std::move(request));
+    if (!reply) continue;
+    for (const auto& topic : reply->message.topics)
+      for (const auto& partition : topic.partitions)
+        if (partition.in_flight_count >= 0) found[{topic.name, partition.partition_index}] = in_flight_of(partition);
+  }
+  co_return found;
+}
 
 task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std::string group_id) {
   protocol::ShareGroupDescribeRequest request;

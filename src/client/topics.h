@@ -26,7 +26,8 @@ struct ConfigEntry {
     broker_dynamic = 2,
     cluster_dynamic = 3,
     file = 4,
-    fallback = 5
+    fallback = 5,
+    group = 8
   };
   std::string name;
   std::optional<std::string> value;  // none: sensitive, or no value

@@ -86,6 +86,13 @@ std::shared_ptr<ShareReader> ShareReaders::open(const std::string& group, replic
   return reader;
 }
 
+const share::SharePartition* ShareReaders::records_of(const std::string& group,
+                                                      const replicas::Partition& partition) const {
+  const ByKey& readers = of(runtime::Shard::current());
+  const auto reader = readers.find({partition.topic_id(), partition.index(), group});
+  return reader == readers.end() ? nullptr : reader->second->records();
+}
+
 task<void> ShareReaders::member_arrives(std::string group) {
   co_await here_.on_all([&](Here& here) {
     for (const auto& [key, reader] : here.readers)

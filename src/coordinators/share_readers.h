@@ -13,6 +13,10 @@
 #include "base/metrics.h"
 #include "coordinators/share_coordinators.h"
 
+namespace moldau::share {
+class SharePartition;
+}
+
 namespace moldau::coordinators {
 
 class ShareReader;
@@ -26,6 +30,9 @@ class ShareReaders final : public replicas::Subscriber {
 
   // On the partition's home shard, which this node leads.
   [[nodiscard]] std::shared_ptr<ShareReader> open(const std::string& group, replicas::Partition& partition);
+  // On the partition's home shard. Null unless a reader has loaded the group's state. Valid until the next suspension.
+  [[nodiscard]] const share::SharePartition* records_of(const std::string& group,
+                                                        const replicas::Partition& partition) const;
   // From any shard: somebody begins to read.
   [[nodiscard]] runtime::task<void> member_arrives(std::string group);
   // Ends the locks of a member that leaves.

@@ -8,6 +8,8 @@
 #include "protocol/messages/alter_share_group_offsets_response.h"
 #include "protocol/messages/delete_records_request.h"
 #include "protocol/messages/delete_records_response.h"
+#include "protocol/messages/describe_producers_request.h"
+#include "protocol/messages/describe_producers_response.h"
 #include "protocol/messages/describe_share_group_offsets_request.h"
 #include "protocol/messages/describe_share_group_offsets_response.h"
 #include "protocol/messages/fetch_request.h"
@@ -25,6 +27,7 @@
 #include "protocol/messages/share_group_heartbeat_request.h"
 #include "protocol/messages/share_group_heartbeat_response.h"
 #include "replicas/log_directories_for_test.h"
+#include "security/rule_authorizer_for_test.h"
 
 namespace moldau::coordinators {
 namespace {
@@ -171,6 +174,46 @@ TEST(ShareReaders, give_records_to_members_until_they_are_accepted) {
     EXPECT_EQ(metrics.at(0).samples.at(0).value, 5) << "in flight";
     EXPECT_EQ(metrics.at(1).samples.at(0).value, 7) << "not done";
     EXPECT_EQ(metrics.at(1).samples.at(0).labels.at(0).second, "g");
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+task<DescribeProducersResponse::PartitionResponse> in_flight_of(TestBroker& broker, std::string group) {
+  DescribeProducersRequest request;
+  request.topics.push_back({.name = "t", .partition_indexes = {0}});
+  request.share_group_id = std::move(group);
+  co_return (co_await broker.ask<DescribeProducersResponse>(request)).topics.at(0).partitions.at(0);
+}
+
+TEST(ShareReaders, tell_what_is_in_flight_to_those_who_may_describe_the_group) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker);
+    co_await write(broker, 10);
+    Member member{broker};
+    co_await member.join();
+    (void)co_await member.fetch();
+    EXPECT_EQ(co_await member.acknowledge(0, 1, release), ErrorCode::none);
+    EXPECT_EQ(co_await member.acknowledge(2, 4, accept), ErrorCode::none);
+    co_await runtime::sleep_ms(10'000);
+    const auto described = co_await in_flight_of(broker, "g");
+    EXPECT_EQ(described.in_flight_count, 7);
+    std::vector<std::string> ranges;
+    for (const auto& range : described.in_flight_ranges)
+      ranges.push_back(fmt::format("{}..{} state {}, delivered {}, '{}', {} s", range.first_offset, range.last_offset,
+                                   range.delivery_state, range.delivery_count, range.member_id,
+                                   (range.remaining_ms + 999) / 1000));
+    EXPECT_THAT(ranges, ElementsAre("0..1 state 0, delivered 1, '', 0 s", "5..9 state 1, delivered 1, 'm', 20 s"));
+    EXPECT_EQ((co_await in_flight_of(broker, "other")).in_flight_count, -1);
+    for (auto& shard : broker.broker().shards) {
+      auto authorizer = std::make_unique<security::RuleAuthorizer>();
+      authorizer->allow(security::Operation::read, security::ResourceType::topic, "t");
+      shard->authorizer = std::move(authorizer);
+    }
+    const auto denied = co_await in_flight_of(broker, "g");
+    EXPECT_EQ(denied.error_code, ErrorCode::none);
+    EXPECT_EQ(denied.in_flight_count, -1);
+    EXPECT_THAT(denied.in_flight_ranges, IsEmpty());
   };
   server::with_broker(story, 2, few_partitions);
 }

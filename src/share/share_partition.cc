@@ -505,6 +505,19 @@ bool SharePartition::is_at_rest() const {
          std::ranges::none_of(runs_, [](const auto& entry) { return entry.second.state == RecordState::acquired; });
 }
 
+std::vector<InFlightRange> SharePartition::in_flight_ranges(size_t most) const {
+  std::vector<InFlightRange> ranges;
+  for (const auto& [first, run] : runs_) {
+    if (ranges.size() == most) break;
+    if (is_final(run.write == 0 ? run.state : run.next)) continue;
+    const bool is_locked = run.state == RecordState::acquired;
+    ranges.push_back({{first, run.last, run.state, run.deliveries},
+                      is_locked ? run.holder->member : "",
+                      run.state == RecordState::archiving ? 0 : run.locked_until_ms});
+  }
+  return ranges;
+}
+
 std::vector<StateBatch> SharePartition::runs() const {
   std::vector<StateBatch> all;
   for (const auto& [first, run] : runs_) all.push_back({first, run.last, run.state, run.deliveries});

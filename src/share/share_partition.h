@@ -79,6 +79,12 @@ struct Wish {
   bool is_strict = false;    // never more than `max_records`; else whole record batches (share.acquire.mode)
 };
 
+// Records that are not done, all in the same state.
+struct InFlightRange : StateBatch {
+  std::string member;    // holds the lock; empty unless the records are acquired
+  int64_t until_ms = 0;  // the end of the lock or of the back-off; 0: neither
+};
+
 // `types` has one value for the whole range, or one for each record.
 struct Acknowledgement {
   int64_t first_offset = 0;
@@ -150,6 +156,10 @@ class SharePartition {
   [[nodiscard]] int64_t end_offset() const { return end_; }
   // Records that are locked, waiting for another delivery, or on their way to the dead-letter topic.
   [[nodiscard]] int64_t in_flight() const { return held() + keys_.waiting(); }
+  // Those of in_flight() that wait until earlier records with their key are done.
+  [[nodiscard]] int64_t waiting_for_key() const { return keys_.waiting(); }
+  // The others, in ascending order; at most `most` ranges.
+  [[nodiscard]] std::vector<InFlightRange> in_flight_ranges(size_t most) const;
   // Whether everything is stored and no record is locked, so that the state can be loaded again without loss.
   [[nodiscard]] bool is_at_rest() const;
   // The state of each run, for tests and tools.

@@ -1,5 +1,5 @@
 // DescribeProducers (KIP-664): who writes to a partition with a producer id, and which transactions are open in it. To
-// `moldau doctor`, it also names notable writers.
+// the `moldau` command, it also names notable writers, and the records that a share group has in flight.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
@@ -7,6 +7,7 @@
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
 #include "protocol/topic_name.h"
+#include "share/share_partition.h"
 
 namespace moldau::broker {
 
@@ -24,7 +25,21 @@ static void refuse(PartitionAnswer& answer, ErrorCode error) {
   answer.error_message = std::string(protocol::error_message(error));
 }
 
-static task<void> describe(Partition& partition, PartitionAnswer& answer) {
+static void describe_in_flight(const share::SharePartition& records, PartitionAnswer& answer) {
+  constexpr size_t most_ranges = 100;
+  const int64_t now_ms = runtime::Shard::current().now_us() / 1000;
+  answer.in_flight_count = records.in_flight();
+  answer.waiting_for_key_count = records.waiting_for_key();
+  for (share::InFlightRange& range : records.in_flight_ranges(most_ranges))
+    answer.in_flight_ranges.push_back({.first_offset = range.first_offset,
+                                       .last_offset = range.last_offset,
+                                       .delivery_state = static_cast<int8_t>(range.state),
+                                       .delivery_count = range.delivery_count,
+                                       .member_id = std::move(range.member),
+                                       .remaining_ms = std::max<int64_t>(range.until_ms - now_ms, 0)});
+}
+
+static void describe(Partition& partition, PartitionAnswer& answer) {
   for (const storage::ActiveProducer& producer : partition.log().active_producers()) {
     auto& entry = answer.active_producers.emplace_back();
     entry.producer_id = producer.producer_id.value();
@@ -34,7 +49,6 @@ static task<void> describe(Partition& partition, PartitionAnswer& answer) {
     entry.coordinator_epoch = producer.coordinator_epoch;
     entry.current_txn_start_offset = producer.transaction_start_offset.value();
   }
-  co_return;
 }
 
 task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::describe_producers> gate) {
@@ -42,6 +56,15 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   const metadata::MetadataImagePtr image = context.image();
   DescribeProducersResponse response;
   response.topics.resize(request.topics.size());
+  const std::string& group = request.share_group_id;
+  const bool describes_group = !group.empty() && gate.may<Operation::describe, security::ResourceType::group>(group);
+  const auto describe_all = [&](Partition& partition, PartitionAnswer& answer) {
+    describe(partition, answer);
+    if (describes_group)
+      if (const auto* records = context.broker.share_readers.records_of(group, partition))
+        describe_in_flight(*records, answer);
+    return runtime::ready();
+  };
   std::vector<PartitionCall> calls;
   for (size_t i = 0; i < request.topics.size(); ++i) {
     response.topics[i].name = request.topics[i].name;
@@ -62,10 +85,11 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
         refuse(answer, ErrorCode::unknown_topic_or_partition);
         continue;
       }
-      calls.push_back({.access = topic->access,
-                       .key = {topic->topic->id, index},
-                       .answer = [&answer](Partition& partition) { return describe(partition, answer); },
-                       .refuse = [&answer](ErrorCode error) { refuse(answer, error); }});
+      calls.push_back(
+          {.access = topic->access,
+           .key = {topic->topic->id, index},
+           .answer = [&describe_all, &answer](Partition& partition) { return describe_all(partition, answer); },
+           .refuse = [&answer](ErrorCode error) { refuse(answer, error); }});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -24,9 +24,13 @@ const Route routes[] = {
     {"DELETE", {"topics", "*"}, delete_topic},
     {"GET", {"topics", "*", "records"}, read_records},
     {"POST", {"topics", "*", "records"}, write_record},
+    {"GET", {"topics", "*", "dead-letters"}, list_dead_letters},
+    {"POST", {"topics", "*", "dead-letters"}, send_back_dead_letters},
     {"GET", {"groups"}, list_groups},
     {"GET", {"groups", "*"}, show_group},
     {"POST", {"groups", "*"}, move_group},
+    {"GET", {"groups", "*", "settings"}, show_group_settings},
+    {"PATCH", {"groups", "*"}, change_group},
     {"DELETE", {"groups", "*"}, delete_group},
 };
 

@@ -1,4 +1,5 @@
 #include <boost/json/array.hpp>
+#include <ranges>
 
 #include "cli/console/handlers.h"
 #include "cli/doctor_report.h"
@@ -89,11 +90,8 @@ task<Reply> show_broker_settings(client::Cluster& cluster, const Question& quest
   if (std::from_chars(text.data(), text.data() + text.size(), id).ec != std::errc())
     co_return fail(invalid_question("a broker's id is a number"));
   MOLDAU_CO_TRY(const auto entries, co_await client::configs_of_broker(cluster, id, std::nullopt));
-  boost::json::object settings;
-  for (const auto& [name, entry] : entries)
-    settings[name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
-                                         {"source", source_name(entry.source)}};
-  co_return boost::json::value(boost::json::object{{"broker", id}, {"settings", std::move(settings)}});
+  co_return boost::json::value(
+      boost::json::object{{"broker", id}, {"settings", settings_json(std::views::values(entries))}});
 }
 
 task<Reply> examine(client::Cluster& cluster, const Question&) {

@@ -1,11 +1,13 @@
 #include <boost/json/array.hpp>
 #include <map>
+#include <ranges>
 #include <set>
 
 #include "cli/console/handlers.h"
 #include "cli/group_lag.h"
 #include "cli/group_output.h"
 #include "cli/seek_plan.h"
+#include "cli/settings.h"
 #include "client/configs.h"
 #include "client/nodes.h"
 
@@ -124,6 +126,17 @@ task<Reply> move_group(client::Cluster& cluster, const Question& question) {
   if (!is_dry_run) MOLDAU_CO_CHECK(co_await seek_group(cluster, group, moves));
   co_return boost::json::value(
       boost::json::object{{"group", group}, {"dry_run", is_dry_run}, {"offsets", moves_json(moves)}});
+}
+
+task<Reply> show_group_settings(client::Cluster& cluster, const Question& question) {
+  MOLDAU_CO_TRY(const auto settings, co_await client::configs_of_group(cluster, question.path[1]));
+  co_return boost::json::value(settings_json(std::views::values(settings)));
+}
+
+task<Reply> change_group(client::Cluster& cluster, const Question& question) {
+  MOLDAU_CO_TRY(auto changes, changes_in(question));
+  MOLDAU_CO_CHECK(co_await client::alter_group_configs(cluster, question.path[1], std::move(changes)));
+  co_return boost::json::value(boost::json::object{{"group", question.path[1]}});
 }
 
 task<Reply> delete_group(client::Cluster& cluster, const Question& question) {

@@ -22,9 +22,14 @@ namespace moldau::cli::console {
 [[nodiscard]] task<Reply> read_records(client::Cluster& cluster, const Question& question);
 [[nodiscard]] task<Reply> write_record(client::Cluster& cluster, const Question& question);
 
+[[nodiscard]] task<Reply> list_dead_letters(client::Cluster& cluster, const Question& question);
+[[nodiscard]] task<Reply> send_back_dead_letters(client::Cluster& cluster, const Question& question);
+
 [[nodiscard]] task<Reply> list_groups(client::Cluster& cluster, const Question& question);
 [[nodiscard]] task<Reply> show_group(client::Cluster& cluster, const Question& question);
 [[nodiscard]] task<Reply> move_group(client::Cluster& cluster, const Question& question);
+[[nodiscard]] task<Reply> show_group_settings(client::Cluster& cluster, const Question& question);
+[[nodiscard]] task<Reply> change_group(client::Cluster& cluster, const Question& question);
 [[nodiscard]] task<Reply> delete_group(client::Cluster& cluster, const Question& question);
 
 }  // namespace moldau::cli::console

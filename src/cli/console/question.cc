@@ -1,5 +1,7 @@
 #include "cli/console/question.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -73,6 +75,20 @@ std::optional<std::string> Question::text(std::string_view name) const {
 
 client::Error invalid_question(std::string message) {
   return {.kind = client::Error::Kind::invalid, .message = std::move(message)};
+}
+
+client_result<std::vector<client::ConfigChange>> changes_in(const Question& question) {
+  std::vector<client::ConfigChange> changes;
+  const auto* settings = question.body.if_contains("settings");
+  if (settings == nullptr) return changes;
+  if (!settings->is_object()) return fail(invalid_question("settings is not an object"));
+  for (const auto& [name, value] : settings->get_object()) {
+    if (!value.is_string() && !value.is_null())
+      return fail(invalid_question(fmt::format("the value of {} is not a text", std::string_view(name))));
+    changes.push_back({.name = std::string(name),
+                       .value = value.is_null() ? std::nullopt : std::optional(std::string(value.get_string()))});
+  }
+  return changes;
 }
 
 boost::json::value known(int64_t number) {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cluster.h"
+#include "client/topics.h"
 
 namespace moldau::cli::console {
 
@@ -37,6 +37,9 @@ using Reply = client_result<boost::json::value>;
 [[nodiscard]] std::optional<Question> read_question(std::string_view method, std::string_view target);
 
 [[nodiscard]] client::Error invalid_question(std::string message);
+
+// Reads the body's "settings": {"retention.ms": "1000"}; null goes back to the default.
+[[nodiscard]] client_result<std::vector<client::ConfigChange>> changes_in(const Question& question);
 
 // Null for numbers below zero, which stand for what is unknown.
 [[nodiscard]] boost::json::value known(int64_t number);

@@ -85,21 +85,6 @@ boost::json::object topic_json(const TopicMetadata& topic, const Sizes& sizes) {
           {"partitions", std::move(partitions)}};
 }
 
-// {"retention.ms": "1000"}; null goes back to the default.
-client_result<std::vector<client::ConfigChange>> changes_in(const Question& question) {
-  std::vector<client::ConfigChange> changes;
-  const auto* settings = question.body.if_contains("settings");
-  if (settings == nullptr) return changes;
-  if (!settings->is_object()) return fail(invalid_question("settings is not an object"));
-  for (const auto& [name, value] : settings->get_object()) {
-    if (!value.is_string() && !value.is_null())
-      return fail(invalid_question(fmt::format("the value of {} is not a text", std::string_view(name))));
-    changes.push_back({.name = std::string(name),
-                       .value = value.is_null() ? std::nullopt : std::optional(std::string(value.get_string()))});
-  }
-  return changes;
-}
-
 int64_t whole_number(const Question& question, std::string_view name, int64_t otherwise) {
   const auto* found = question.body.if_contains(name);
   return found != nullptr && found->is_int64() ? found->get_int64() : otherwise;
@@ -133,11 +118,7 @@ task<Reply> show_topic(client::Cluster& cluster, const Question& question) {
     json["settings"] = nullptr;
     co_return boost::json::value(std::move(json));
   }
-  boost::json::object settings;
-  for (const client::ConfigEntry& entry : *configs)
-    settings[entry.name] = boost::json::object{{"value", entry.value ? boost::json::value(*entry.value) : nullptr},
-                                               {"source", source_name(entry.source)}};
-  json["settings"] = std::move(settings);
+  json["settings"] = settings_json(*configs);
   co_return boost::json::value(std::move(json));
 }
 

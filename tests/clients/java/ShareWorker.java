@@ -11,8 +11,8 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
  * A member of a share group. The first word of each value says what it does with the record: `accept`, `reject`,
- * `release` (always), `retry` (release once, then accept), `crash` (the first member that gets it dies). Prints each
- * delivery as `NUMBER VALUE`, and ends after `idle_ms` without any.
+ * `release` (always), `retry` (release once, then accept), `hold` (works on it until it is killed), `crash` (the first member
+ * that gets it dies). Prints each delivery as `NUMBER VALUE`, and ends after `idle_ms` without any.
  */
 public final class ShareWorker {
     public static void main(String[] args) throws Exception {
@@ -36,6 +36,7 @@ public final class ShareWorker {
                         case "reject" -> consumer.acknowledge(record, AcknowledgeType.REJECT);
                         case "release" -> consumer.acknowledge(record, AcknowledgeType.RELEASE);
                         case "retry" -> consumer.acknowledge(record, delivery == 1 ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT);
+                        case "hold" -> Thread.sleep(Long.MAX_VALUE);
                         default -> {
                             if (delivery == 1) {
                                 System.out.flush();

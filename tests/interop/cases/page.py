@@ -1,28 +1,10 @@
 """The console: its API does what the page shows, as a client of its own node."""
-import json
 import time
-import urllib.error
 import urllib.parse
-import urllib.request
 
 from harness.clients import Record
+from harness.console import ask, ok
 from harness.runner import case, check, equal
-
-
-def ask(world, path, method="GET", body=None, headers=None):
-    """Returns the status and the answer."""
-    request = urllib.request.Request(f"http://127.0.0.1:{world.node.port + 2}/api/{path}", method=method, data=body and json.dumps(body).encode(),
-                                     headers={"X-Moldau": "1"} if headers is None else headers)
-    try:
-        with urllib.request.urlopen(request, timeout=15) as answer:
-            return answer.status, json.load(answer)
-    except urllib.error.HTTPError as error:
-        return error.code, json.load(error)
-
-
-def ok(answer):
-    equal(answer[0], 200, f"the status of {answer[1]}")
-    return answer[1]
 
 
 @case("page: records are written, found by key, value and header, and followed")

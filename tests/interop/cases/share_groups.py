@@ -6,31 +6,11 @@ import subprocess
 import threading
 import time
 
-from harness import apache_kafka
-from harness.clients import BUILT, Record
+from harness.clients import Record
+from harness.console import ask, ok
 from harness.node import moldau_binary
 from harness.runner import Skipped, case, check, equal, eventually
-
-
-def worker(world, topic, group, idle_ms=1500, output=subprocess.PIPE):
-    """Starts a member; its lines are `DELIVERY VALUE`."""
-    options = json.dumps({"bootstrap": world.bootstrap, "topic": topic, "group": group, "idle_ms": idle_ms})
-    command = apache_kafka.java("ShareWorker", options, jvm=apache_kafka.SMALL_JVM, level="ERROR", classpath=[BUILT / "java"])
-    process = subprocess.Popen(command, stdout=output, stderr=subprocess.DEVNULL, text=True)
-    if output == subprocess.PIPE:
-        equal(process.stdout.readline(), "subscribed\n", "the member's first line")
-    return process
-
-
-def begin_at_first(world, group, *more):
-    settings = [word for setting in ["share.auto.offset.reset=earliest", *more] for word in ("--set", setting)]
-    equal(moldau(world, "group", "alter", group, *settings)[0]["changed_settings"], 1 + len(more), "settings of the group")
-
-
-def moldau(world, *arguments):
-    done = subprocess.run([moldau_binary(), *arguments, "-b", world.bootstrap, "--json"], capture_output=True, text=True, timeout=60)
-    equal(done.returncode, 0, f"exit code of {arguments}: {done.stderr}")
-    return [json.loads(line) for line in done.stdout.splitlines()]
+from harness.share_groups import begin_at_first, moldau, worker
 
 
 def findings_about(world, group):
@@ -42,6 +22,12 @@ def findings_about(world, group):
 def write(world, topic, values, partitions=1):
     world.create(topic, partitions)
     world.client("librdkafka").produce(world.bootstrap, topic, [Record(None, v.encode(), partition=i % partitions) for i, v in enumerate(values)])
+
+
+def dead_letter(topic, offset, value):
+    """Returns a letter as a broker writes it."""
+    said = {"topic": topic, "partition": 0, "offset": offset, "group": "g", "delivery.count": 1, "message": "rejected"}
+    return Record(None, value, [(f"__dlq.errors.{name}", str(text).encode()) for name, text in said.items()])
 
 
 @case("share groups: a record is delivered until it is accepted or rejected, five times at most")
@@ -144,6 +130,41 @@ def dead_letters(world):
         equal(len(moldau(world, "dead-letter", "list", letters, "--all")), 2, "all letters")
         again = sorted(worker(world, topic, group).communicate(timeout=90)[0].splitlines())
         equal(again, ["1 reject 2", "1 reject 4"], "what the group got again")
+
+
+@case("share groups: the command shows which member has which records, and the group's settings")
+def in_flight(world):
+    begin_at_first(world, "slow")
+    write(world, "renders", ["hold 1", "accept 2", "accept 3"])
+    member = worker(world, "renders", "slow")
+    try:
+        equal(member.stdout.readline(), "1 hold 1\n", "the first delivery")
+        described = moldau(world, "group", "describe", "slow")[0]
+    finally:
+        member.kill()
+    equal(described["settings"]["share.auto.offset.reset"], {"value": "earliest", "source": "group"}, "a setting")
+    records = described["partitions"][0].get("in_flight")
+    if world.node.target == "kafka":
+        return equal(records, None, "records in flight, which Apache Kafka does not tell")
+    equal([(r["first"], r["last"], r["state"], r["deliveries"], r["member"]) for r in records["ranges"]],
+          [(0, 2, "locked", 1, described["members"][0]["member"])], "records in flight")
+    check(0 < records["ranges"][0]["remaining_ms"] <= 30_000, f"the rest of their lock: {records}")
+
+
+@case("share groups: the console sends letters back once, whatever their bytes, and passes over a stray record")
+def letters_in_console(world):
+    if world.node.target == "kafka":
+        raise Skipped("Apache Kafka has no console")
+    world.create("mail", 1)
+    ok(ask(world, "topics", "POST", {"topic": "dlq.mail", "settings": {"errors.deadletterqueue.group.enable": "true"}}))
+    world.client("librdkafka").produce(world.bootstrap, "dlq.mail", [Record(None, b"stray"), *(dead_letter("mail", n, b"\xff%d" % n) for n in range(250))])
+    listed = ok(ask(world, "topics/dlq.mail/dead-letters"))
+    equal((listed["count"], len(listed["letters"]), listed["letters"][0]["value"]), (250, 200, "\\xff0"), "the letters")
+    equal([ok(ask(world, "topics/dlq.mail/dead-letters", "POST"))["sent_back"] for _ in range(2)], [250, 0], "records sent back")
+    equal(ok(ask(world, "topics/dlq.mail/dead-letters")), {"count": 0, "letters": []}, "letters that are left")
+    equal([r.value for r in world.client("librdkafka").consume(world.bootstrap, "mail", 250)], [b"\xff%d" % n for n in range(250)], "the records")
+    status, refusal = ask(world, "topics/mail/dead-letters")
+    check(status == 400 and "is not a dead letter" in refusal["error"], f"the letters of an ordinary topic: {status} {refusal}")
 
 
 @case("share groups: the command refuses an invalid setting and says where the valid ones are")

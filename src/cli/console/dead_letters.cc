@@ -1,0 +1,44 @@
+// Lists the dead letters of a topic, and sends them back. Each answer is bounded in size and time.
+#include "cli/dead_letters.h"
+
+#include <boost/json/array.hpp>
+
+#include "cli/console/handlers.h"
+#include "cli/resend_dead_letters.h"
+
+namespace moldau::cli::console {
+
+static void shorten(std::optional<Bytes>& bytes) {
+  constexpr size_t shown_bytes = 200;
+  if (bytes && bytes->size() > shown_bytes) bytes->resize(shown_bytes);
+}
+
+task<Reply> list_dead_letters(client::Cluster& cluster, const Question& question) {
+  constexpr size_t most_letters = 200;
+  DeadLetterReader reader(cluster, question.path[1]);
+  MOLDAU_CO_CHECK(co_await reader.begin(question.argument("all") == "1"));
+  boost::json::array shown;
+  int64_t count = 0;
+  while (shown.size() < most_letters) {
+    MOLDAU_CO_TRY(auto letters, co_await reader.read());
+    if (letters.empty()) break;
+    count += std::ssize(letters);
+    for (client::DeadLetter& letter : letters) {
+      if (shown.size() == most_letters) break;
+      shorten(letter.record.key);
+      shorten(letter.record.value);
+      shown.push_back(letter_json(letter));
+    }
+  }
+  co_return boost::json::value(boost::json::object{{"count", count + reader.unread()}, {"letters", std::move(shown)}});
+}
+
+task<Reply> send_back_dead_letters(client::Cluster& cluster, const Question& question) {
+  const Resent resent = co_await resend_dead_letters(cluster, question.path[1], {.time_limit_ms = 3'000});
+  if (resent.error && resent.records == 0) co_return fail(client::Error(*resent.error));
+  co_return boost::json::value(boost::json::object{{"sent_back", resent.records},
+                                                   {"deleted", resent.deleted},
+                                                   {"has_more", resent.has_more || resent.error.has_value()}});
+}
+
+}  // namespace moldau::cli::console

@@ -1,0 +1,33 @@
+// Writes the records of dead letters to their topics again, for the command and for the console.
+#pragma once
+
+#include <functional>
+#include <limits>
+#include <optional>
+#include <string>
+
+#include "client/dead_letter.h"
+
+namespace moldau::cli {
+
+struct ResendOptions {
+  // No further transaction begins after so long.
+  int64_t time_limit_ms = std::numeric_limits<int64_t>::max();
+  // Called for each letter that has no copy, and whose record retention has deleted.
+  std::function<void(const client::DeadLetter&)> on_deleted;
+};
+
+// Counts only committed transactions.
+struct Resent {
+  int64_t records = 0;
+  int64_t deleted = 0;
+  bool has_more = false;  // the time limit was reached
+  std::optional<client::Error> error;
+};
+
+// Sends back the letters that `topic` has now and that were not sent back before. Each record and the note that its
+// letter was sent back are one transaction, so no record comes twice, whenever the caller ends.
+[[nodiscard]] client::task<Resent> resend_dead_letters(client::Cluster& cluster, std::string topic,
+                                                       ResendOptions options);
+
+}  // namespace moldau::cli
