@@ -1,6 +1,7 @@
 #include "run_seed.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <deque>
@@ -75,6 +76,7 @@ class Scenario {
     for (const auto& server : servers_) server->keep_running();
     if (run_load()) stop_load();
     if (plan_.has_transactions()) await("10.0.3.5", "transactions are still open", await_transactions);
+    if (!result_.faults.empty()) explain_standstill();
     Workload::State before;
     Workload::State after;
     if (result_.faults.empty() && read_all("10.0.3.1", before)) {
@@ -210,6 +212,22 @@ class Scenario {
     clients_.let_end();
     if (!world_.run_until([this] { return !clients_.is_any_running(); }, patience_us))
       result_.faults.push_back("clients did not finish within two minutes after the last fault");
+  }
+
+  // Names fenced brokers and the first partition without a leader, as the best informed node sees them.
+  void explain_standstill() {
+    metadata::MetadataImagePtr image;
+    for (const auto& server : servers_)
+      if (auto known = server->metadata(); known && (!image || known->offset > image->offset)) image = std::move(known);
+    if (!image) return;
+    for (const auto& [id, broker] : image->brokers)
+      if (broker->fenced) result_.faults.push_back(fmt::format("broker {} is fenced", id));
+    for (const auto& [name, topic] : image->topics_by_name)
+      for (const metadata::Partition& partition : topic->partitions)
+        if (partition.leader == metadata::no_leader)
+          return result_.faults.push_back(fmt::format("{}-{} has no leader: ISR {}, eligible {}, last known {}",
+                                                      topic->name, partition.index, partition.isr,
+                                                      partition.eligible_leader_replicas, partition.last_known_elr));
   }
 
   // Returns the end of the offsets that producers got acknowledged in each partition.
