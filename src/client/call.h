@@ -86,18 +86,16 @@ class [[nodiscard]] Call {
  public:
   explicit Call(task<client_result<Answer>> exchange) : exchange_(std::move(exchange)) {}
 
-  auto operator co_await() && {
-    struct Awaiter
-        : decltype(std::move(exchange_).operator co_await()){client_result<Reply<Response>> await_resume(){
-              return decode_answer<Response>(decltype(std::move(exchange_).operator co_await())::await_resume());
-  }
-};
-return Awaiter{std::move(exchange_).operator co_await()};
-}  // namespace moldau::client
+  auto operator co_await() && { return Awaiter{std::move(exchange_).operator co_await()}; }
 
-private:
-task<client_result<Answer>> exchange_;
-}
-;
+ private:
+  using Exchange = task<client_result<Answer>>;
+  using ExchangeAwaiter = decltype(std::declval<Exchange>().operator co_await());
+  struct Awaiter : ExchangeAwaiter {
+    client_result<Reply<Response>> await_resume() { return decode_answer<Response>(ExchangeAwaiter::await_resume()); }
+  };
+
+  Exchange exchange_;
+};
 
 }  // namespace moldau::client

@@ -190,8 +190,8 @@ client_result<int16_t> BrokerConnection::choose_version(ApiKey key, VersionRange
   return high;
 }
 
-Bytes BrokerConnection::request_frame(const AnyRequest& request, int16_t version) {
-  protocol::Writer writer;
+client_result<Bytes> BrokerConnection::request_frame(const AnyRequest& request, int16_t version) {
+  auto writer = protocol::Writer::of_unchecked_text();
   writer.skip(size_prefix);
   writer.int16(static_cast<int16_t>(request.key));
   writer.int16(version);
@@ -199,6 +199,11 @@ Bytes BrokerConnection::request_frame(const AnyRequest& request, int16_t version
   writer.nullable_string(options_.client_id, false, true);
   if (protocol::api_info(request.key).request_header_version(version) >= 2) writer.unsigned_varint(0);
   request.write_message(writer, request.message.get(), version);
+  if (writer.has_long_string())
+    return fail(Error{.kind = Error::Kind::invalid,
+                      .message = fmt::format("cannot send {}: a name or value is longer than {} bytes",
+                                             protocol::api_info(request.key).name, protocol::Writer::max_string_bytes),
+                      .advice = "Shorten it: Kafka's protocol has no longer strings"});
   writer.patch_int32(0, static_cast<int32_t>(writer.size() - size_prefix));
   return writer.take();
 }
@@ -223,14 +228,16 @@ Error Answer::not_understood(const protocol::DecodeError& error) const { return 
 task<client_result<Answer>> BrokerConnection::exchange(AnyRequest request, int64_t extra_timeout_ms,
                                                        int16_t max_version) {
   MOLDAU_CO_TRY(const int16_t version, choose_version(request.key, request.versions, max_version));
-  MOLDAU_CO_TRY(Bytes frame, co_await exchange_frame(request_frame(request, version), extra_timeout_ms));
+  MOLDAU_CO_TRY(Bytes sent, request_frame(request, version));
+  MOLDAU_CO_TRY(Bytes frame, co_await exchange_frame(std::move(sent), extra_timeout_ms));
   has_served_ = true;
   co_return Answer{.key = request.key, .version = version, .frame = std::move(frame), .from = shared_from_this()};
 }
 
 task<client_result<>> BrokerConnection::send_only(AnyRequest request, int16_t max_version) {
   MOLDAU_CO_TRY(const int16_t version, choose_version(request.key, request.versions, max_version));
-  co_return co_await send(request_frame(request, version));
+  MOLDAU_CO_TRY(Bytes frame, request_frame(request, version));
+  co_return co_await send(std::move(frame));
 }
 
 Error BrokerConnection::not_understood(ApiKey key, const protocol::DecodeError& error) {
@@ -254,7 +261,8 @@ task<client_result<>> BrokerConnection::negotiate() {
   while (true) {
     const int64_t less_ms = std::min<int64_t>(options_.connect_timeout_ms - options_.request_timeout_ms, 0);
     Answer answer{.key = ApiKey::api_versions, .version = version};
-    MOLDAU_CO_TRY(answer.frame, co_await exchange_frame(request_frame(request, version), less_ms));
+    MOLDAU_CO_TRY(Bytes sent, request_frame(request, version));
+    MOLDAU_CO_TRY(answer.frame, co_await exchange_frame(std::move(sent), less_ms));
     const ByteView body = answer.body();
     const bool is_refused =
         body.size() >= 2 && ErrorCode{load_be<int16_t>(body.data())} == ErrorCode::unsupported_version;

@@ -82,7 +82,7 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   struct Pending;  // a call that waits for its answer; lives in that call's frame
 
   friend Answer;
-  Bytes request_frame(const AnyRequest& request, int16_t version);
+  client_result<Bytes> request_frame(const AnyRequest& request, int16_t version);
   Error not_understood(protocol::ApiKey key, const protocol::DecodeError& error);
 
   task<client_result<>> negotiate();

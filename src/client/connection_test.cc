@@ -120,6 +120,17 @@ TEST(BrokerConnection, steps_down_to_the_api_versions_that_an_old_broker_has) {
   EXPECT_EQ(tried, (std::vector<int16_t>{5, 2}));
 }
 
+TEST(BrokerConnection, refuses_a_string_that_is_too_long_and_goes_on) {
+  run(after_handshake([](ScriptedConnection& connection, const ScriptedRequest& request) {
+        connection.answer(request, HeartbeatResponse{});
+      }),
+      {}, [](std::shared_ptr<BrokerConnection> connection) -> task<void> {
+        const auto refused = co_await connection->call<HeartbeatResponse>(heartbeat(std::string(32'768, 'g')));
+        EXPECT_THAT(refused ? "" : refused.error().message, HasSubstr("longer than 32767 bytes"));
+        EXPECT_TRUE(co_await connection->call<HeartbeatResponse>(heartbeat(std::string(32'767, 'g'))));
+      });
+}
+
 task<void> expect_unsupported(std::shared_ptr<BrokerConnection> connection) {
   const auto version = connection->choose_version(ApiKey::fetch, {4, 18});
   EXPECT_FALSE(version);

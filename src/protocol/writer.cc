@@ -26,6 +26,12 @@ Writer Writer::counting() {
   return writer;
 }
 
+Writer Writer::of_unchecked_text() {
+  Writer writer;
+  writer.takes_unchecked_text_ = true;
+  return writer;
+}
+
 void Writer::enlarge(size_t count) {
   buffer_.resize(std::max<size_t>({size_ + count, buffer_.size() * 2, 256}));
   use_capacity();
@@ -64,7 +70,11 @@ void Writer::length(size_t count, bool compact) {
 }
 
 void Writer::string(std::string_view text, bool compact) {
-  MOLDAU_ASSERT_MSG(text.size() <= 0x7fff, "the protocol limits strings to 32767 bytes");
+  if (text.size() > max_string_bytes) [[unlikely]] {
+    MOLDAU_ASSERT_MSG(takes_unchecked_text_, "the protocol limits strings to 32767 bytes");
+    has_long_string_ = true;
+    text = {};
+  }
   if (compact) {
     unsigned_varlong(text.size() + 1);
   } else {

@@ -22,6 +22,12 @@ class Writer {
   // Appends to `buffer` and reuses its capacity.
   explicit Writer(Bytes buffer) : buffer_(std::move(buffer)), size_(buffer_.size()) { use_capacity(); }
   [[nodiscard]] static Writer counting();
+  // For text from users. Other writers assert that no string exceeds max_string_bytes; this one leaves such a string
+  // empty, and the caller must look at has_long_string().
+  [[nodiscard]] static Writer of_unchecked_text();
+
+  static constexpr size_t max_string_bytes = 0x7fff;
+  [[nodiscard]] bool has_long_string() const { return has_long_string_; }
 
   void boolean(bool value) { number<uint8_t>(value ? 1 : 0); }
   void int8(int8_t value) { number(value); }
@@ -98,6 +104,8 @@ class Writer {
   size_t size_ = 0;
   size_t deferred_bytes_ = 0;
   bool is_counting_ = false;
+  bool takes_unchecked_text_ = false;
+  bool has_long_string_ = false;
   std::vector<Splice> splices_;
 };
 
