@@ -203,12 +203,19 @@ task<void> DirectorySet::measure_room() {
   }
 }
 
+static task<void> mark_as_clean(LogDir& directory, int64_t broker_epoch) {
+  const auto written = co_await directory.files->mark_clean_shutdown(broker_epoch);
+  if (!written) log_error("{}: the next start will check the logs", written.error().message);
+}
+
+task<void> DirectorySet::renew_clean_shutdown(int64_t broker_epoch) {
+  for (LogDir* directory : online_directories())
+    if (directory->files->had_clean_shutdown()) co_await mark_as_clean(*directory, broker_epoch);
+}
+
 task<void> DirectorySet::mark_clean_shutdown(int64_t broker_epoch) {
-  for (const auto& directory : directories_) {
-    if (directory->is_offline()) continue;
-    const auto written = co_await directory->files->mark_clean_shutdown(broker_epoch);
-    if (!written) log_error("{}: the next start will check the logs", written.error().message);
-  }
+  for (const auto& directory : directories_)
+    if (!directory->is_offline()) co_await mark_as_clean(*directory, broker_epoch);
   if (!metadata_only_ || metadata_only_->files->is_offline()) co_return;
   const auto removed = co_await storage::remove_run_file(environment_.files(), metadata_only_->path());
   if (!removed) log_warning("{}", removed.error().message());

@@ -132,6 +132,8 @@ class DirectorySet {
   [[nodiscard]] runtime::task<void> remove_deleted_partitions();
   // After every log was closed: the last checkpoints were written, so the next start need not recover.
   [[nodiscard]] runtime::task<void> mark_clean_shutdown(int64_t broker_epoch);
+  // After a start that registered the broker but opened no log: marks those directories again that were clean before.
+  [[nodiscard]] runtime::task<void> renew_clean_shutdown(int64_t broker_epoch);
 
  private:
   DirectorySet(runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format)

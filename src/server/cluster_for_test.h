@@ -44,6 +44,8 @@ class TestCluster {
   void start(int id) { boot(member(id), broker_properties(id)); }
   // A controlled shutdown; returns at once.
   void ask_to_stop(int id) { *member(id).stops = true; }
+  // Null unless the node is starting. Whoever gives up its start must also ask it to stop.
+  [[nodiscard]] Node* starting_node(int id) { return *member(id).starting; }
   void kill(int id) { world.kill(*member(id).machine); }
   [[nodiscard]] Machine& machine(int id) { return *member(id).machine; }
   [[nodiscard]] bool is_ready(int id) { return member(id).is_ready && *member(id).is_ready; }
@@ -83,6 +85,7 @@ class TestCluster {
     std::shared_ptr<bool> stops;
     std::shared_ptr<bool> is_ready;
     std::shared_ptr<std::vector<std::string>> problems;
+    std::shared_ptr<Node*> starting;
   };
 
   static std::string host_of(int id) { return fmt::format("10.0.0.{}", id); }
@@ -144,19 +147,24 @@ class TestCluster {
     member.stops = std::make_shared<bool>(false);
     member.is_ready = std::make_shared<bool>(false);
     member.problems = std::make_shared<std::vector<std::string>>();
-    kept_.insert(kept_.end(), {config, member.stops, member.is_ready, member.problems});
-    world.boot(*member.machine, [&config = *config, &stops = *member.stops, &is_ready = *member.is_ready,
-                                 &problems = *member.problems](runtime::Environment& environment) {
-      return serve(environment, config, stops, is_ready, problems);
-    });
+    member.starting = std::make_shared<Node*>(nullptr);
+    kept_.insert(kept_.end(), {config, member.stops, member.is_ready, member.problems, member.starting});
+    world.boot(*member.machine,
+               [&config = *config, &stops = *member.stops, &is_ready = *member.is_ready, &problems = *member.problems,
+                &starting = *member.starting](runtime::Environment& environment) {
+                 return serve(environment, config, stops, is_ready, problems, starting);
+               });
   }
   static runtime::task<void> serve(runtime::Environment& environment, const metadata::LoadedConfig& config,
-                                   const bool& stops, bool& is_ready, std::vector<std::string>& problems) {
+                                   const bool& stops, bool& is_ready, std::vector<std::string>& problems,
+                                   Node*& starting) {
     auto node = std::make_unique<Node>(environment, config);
     bool must_end = false;
     node->on_fatal = [&must_end](const std::string&) { must_end = true; };
+    starting = node.get();
     const auto started = co_await node->start();
-    EXPECT_TRUE(started.has_value()) << (started ? "" : started.error());
+    starting = nullptr;
+    EXPECT_TRUE(started.has_value() || stops) << (started ? "" : started.error());
     is_ready = started.has_value();
     while (started && !stops && !must_end) {
       problems = node->problems();

@@ -191,6 +191,33 @@ TEST(Cluster, a_controlled_shutdown_moves_leadership_first) {
   });
 }
 
+// Otherwise the controller would no longer elect it, and it may be the only replica that has all records.
+TEST(InterruptedStart, leaves_a_clean_directory_clean_for_the_new_registration) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    TestCluster cluster(1, seed);
+    const auto stop = [&cluster] {
+      cluster.ask_to_stop(1);
+      return cluster.world.run_until([&] { return !cluster.machine(1).is_running(); }, 60 * TestCluster::second_us);
+    };
+    ASSERT_TRUE(cluster.run_until_ready());
+    ASSERT_TRUE(stop());
+    cluster.start(1);
+    int64_t epoch = -1;
+    const auto has_registered = [&] {
+      if (Node* node = cluster.starting_node(1)) epoch = node->broker().replicas.broker_epoch;
+      return epoch >= 0;
+    };
+    ASSERT_TRUE(cluster.world.run_until(has_registered, 60 * TestCluster::second_us));
+    // The broker waits for the metadata that has its registration.
+    cluster.world.pause(cluster.machine(TestCluster::controller_id), 3 * TestCluster::second_us);
+    cluster.starting_node(1)->give_up_start();
+    ASSERT_TRUE(stop());
+    runtime::simulated::InodePtr marker;
+    ASSERT_EQ(cluster.machine(1).disk.find("/data/.kafka_cleanshutdown", marker), 0) << "seed " << seed;
+    EXPECT_THAT(as_text(marker->seen), testing::HasSubstr(fmt::format("\"brokerEpoch\":{}}}", epoch)));
+  }
+}
+
 struct EndSeen {
   std::optional<protocol::ListOffsetsResponse::ListOffsetsPartitionResponse> answer;
 };

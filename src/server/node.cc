@@ -190,7 +190,9 @@ task<Outcome> Node::start_broker() {
   if (const auto begun = co_await directories.begin_run(last_epoch, replicas_.broker_epoch); !begun)
     co_return fail(begun.error().message);
   if (!co_await quorum_.reached(Offset(replicas_.broker_epoch)))
-    co_return fail(std::string("the controllers registered this broker, but do not send it the metadata"));
+    co_return fail(std::string(replicas_.is_stopping
+                                   ? "the node was asked to stop"
+                                   : "the controllers registered this broker, but do not send it the metadata"));
   set_obstacle("the node is opening its logs");
   co_await quorum_.publish_to_shards();
   co_await directories.finish_loading();
@@ -413,11 +415,14 @@ task<void> Node::stop() {
     });
   co_await background_.join();
   if (!replicas_.directories) co_return;
-  // A start that failed before it had read the logs says nothing of how they are: the next one looks.
-  const bool says_how_they_are = logs_are_open_ || MOLDAU_MUTANT("clean-stop-after-failed-start");
   co_await quorum_.stop();  // first: changes of the metadata open and remove partitions
-  if (says_how_they_are) co_await replicas::close_logs(replicas_);
-  if (!says_how_they_are) co_return;
+  if (!logs_are_open_ && !MOLDAU_MUTANT("clean-stop-after-failed-start")) {
+    // The logs are as the last run left them. If that was clean, the controller must go on trusting them (KIP-966).
+    if (replicas_.broker_epoch >= 0 && !MOLDAU_MUTANT("stop-during-start-is-unclean"))
+      co_await replicas_.directories->renew_clean_shutdown(replicas_.broker_epoch);
+    co_return;
+  }
+  co_await replicas::close_logs(replicas_);
   if (!replicas_.directories->metadata_directory().files->is_offline()) co_await clock_watch_->write();
   co_await replicas_.directories->mark_clean_shutdown(replicas_.broker_epoch);
 }
