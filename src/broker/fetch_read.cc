@@ -164,7 +164,7 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   if (!partition.has_delivery_times() || call.terms->follower || call.terms->reads_waiting) co_return;
   std::optional<Offset> done(item.fetch_offset);
   if (call.result->size_bytes > 0) done = co_await leave_out_unreadable(*call.result, partition.shared_log());
-  if (done && *done >= end_before) partition.demand_more();
+  if (done && *done >= end_before && !call.terms->is_observer) partition.demand_more();
 }
 
 // Every shard reads with the whole budget. Drops the records that exceed it in total, in the order of the items.

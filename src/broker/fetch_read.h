@@ -32,6 +32,7 @@ struct FetchTerms {
   int16_t version = 0;
   bool read_committed = false;
   bool reads_waiting = false;  // also records that wait for their delivery time: see replicas::debugging_consumer_id
+  bool is_observer = false;    // it demands no records of a topic with priorities
   int32_t max_bytes = 0;       // for the whole response
   // The broker that fetches, if the reader is a follower, and its epoch.
   std::optional<std::pair<int32_t, int64_t>> follower;

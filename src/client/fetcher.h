@@ -24,6 +24,7 @@ struct FetchOptions {
   int32_t min_bytes = 1;
   int32_t max_bytes = 50 << 20;           // of one answer
   int32_t partition_max_bytes = 1 << 20;  // a larger first batch still comes whole
+  bool is_observer = false;  // it only looks: a topic with priorities does not deliver more records for its sake
 };
 
 struct FetchedRecord {

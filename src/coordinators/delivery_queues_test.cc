@@ -105,6 +105,7 @@ struct Reader {
   TestBroker& broker;
   int64_t offset = 0;
   bool reads_committed = false;  // it stops at open transactions, but does not skip aborted ones
+  bool is_observer = false;
 
   // The values that arrive until `until_ms` have passed.
   task<std::vector<std::string>> read(int64_t for_ms) {
@@ -114,6 +115,7 @@ struct Reader {
       FetchRequest fetch;
       fetch.max_wait_ms = static_cast<int32_t>(end_ms - runtime::Shard::current().now_ms());
       fetch.isolation_level = reads_committed ? 1 : 0;
+      fetch.is_observer = is_observer;
       fetch.min_bytes = 1;
       fetch.max_bytes = 1 << 20;
       auto& topic = fetch.topics.emplace_back();
@@ -282,6 +284,20 @@ TEST(DeliveryQueues, records_with_priorities_expire_if_nobody_reads_them) {
   server::with_broker(
       story, 2,
       {"log.dirs=/a", "log.flush.offset.checkpoint.interval.ms=1000", "log.retention.check.interval.ms=1000"});
+}
+
+TEST(DeliveryQueues, observers_leave_records_with_priorities_in_their_lanes) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1,
+                              {{"moldau.delivery.delay.ms", "0"}, {"moldau.delivery.priorities", "10"}});
+    (void)co_await write_delayed(broker, "job", -1);
+    Reader observer{.broker = broker, .is_observer = true};
+    EXPECT_THAT(co_await observer.read(1'000), IsEmpty());
+    Reader consumer{broker};
+    EXPECT_THAT(co_await consumer.read(1'000), ElementsAre("job"));
+    EXPECT_THAT(co_await observer.read(1'000), ElementsAre("job"));
+  };
+  server::with_broker(story, 2, durable);
 }
 
 // Such a reader cannot get beyond the open transaction, and still it has read all that it can.

@@ -60,9 +60,10 @@ UnreadRecord described(const client::FetchedRecord& record) {
 
 // Finds the first record at or after each place. `wanted` has each partition once.
 task<void> read_first_records(Examination& examination, std::map<TopicPartition, Waiting> wanted) {
-  client::Fetcher fetcher(
-      examination.cluster,
-      {.isolation = client::Isolation::read_committed, .max_bytes = 4 << 20, .partition_max_bytes = 64 << 10});
+  client::Fetcher fetcher(examination.cluster, {.isolation = client::Isolation::read_committed,
+                                                .max_bytes = 4 << 20,
+                                                .partition_max_bytes = 64 << 10,
+                                                .is_observer = true});
   for (const auto& [partition, waiting] : wanted) fetcher.assign(partition, waiting.place.offset);
   for (int round = 0; round < rounds_max && !fetcher.positions().empty(); ++round) {
     const auto fetched = co_await fetcher.poll(100);

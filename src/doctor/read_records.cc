@@ -17,8 +17,9 @@ int64_t size_of(const client::FetchedRecord& record) {
 
 task<int64_t> read_records(Examination& examination, std::map<TopicPartition, int64_t> starts, int64_t max_bytes,
                            RecordVisitor visit) {
-  client::Fetcher fetcher(examination.cluster,
-                          {.max_bytes = answer_max_bytes, .partition_max_bytes = partition_max_bytes});
+  client::Fetcher fetcher(
+      examination.cluster,
+      {.max_bytes = answer_max_bytes, .partition_max_bytes = partition_max_bytes, .is_observer = true});
   for (const auto& [partition, start] : starts)
     if (!examination.is_silent(partition)) fetcher.assign(partition, start);
   const int64_t deadline_us = runtime::Shard::current().now_us() + examination.options.sample_max_ms * 1000;

@@ -129,6 +129,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
                    .read_committed = request.isolation_level == 1,
                    .reads_waiting = request.replica_id == replicas::debugging_consumer_id ||
                                     request.replica_state.replica_id == replicas::debugging_consumer_id,
+                   .is_observer = request.is_observer,
                    .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes)};
   if (is_follower) {
     terms.follower = {replica_id, request.replica_state.replica_epoch};

@@ -174,7 +174,8 @@ task<client_result<bool>> Reading::read(Ranges& ranges, size_t most_of_each, boo
   const auto share = answer_bytes / static_cast<int32_t>(std::max<size_t>(1, ranges.size()));
   client::Fetcher fetcher(cluster_, {.isolation = isolation_,
                                      .max_bytes = answer_bytes,
-                                     .partition_max_bytes = std::clamp(share, 16 << 10, 1 << 20)});
+                                     .partition_max_bytes = std::clamp(share, 16 << 10, 1 << 20),
+                                     .is_observer = true});
   for (const auto& [partition, range] : ranges)
     if (range.next < range.end) fetcher.assign({topic_, partition}, range.next);
   while (!fetcher.positions().empty()) {
@@ -235,7 +236,7 @@ task<Reply> Reading::forward(Positions from, int64_t wait_ms) {
   }
   if (!has_new && wait_ms > 0) {
     // Whatever comes ends the wait; the page asks again at once.
-    client::Fetcher fetcher(cluster_, {.isolation = isolation_, .max_bytes = 1});
+    client::Fetcher fetcher(cluster_, {.isolation = isolation_, .max_bytes = 1, .is_observer = true});
     for (const auto& [partition, range] : ranges) fetcher.assign({topic_, partition}, range.next);
     if (!ranges.empty()) MOLDAU_CO_CHECK(co_await fetcher.poll(static_cast<int32_t>(wait_ms)));
   }
