@@ -120,7 +120,9 @@ struct LetterHeaders {
               {"__dlq.errors.group", group},
               {"__dlq.errors.delivery.count", std::to_string(records.delivery_count)},
               {"__dlq.errors.message",
-               was_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold."}} {
+               was_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold."},
+              // No header of Kafka's: a topic of the same name may have other records at this offset later.
+              {"__dlq.errors.topic.id", source.topic_id().to_string()}} {
     for (const auto& [key, value] : texts) headers.push_back({key, as_bytes(value)});
   }
   std::vector<std::pair<std::string_view, std::string>> texts;
@@ -128,10 +130,11 @@ struct LetterHeaders {
 };
 
 // Letters for the records from `at` on that `bytes` has, about `max_bytes` of them. Moves `at` behind the last one.
+// Their timestamp is `now_ms`: with that of an old record, retention would delete a letter at once.
 result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const Destination& to,
                                                          const std::string& group, const replicas::Partition& source,
                                                          const share::StateBatch& records, bool was_rejected,
-                                                         size_t max_bytes, int64_t& at) {
+                                                         size_t max_bytes, int64_t now_ms, int64_t& at) {
   protocol::BatchBuilder letters(protocol::BatchOptions{});
   protocol::BatchCursor cursor(bytes);
   while (at <= records.last_offset) {
@@ -149,14 +152,14 @@ result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const D
       at = offset + 1;
       LetterHeaders letter(group, source, records, was_rejected, **record);
       if (!to.copies_records) {
-        letters.append((*record)->timestamp_ms, std::nullopt, std::nullopt, letter.headers);
+        letters.append(now_ms, std::nullopt, std::nullopt, letter.headers);
         continue;
       }
       // A letter must not expire before anybody has seen it.
       for (const RecordHeader& own : (*record)->headers.decode())
         if (own.key != delivery::expire_after_header && own.key != delivery::expire_at_header)
           letter.headers.push_back(own);
-      letters.append((*record)->timestamp_ms, (*record)->key, (*record)->value, letter.headers);
+      letters.append(now_ms, (*record)->key, (*record)->value, letter.headers);
     }
     at = std::max(at, header.next_offset().value());
   }
@@ -184,8 +187,9 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
   if (!filled) co_return fail(std::string("cannot read the records"));
   for (size_t max_bytes = batch_bytes;; max_bytes /= 4) {
     int64_t next = records.first_offset;
-    MOLDAU_CO_TRY(protocol::BatchBuilder letters, make_letters(ByteView(bytes).first(*filled), to, group, *partition,
-                                                               records, was_rejected, max_bytes, next));
+    MOLDAU_CO_TRY(protocol::BatchBuilder letters,
+                  make_letters(ByteView(bytes).first(*filled), to, group, *partition, records, was_rejected, max_bytes,
+                               replicas.wall_clock_ms(), next));
     if (next == records.first_offset) co_return fail(std::string("the records cannot be read"));
     next = std::min(next, records.last_offset + 1);
     const int count = static_cast<int>(letters.count());

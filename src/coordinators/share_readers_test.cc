@@ -328,6 +328,7 @@ TEST(ShareReaders, rejected_records_wait_until_they_are_in_the_dead_letter_topic
     EXPECT_EQ(headers["__dlq.errors.topic"], "t");
     EXPECT_EQ(headers["__dlq.errors.offset"], "1");
     EXPECT_EQ(headers["__dlq.errors.group"], "g");
+    EXPECT_NEAR((*letter)->timestamp_ms, broker.broker().replicas.wall_clock_ms(), 31'000) << "not the record's time";
   };
   server::with_broker(story, 2, few_partitions);
 }
