@@ -83,7 +83,10 @@ SharePartition::Runs::iterator SharePartition::examine(const ReadRecord& record,
     return runs_.emplace_hint(runs_.end(), offset, Run{.last = offset, .key = is_free ? 0 : key});
   }
   auto run = std::prev(runs_.upper_bound(offset));
-  if (run->second.state == RecordState::by_key && !is_known && keys_.is_busy(key)) (void)keys_.enter(key, offset);
+  if (run->second.state == RecordState::by_key && !is_known && keys_.is_busy(key)) {
+    (void)keys_.enter(key, offset);
+    has_changed_ = true;  // an earlier write may have counted the record as done
+  }
   if (is_final(run->second.state) || run->second.state == RecordState::archiving) return runs_.end();
   if (is_known || key == 0) return run;
   run = isolate(offset);

@@ -109,6 +109,22 @@ struct Ordered {
   int64_t now_ms = 1'000'000;
 };
 
+// Until it has learned the keys, it cannot tell the records that wait from those that are done.
+TEST(KeyOrder, a_new_leader_corrects_the_count_of_records_that_are_done) {
+  Ordered world({1, 1, 1, 1, 0, 0});
+  world.limits.has_dead_letters = true;
+  EXPECT_THAT(world.fetch("a"), ElementsAre(0, 4, 5));
+  EXPECT_TRUE(world.acknowledge("a", 4, rejects));
+  EXPECT_TRUE(world.acknowledge("a", 5, accepts));
+  world.store();
+  world.restart();
+  world.partition.dead_lettered(4, 4);
+  world.store();
+  EXPECT_THAT(world.fetch("a"), ElementsAre(0));
+  world.store();
+  EXPECT_EQ(world.stored.delivery_complete_count, 2);
+}
+
 TEST(KeyOrder, gives_each_key_to_one_member_and_record_after_record) {
   Ordered world({1, 2, 1, 3, 1, 2});
   EXPECT_THAT(world.fetch("a", 2), ElementsAre(0, 1));

@@ -272,8 +272,9 @@ result<WriteId, Refusal> SharePartition::acknowledge(std::string_view member, st
       const bool is_locked = run->second.state == RecordState::acquired && run->second.write == 0;
       if (!is_locked || (run->second.holder->member != member && !MOLDAU_MUTANT("strangers-acknowledge")))
         return refuse(ErrorCode::invalid_record_state,
-                      fmt::format("The lock of the record at offset {} has ended, or belongs to another member.",
-                                  std::max(run->first, batch.first_offset)));
+                      fmt::format("The lock of the record at offset {} has ended, or belongs to another member. Locks "
+                                  "last {} ms (share.record.lock.duration.ms).",
+                                  std::max(run->first, batch.first_offset), limits.lock_ms));
     }
   }
   bool must_store = false;
