@@ -12,6 +12,8 @@ namespace moldau::client {
 // The settings of a topic that takes dead letters, and of a group that writes them.
 inline constexpr std::string_view takes_dead_letters_config = "errors.deadletterqueue.group.enable";
 inline constexpr std::string_view dead_letter_topic_config = "errors.deadletterqueue.topic.name";
+// Of the names of such topics, unless the brokers' errors.deadletterqueue.topic.name.prefix says otherwise.
+inline constexpr std::string_view usual_dead_letter_prefix = "dlq.";
 // Its committed offsets say which letters have been sent back.
 inline constexpr std::string_view resending_group = "moldau.dead-letters";
 
@@ -21,6 +23,7 @@ struct DeadLetter {
   int64_t timestamp_ms = -1;
   TopicPartition source;  // of the record
   int64_t source_offset = -1;
+  std::string source_topic_id;  // empty in letters of Apache Kafka
   std::string group;
   std::string deliveries;
   std::string reason;
@@ -30,7 +33,8 @@ struct DeadLetter {
   [[nodiscard]] bool has_copy() const { return record.key || record.value || !record.headers.empty(); }
 };
 
-// Fails for records that do not say where they come from.
+// Fails for records that do not say where they come from. Anybody may have written the headers, so the texts of the
+// result are printable and short.
 [[nodiscard]] client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, const FetchedRecord& record);
 
 }  // namespace moldau::client

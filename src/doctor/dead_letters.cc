@@ -30,7 +30,7 @@ Finding finding_of(const Facts& facts, const Origin& origin, const GivenUp& give
   Finding finding{
       .severity = Severity::warning,
       .pitfall = "dead letters",
-      .subject = {.topic = origin.topic, .partition = newest.source.partition, .group = origin.group},
+      .subject = {.topic = origin.topic, .group = origin.group},
       .summary = fmt::format("Group {} has given up {}{} of topic {} in the last {}", origin.group,
                              facts.has_more_dead_letters ? "at least " : "", counted(given_up.records, "record"),
                              origin.topic, duration_text(facts.window_ms)),
@@ -45,30 +45,44 @@ Finding finding_of(const Facts& facts, const Origin& origin, const GivenUp& give
   return finding;
 }
 
-// Why the letters of a group cannot be written; empty if they can.
-std::string obstacle(const Facts& facts, const std::string& letters) {
+struct Obstacle {
+  std::string why;
+  std::string cure;
+};
+
+// Why the letters of a group cannot be written; null if they can.
+std::optional<Obstacle> obstacle(const Facts& facts, const std::string& group, const std::string& letters) {
+  if (!letters.starts_with(facts.dead_letter_prefix))
+    return Obstacle{fmt::format("does not begin with \"{}\"", facts.dead_letter_prefix),
+                    fmt::format("moldau group alter {} --set {}={}{}", group, client::dead_letter_topic_config,
+                                facts.dead_letter_prefix, letters)};
+  const auto enable = [&letters](std::string_view verb) {
+    return fmt::format("moldau topic {} {} --set {}=true", verb, letters, client::takes_dead_letters_config);
+  };
   const auto topic = facts.topics.find(letters);
-  if (topic == facts.topics.end()) return facts.creates_dead_letter_topics ? "" : "does not exist";
+  if (topic == facts.topics.end())
+    return facts.creates_dead_letter_topics ? std::nullopt
+                                            : std::optional(Obstacle{"does not exist", enable("create")});
   const auto setting = topic->second.settings.find(std::string(client::takes_dead_letters_config));
-  return setting != topic->second.settings.end() && setting->second.value != "true" ? "takes no dead letters" : "";
+  if (setting == topic->second.settings.end() || setting->second.value == "true") return std::nullopt;
+  return Obstacle{"takes no dead letters", enable("alter")};
 }
 
 // Moldau keeps such records until their letters can be written; Apache Kafka drops them.
 void add_stuck(Findings& findings, const Facts& facts, const std::string& id, const GroupFacts& group) {
   const auto setting = group.settings.find(std::string(client::dead_letter_topic_config));
   const std::string letters = setting == group.settings.end() ? "" : setting->second.value.value_or("");
-  const std::string why = letters.empty() ? "" : obstacle(facts, letters);
-  if (why.empty()) return;
+  const auto found = letters.empty() ? std::nullopt : obstacle(facts, id, letters);
+  if (!found) return;
   const bool has_records =
       std::ranges::any_of(group.positions, [](const auto& one) { return one.second.left.value_or(0) != 0; });
   findings.push_back(
       {.severity = has_records ? Severity::warning : Severity::notice,
        .pitfall = "dead letters",
        .subject = {.topic = letters, .group = id},
-       .summary = fmt::format("The dead letters of group {} cannot be written: topic {} {}", id, letters, why),
+       .summary = fmt::format("The dead letters of group {} cannot be written: topic {} {}", id, letters, found->why),
        .evidence = {"What the group gives up waits for that, or is lost with brokers of Apache Kafka"},
-       .cure = {fmt::format("moldau topic {} {} --set {}=true", why == "does not exist" ? "create" : "alter", letters,
-                            client::takes_dead_letters_config)}});
+       .cure = {found->cure}});
 }
 
 // Not so with brokers that have no dead letters yet (KIP-1191): the setting is missing.
@@ -98,8 +112,10 @@ Findings find_dead_letters(const Facts& facts) {
          .subject = {.group = id},
          .summary = fmt::format("Group {} keeps no dead letters: nobody learns which records it gives up", id),
          .evidence = {"It gives up what a member rejects, and what fails share.delivery.count.limit times"},
-         .cure = {fmt::format("moldau topic create dlq.{} --set {}=true", id, client::takes_dead_letters_config),
-                  fmt::format("moldau group alter {} --set {}=dlq.{}", id, client::dead_letter_topic_config, id)}});
+         .cure = {
+             fmt::format("moldau topic create dlq.{} --set {}=true", id, client::takes_dead_letters_config),
+             fmt::format("moldau group alter {} --set {}=dlq.{} --set errors.deadletterqueue.copy.record.enable=true",
+                         id, client::dead_letter_topic_config, id)}});
   }
   return findings;
 }

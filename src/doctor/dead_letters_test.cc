@@ -61,6 +61,8 @@ TEST_F(DeadLettersTest, names_letters_that_cannot_be_written) {
   EXPECT_THAT(find_dead_letters(facts), IsEmpty());
   facts.add_topic("failed", 1).settings[std::string(client::takes_dead_letters_config)].value = "false";
   EXPECT_THAT(find_dead_letters(facts)[0].cure[0], HasSubstr("moldau topic alter failed --set errors."));
+  facts.dead_letter_prefix = "dlq.";
+  EXPECT_THAT(find_dead_letters(facts)[0].cure[0], HasSubstr("errors.deadletterqueue.topic.name=dlq.failed"));
 }
 
 TEST_F(DeadLettersTest, notes_a_group_without_a_topic_for_them) {

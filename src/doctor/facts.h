@@ -111,6 +111,7 @@ struct Facts {
   std::vector<client::DeadLetter> dead_letters;
   bool has_more_dead_letters = false;       // than those
   bool creates_dead_letter_topics = false;  // the brokers do, once a letter needs one
+  std::string dead_letter_prefix;           // with which the names of their topics must begin; empty: unknown
 
   int64_t sampled_records = 0;
   int64_t sampled_bytes = 0;

@@ -38,11 +38,12 @@ task<void> look_at_settings_of_share_groups(Examination& examination) {
     if (group.is_share_group()) groups.push_back(id);
   if (groups.empty()) co_return;
   const std::string creates = "errors.deadletterqueue.auto.create.topics.enable";
-  const auto of_broker = co_await client::configs_of_broker(examination.cluster, examination.facts.brokers.front().id,
-                                                            std::vector<std::string>{creates});
-  if (of_broker)
-    if (const auto setting = of_broker->find(creates); setting != of_broker->end())
-      examination.facts.creates_dead_letter_topics = setting->second.value == "true";
+  const std::string prefix = "errors.deadletterqueue.topic.name.prefix";
+  if (auto of_broker = co_await client::configs_of_broker(examination.cluster, examination.facts.brokers.front().id,
+                                                          std::vector<std::string>{creates, prefix})) {
+    examination.facts.creates_dead_letter_topics = (*of_broker)[creates].value == "true";
+    examination.facts.dead_letter_prefix = (*of_broker)[prefix].value.value_or("");
+  }
   std::vector<std::string> refused;
   auto configs = co_await client::configs_of_groups(examination.cluster, std::move(groups),
                                                     {std::string(client::dead_letter_topic_config)}, &refused);
