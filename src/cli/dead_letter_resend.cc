@@ -10,32 +10,35 @@
 
 namespace moldau::cli {
 
-static task<ExitCode> resend(const Context& context, const std::string& topic, client::Cluster& cluster) {
-  ResendOptions options;
-  options.on_deleted = [&context](const client::DeadLetter& letter) {
-    warn(context, fmt::format("the record at offset {} of {}-{} has been deleted, and its letter has no copy",
-                              letter.source_offset, letter.source.topic, letter.source.partition));
-  };
+static task<ExitCode> resend(const Context& context, const std::string& topic, bool skips, client::Cluster& cluster) {
+  ResendOptions options{.skips_undeliverable = skips,
+                        .on_skipped = [&context](const std::string& why) { warn(context, why); }};
   const Resent resent = co_await resend_dead_letters(cluster, topic, std::move(options));
   if (context.is_json)
-    print_json(boost::json::object{{"topic", topic}, {"sent_back", resent.records}, {"deleted", resent.deleted}});
+    print_json(boost::json::object{{"topic", topic},
+                                   {"sent_back", resent.records},
+                                   {"deleted", resent.deleted},
+                                   {"undeliverable", resent.undeliverable}});
   else if (!resent.error || resent.records > 0)
     print(fmt::format("Sent back {} record{}.\n", count_text(resent.records), resent.records == 1 ? "" : "s"));
   if (resent.error) co_return fail_with(context, *resent.error);
-  co_return resent.deleted > 0 ? ExitCode::failed : ExitCode::ok;
+  co_return resent.deleted + resent.undeliverable > 0 ? ExitCode::failed : ExitCode::ok;
 }
 
 void add_dead_letter_resend(Command dead_letter, Context& context) {
   auto topic = std::make_shared<std::string>();
+  auto skips = std::make_shared<bool>(false);
   auto is_sure = std::make_shared<bool>(false);
   Command command = dead_letter.add_command("resend", "Write the records of dead letters to their topics again");
   command.add_option("topic", *topic, "The topic of dead letters").required();
+  command.add_flag("--skip-undeliverable", *skips, "Go on behind letters whose topic is gone or refuses their size");
   command.add_flag("-y,--yes", *is_sure, "Do not ask for confirmation");
-  command.runs([topic, is_sure, &context] {
+  command.runs([topic, skips, is_sure, &context] {
     if (!confirm(*is_sure, fmt::format("Send back all records of {}? Every group of their topics will get them again",
                                        printable(*topic))))
       return ExitCode::failed;
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return resend(context, *topic, cluster); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return resend(context, *topic, *skips, cluster); });
   });
 }
 

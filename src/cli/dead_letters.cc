@@ -20,7 +20,7 @@ task<client_result<>> DeadLetterReader::begin(bool from_first) {
     queries.push_back({{topic_, static_cast<int32_t>(i)}, client::earliest_offset});
     queries.push_back({{topic_, static_cast<int32_t>(i)}, client::latest_offset});
   }
-  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, queries));
+  MOLDAU_CO_TRY(const auto found, co_await client::find_offsets(cluster_, queries, client::Isolation::read_committed));
   for (size_t i = 0; i < found.size(); ++i) {
     if (found[i].error) co_return fail(*found[i].error);
     (i % 2 == 0 ? positions_ : ends_)[found[i].partition] = found[i].offset;
@@ -66,12 +66,14 @@ int64_t DeadLetterReader::unread() const {
 }
 
 // Anybody may write to a topic of dead letters, and a stray record must not hold up the letters behind it. In any other
-// topic, such a record shows that the user has named the wrong one.
+// topic, such a record shows that the user has named the wrong one. A user who may not see the setting goes by the
+// name.
 task<bool> DeadLetterReader::may_skip_strays() {
   if (!takes_dead_letters_) {
     const std::string name(client::takes_dead_letters_config);
     auto configs = co_await client::configs_of_topics(cluster_, {topic_}, {name});
-    takes_dead_letters_ = configs && (*configs)[topic_][name].value == "true";
+    takes_dead_letters_ =
+        configs ? (*configs)[topic_][name].value == "true" : topic_.starts_with(client::usual_dead_letter_prefix);
   }
   co_return takes_dead_letters_;
 }

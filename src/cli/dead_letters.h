@@ -14,15 +14,15 @@ namespace moldau::cli {
 class DeadLetterReader {
  public:
   DeadLetterReader(client::Cluster& cluster, std::string topic)
-      : cluster_(cluster), topic_(std::move(topic)), fetcher_(cluster, {}) {}
+      : cluster_(cluster),
+        topic_(std::move(topic)),
+        fetcher_(cluster, {.isolation = client::Isolation::read_committed}) {}
 
   // Skips those that have been sent back, unless it is to begin `from_first`.
   client::task<client::client_result<>> begin(bool from_first);
   // Returns some of them; none at the end.
   client::task<client::client_result<std::vector<client::DeadLetter>>> read();
-  // Where each partition goes on after what read() has returned.
-  [[nodiscard]] const std::map<client::TopicPartition, int64_t>& positions() const { return positions_; }
-  // The number of offsets between positions() and the end.
+  // The number of offsets behind what read() has returned.
   [[nodiscard]] int64_t unread() const;
 
  private:

@@ -2,6 +2,7 @@
 #include <ranges>
 #include <utility>
 
+#include "base/readable.h"
 #include "cli/commands.h"
 #include "cli/group_output.h"
 #include "cli/session.h"
@@ -11,6 +12,13 @@ namespace moldau::cli {
 
 namespace {
 
+// A group may get its settings before its first member joins.
+task<void> show_settings_of_future_group(client::Cluster& cluster, std::string name) {
+  const auto settings = co_await client::configs_of_group(cluster, name);
+  if (const std::string text = settings ? group_settings_text(*settings) : ""; !text.empty())
+    print("Group " + printable(name) + ", once a member has joined it\n" + text);
+}
+
 task<ExitCode> describe(const Context& context, const std::vector<std::string>& names, client::Cluster& cluster) {
   ExitCode exit_code = ExitCode::ok;
   bool is_first = true;
@@ -19,6 +27,8 @@ task<ExitCode> describe(const Context& context, const std::vector<std::string>& 
     if (!group) {
       exit_code = fail_with(context, group.error());
       if (exit_code == ExitCode::cannot_connect) co_return exit_code;
+      if (group.error().code == protocol::ErrorCode::group_id_not_found && !context.is_json)
+        co_await show_settings_of_future_group(cluster, name);
       continue;
     }
     const auto lags = co_await group_lag(cluster, *group);

@@ -16,7 +16,8 @@ constexpr int fetch_rounds = 20;
 
 // Sets age_ms of each partition from the timestamp of the record at the committed offset.
 task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
-  client::Fetcher fetcher(cluster, {.partition_max_bytes = 1});  // the broker returns one whole batch anyway
+  client::Fetcher fetcher(
+      cluster, {.partition_max_bytes = 1, .is_observer = true});  // the broker returns one whole batch anyway
   std::map<client::TopicPartition, PartitionLag*> open;
   for (PartitionLag& lag : lags) {
     if (lag.records() == 0) lag.age_ms = 0;
@@ -43,13 +44,20 @@ task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionL
   co_return client_result<>{};
 }
 
-task<void> find_in_flight(client::Cluster& cluster, std::string group_id, std::vector<PartitionLag>& lags) {
+task<void> find_in_flight(client::Cluster& cluster, const client::GroupDescription& group,
+                          std::vector<PartitionLag>& lags) {
   std::vector<client::TopicPartition> partitions;
   for (const PartitionLag& lag : lags)
     if (!lag.error) partitions.push_back(lag.partition);
-  auto found = co_await client::records_in_flight(cluster, std::move(group_id), std::move(partitions));
-  for (PartitionLag& lag : lags)
-    if (const auto one = found.find(lag.partition); one != found.end()) lag.in_flight = std::move(one->second);
+  auto found = co_await client::records_in_flight(cluster, group.id, std::move(partitions));
+  for (PartitionLag& lag : lags) {
+    const auto one = found.find(lag.partition);
+    if (one == found.end()) continue;
+    // A leader learns that the offsets were set anew only when the next member arrives.
+    const auto& ranges = one->second.ranges;
+    const bool is_stale = group.members.empty() && !ranges.empty() && ranges.front().first_offset != lag.committed;
+    lag.in_flight = is_stale ? client::InFlight{} : std::move(one->second);
+  }
 }
 
 }  // namespace
@@ -88,7 +96,7 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
     else
       lags[i].end = end.offset;
   }
-  if (is_shared) co_await find_in_flight(cluster, group.id, lags);
+  if (is_shared) co_await find_in_flight(cluster, group, lags);
   MOLDAU_CO_CHECK(co_await find_ages(cluster, lags));
   co_return lags;
 }

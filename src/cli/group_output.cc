@@ -118,14 +118,6 @@ std::string summary_text(const GroupDescription& group) {
   return text + "\n";
 }
 
-std::string settings_text(const client::ConfigEntries& settings) {
-  std::string text;
-  for (const auto& [name, entry] : settings)
-    if (entry.source == client::ConfigEntry::Source::group)
-      text += fmt::format("  {:13}{}={}\n", text.empty() ? "settings" : "", name, printable(value_of(entry)));
-  return text;
-}
-
 std::string range_state_text(const InFlight::Range& range) {
   if (range.state == InFlight::Range::State::archiving) return "waits for the dead-letter topic";
   if (range.remaining_ms == 0) return std::string(state_name(range));
@@ -168,15 +160,20 @@ std::string shared_lags_text(const std::vector<PartitionLag>& lags) {
                {"IN FLIGHT", right},
                {"OLDEST", right}});
   int64_t total = 0;
+  size_t unknown = 0;
   for (const PartitionLag& lag : lags) {
     const int64_t left = lag.records();
+    if (left < 0) ++unknown;
     total += std::max<int64_t>(0, left);
     table.add({lag.partition.topic, std::to_string(lag.partition.partition),
                lag.committed < 0 ? "-" : count_text(lag.committed), lag.end < 0 ? "?" : count_text(lag.end),
                left < 0 ? "-" : count_text(left), lag.in_flight ? count_text(lag.in_flight->count) : "-",
                lag.age_ms < 0 ? "-" : duration_text(lag.age_ms)});
   }
-  return table.to_string() + fmt::format("Records that are not done: {}\n", count_text(total)) + in_flight_text(lags);
+  return table.to_string() +
+         fmt::format("Records that are not done: {}{}\n", count_text(total),
+                     unknown > 0 ? ", and unknown for " + counted(unknown, "partition") : "") +
+         in_flight_text(lags);
 }
 
 std::string lags_text(const std::vector<PartitionLag>& lags) {
@@ -219,9 +216,17 @@ std::string members_text(const std::vector<GroupMember>& members) {
 
 }  // namespace
 
+std::string group_settings_text(const client::ConfigEntries& settings) {
+  std::string text;
+  for (const auto& [name, entry] : settings)
+    if (entry.source == client::ConfigEntry::Source::group)
+      text += fmt::format("  {:13}{}={}\n", text.empty() ? "settings" : "", name, printable(value_of(entry)));
+  return text;
+}
+
 std::string group_text(const GroupDescription& group, const std::vector<PartitionLag>& lags,
                        const client::ConfigEntries& settings) {
-  std::string text = summary_text(group) + settings_text(settings) + "\n" +
+  std::string text = summary_text(group) + group_settings_text(settings) + "\n" +
                      (group.type == client::share_group_type ? shared_lags_text(lags) : lags_text(lags));
   if (!group.members.empty()) text += "\n" + members_text(group.members);
   return text;

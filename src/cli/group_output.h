@@ -10,7 +10,8 @@
 
 namespace moldau::cli {
 
-// Shows those of `settings` that were set for the group itself.
+// Returns a line for each of `settings` that was set for the group itself.
+[[nodiscard]] std::string group_settings_text(const client::ConfigEntries& settings);
 [[nodiscard]] std::string group_text(const client::GroupDescription& group, const std::vector<PartitionLag>& lags,
                                      const client::ConfigEntries& settings = {});
 [[nodiscard]] boost::json::object group_json(const client::GroupDescription& group,

@@ -1,8 +1,11 @@
+// Share groups read uncommitted data by default, so they also get the records of an aborted transaction, and then get
+// them again. Therefore transactions are small, and each record is checked before it is written.
 #include "cli/resend_dead_letters.h"
 
 #include <fmt/core.h>
 
 #include "cli/dead_letters.h"
+#include "client/configs.h"
 #include "client/transactional_producer.h"
 
 namespace moldau::cli {
@@ -12,27 +15,26 @@ namespace {
 using client::client_result;
 using client::DeadLetter;
 using client::Error;
+using client::OutgoingRecord;
 using client::task;
 
 constexpr int record_fetch_rounds = 20;
+constexpr int64_t letters_per_transaction = 500;
 
-// Returns the record that a letter without a copy stands for; nothing if it has been deleted.
-task<client_result<std::optional<client::OutgoingRecord>>> find_record(client::Cluster& cluster,
-                                                                       const DeadLetter& letter) {
-  std::optional<client::OutgoingRecord> none;
-  MOLDAU_CO_TRY(const auto start, co_await client::find_offsets(cluster, {{letter.source, client::earliest_offset}}));
-  if (start.front().error) co_return fail(*start.front().error);
-  if (start.front().offset > letter.source_offset) co_return none;
-  client::Fetcher fetcher(cluster, {.partition_max_bytes = 1});  // the broker returns one whole batch anyway
+// Returns the record that a letter without a copy stands for; nothing if it has been deleted or has expired.
+task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& cluster, const DeadLetter& letter) {
+  std::optional<OutgoingRecord> none;
+  client::Fetcher fetcher(cluster, {.partition_max_bytes = 1, .is_observer = true});  // one whole batch comes anyway
   fetcher.assign(letter.source, letter.source_offset);
   for (int round = 0; round < record_fetch_rounds; ++round) {
     MOLDAU_CO_TRY(auto fetched, co_await fetcher.poll(500));
     for (client::FetchedPartition& one : fetched) {
+      if (one.error && one.error->code == protocol::ErrorCode::offset_out_of_range) co_return none;
       if (one.error && !client::is_worth_retrying(*one.error)) co_return fail(*one.error);
       if (one.next_offset <= letter.source_offset) continue;
       if (one.records.empty() || one.records.front().offset != letter.source_offset) co_return none;
       client::FetchedRecord& record = one.records.front();
-      client::OutgoingRecord found = letter.record;
+      OutgoingRecord found = letter.record;
       found.key = std::move(record.key);
       found.value = std::move(record.value);
       found.headers = std::move(record.headers);
@@ -44,59 +46,175 @@ task<client_result<std::optional<client::OutgoingRecord>>> find_record(client::C
                                               letter.source.topic, letter.source.partition)});
 }
 
-task<client_result<>> send_back(client::Cluster& cluster, client::TransactionalProducer& producer,
-                                const ResendOptions& options, DeadLetter& letter, Resent& resent) {
-  std::optional<client::OutgoingRecord> record;
-  if (letter.has_copy()) {
-    record = std::move(letter.record);
-  } else {
-    MOLDAU_CO_TRY(record, co_await find_record(cluster, letter));
-  }
-  if (!record) {
-    ++resent.deleted;
-    if (options.on_deleted) options.on_deleted(letter);
-    co_return client_result<>{};
-  }
-  ++resent.records;
-  co_return co_await producer.send(std::move(*record));
+// Returns the size of a batch that holds only this record.
+int64_t batch_bytes_of(const OutgoingRecord& record) {
+  const auto view_of = [](const std::optional<Bytes>& bytes) {
+    return bytes ? std::optional<ByteView>(*bytes) : std::nullopt;
+  };
+  std::vector<protocol::RecordHeader> headers;
+  for (const auto& [name, value] : record.headers) headers.push_back({name, view_of(value)});
+  protocol::BatchBuilder batch({});
+  batch.append(0, view_of(record.key), view_of(record.value), headers);
+  return std::ssize(batch.finish());
 }
 
-task<client_result<>> resend_all(client::Cluster& cluster, client::TransactionalProducer& producer,
-                                 const std::string& topic, const ResendOptions& options, Resent& resent) {
-  const int64_t began_ms = cluster.environment().uptime_ms();
-  // First, so that a resending that still runs elsewhere has come to its end.
-  MOLDAU_CO_CHECK(co_await producer.init());
-  DeadLetterReader reader(cluster, topic);
-  MOLDAU_CO_CHECK(co_await reader.begin(false));
-  do {
-    MOLDAU_CO_TRY(auto letters, co_await reader.read());
-    if (letters.empty()) co_return client_result<>{};
-    Resent now = resent;
-    producer.begin();
-    for (DeadLetter& letter : letters) MOLDAU_CO_CHECK(co_await send_back(cluster, producer, options, letter, now));
-    std::vector<client::CommittedOffset> offsets;
-    for (const auto& [partition, offset] : reader.positions())
-      offsets.push_back({.partition = partition, .offset = offset});
-    MOLDAU_CO_CHECK(co_await producer.commit_offsets(std::string(client::resending_group), std::move(offsets)));
-    MOLDAU_CO_CHECK(co_await producer.commit());
-    resent = now;
-  } while (cluster.environment().uptime_ms() - began_ms < options.time_limit_ms);
-  resent.has_more = reader.unread() > 0;
-  co_return client_result<>{};
+// A topic to which letters return.
+struct ReturnTopic {
+  client::TopicPtr metadata;              // null: it does not exist
+  int64_t max_message_bytes = INT64_MAX;  // unless the user may see the setting
+};
+
+task<client_result<ReturnTopic>> look_up_topic(client::Cluster& cluster, std::string name) {
+  ReturnTopic topic;
+  auto found = co_await cluster.topic(name);
+  if (!found) {
+    using enum protocol::ErrorCode;
+    if (found.error().code == unknown_topic_or_partition || found.error().code == invalid_topic_exception)
+      co_return topic;
+    co_return fail(std::move(found).error());
+  }
+  topic.metadata = *std::move(found);
+  const std::string limit = "max.message.bytes";
+  if (auto configs = co_await client::configs_of_topics(cluster, {name}, {limit}))
+    topic.max_message_bytes = client::number_in((*configs)[name], limit).value_or(INT64_MAX);
+  co_return topic;
 }
+
+class Resender {
+ public:
+  Resender(client::Cluster& cluster, std::string topic, ResendOptions options)
+      : cluster_(cluster),
+        topic_(std::move(topic)),
+        options_(std::move(options)),
+        producer_(cluster, {.transactional_id = fmt::format("{}.{}", client::resending_group, topic_),
+                            .records = {.allow_auto_create = false}}) {}
+
+  task<Resent> run() {
+    const auto done = co_await send_all();
+    if (!done) committed_.error = done.error();
+    if (!done && producer_.is_open()) (void)co_await producer_.abort();
+    co_await producer_.close();
+    co_return committed_;
+  }
+
+ private:
+  task<client_result<>> send_all() {
+    const int64_t began_ms = cluster_.environment().uptime_ms();
+    // First, so that a resending that still runs elsewhere has come to its end.
+    MOLDAU_CO_CHECK(co_await producer_.init());
+    DeadLetterReader reader(cluster_, topic_);
+    MOLDAU_CO_CHECK(co_await reader.begin(false));
+    while (true) {
+      MOLDAU_CO_TRY(auto letters, co_await reader.read());
+      if (letters.empty()) co_return co_await commit();
+      for (DeadLetter& letter : letters) {
+        const bool is_late = cluster_.environment().uptime_ms() - began_ms >= options_.time_limit_ms;
+        if (is_late || open_letters_ == letters_per_transaction) MOLDAU_CO_CHECK(co_await commit());
+        committed_.has_more = is_late;
+        if (is_late) co_return client_result<>{};
+        MOLDAU_CO_CHECK(co_await send_back(letter));
+      }
+    }
+  }
+
+  task<client_result<>> send_back(DeadLetter& letter) {
+    if (!topics_.contains(letter.source.topic)) {
+      // The user may lack the right to write there, which must not abort what was written to other topics.
+      MOLDAU_CO_CHECK(co_await commit());
+      MOLDAU_CO_TRY(topics_[letter.source.topic], co_await look_up_topic(cluster_, letter.source.topic));
+    }
+    const ReturnTopic& topic = topics_[letter.source.topic];
+    if (topic.metadata == nullptr || std::cmp_greater_equal(letter.source.partition, topic.metadata->partitions.size()))
+      co_return co_await refuse(letter, "that partition does not exist");
+    if (topic.metadata->is_internal) co_return co_await refuse(letter, "that topic is internal");
+
+    std::optional<OutgoingRecord> record;
+    if (letter.has_copy()) {
+      record = std::move(letter.record);
+    } else if (letter.source_topic_id.empty() || letter.source_topic_id == topic.metadata->id.to_string()) {
+      MOLDAU_CO_TRY(record, co_await find_record(cluster_, letter));
+    }
+    if (!record) {
+      ++counted_.deleted;
+      skip(letter, "the letter has no copy, and the record has been deleted or has expired");
+      co_return client_result<>{};
+    }
+    const int64_t bytes = batch_bytes_of(*record);
+    if (bytes > topic.max_message_bytes)
+      co_return co_await refuse(
+          letter, fmt::format("it has {} bytes, and max.message.bytes is {}", bytes, topic.max_message_bytes));
+    // Keeps the producer from joining records to a batch that is too large.
+    if (unflushed_bytes_ + bytes > topic.max_message_bytes && producer_.is_open()) {
+      MOLDAU_CO_CHECK(co_await producer_.flush());
+      unflushed_bytes_ = 0;
+    }
+    unflushed_bytes_ += bytes;
+    ++counted_.records;
+    note_as_sent(letter);
+    co_return co_await producer_.send(*std::move(record));
+  }
+
+  static std::string failure_text(const DeadLetter& letter, std::string_view why) {
+    return fmt::format("cannot send letter {}@{} back to {}-{}: {}", letter.topic.partition, letter.offset,
+                       letter.source.topic, letter.source.partition, why);
+  }
+
+  void skip(const DeadLetter& letter, std::string_view why) {
+    if (options_.on_skipped) options_.on_skipped(failure_text(letter, why));
+    note_as_sent(letter);
+  }
+
+  // The letter stays in the list unless the user wants to skip it, because the cause can be fixed.
+  task<client_result<>> refuse(const DeadLetter& letter, std::string why) {
+    if (options_.skips_undeliverable) {
+      ++counted_.undeliverable;
+      skip(letter, why);
+      co_return client_result<>{};
+    }
+    MOLDAU_CO_CHECK(co_await commit());
+    co_return fail(Error{
+        .kind = Error::Kind::invalid,
+        .message = failure_text(letter, why),
+        .advice =
+            fmt::format("Fix that, or go on behind it: moldau dead-letter resend {} --skip-undeliverable", topic_)});
+  }
+
+  void note_as_sent(const DeadLetter& letter) {
+    if (!producer_.is_open()) producer_.begin();
+    ++open_letters_;
+    next_offsets_[letter.topic] = letter.offset + 1;
+  }
+
+  task<client_result<>> commit() {
+    if (!producer_.is_open()) co_return client_result<>{};
+    std::vector<client::CommittedOffset> offsets;
+    for (const auto& [partition, offset] : std::exchange(next_offsets_, {}))
+      offsets.push_back({.partition = partition, .offset = offset});
+    MOLDAU_CO_CHECK(co_await producer_.commit_offsets(std::string(client::resending_group), std::move(offsets)));
+    MOLDAU_CO_CHECK(co_await producer_.commit());
+    committed_ = counted_;
+    open_letters_ = unflushed_bytes_ = 0;
+    co_return client_result<>{};
+  }
+
+  client::Cluster& cluster_;
+  const std::string topic_;
+  const ResendOptions options_;
+  client::TransactionalProducer producer_;
+  std::map<std::string, ReturnTopic> topics_;
+  Resent committed_;
+  Resent counted_;  // with the open transaction
+  // Of the open transaction:
+  std::map<client::TopicPartition, int64_t> next_offsets_;
+  int64_t open_letters_ = 0;
+  int64_t unflushed_bytes_ = 0;
+};
 
 }  // namespace
 
 task<Resent> resend_dead_letters(client::Cluster& cluster, std::string topic, ResendOptions options) {
-  client::TransactionalProducer producer(cluster,
-                                         {.transactional_id = fmt::format("{}.{}", client::resending_group, topic),
-                                          .records = {.allow_auto_create = false}});
-  Resent resent;
-  const auto done = co_await resend_all(cluster, producer, topic, options, resent);
-  if (!done) resent.error = done.error();
-  if (!done && producer.is_open()) (void)co_await producer.abort();
-  co_await producer.close();
-  co_return resent;
+  Resender resender(cluster, std::move(topic), std::move(options));
+  co_return co_await resender.run();
 }
 
 }  // namespace moldau::cli

@@ -6,10 +6,13 @@
 #include <map>
 #include <optional>
 
+#include "base/readable.h"
+
 namespace moldau::client {
 
 constexpr std::string_view header_prefix = "__dlq.errors.";
 constexpr std::string_view delay_header_prefix = "moldau.delayed.";  // of a delay of the letter itself
+constexpr size_t longest_header_bytes = 300;                         // more than a topic's name may have
 
 template <class Number>
 static std::optional<Number> parse_number(std::string_view text) {
@@ -23,7 +26,8 @@ client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, cons
   std::map<std::string, std::string, std::less<>> said;
   for (const auto& [name, value] : record.headers) {
     if (name.starts_with(header_prefix))
-      said.emplace(name.substr(header_prefix.size()), value ? as_text(*value) : std::string_view());
+      said.emplace(name.substr(header_prefix.size()),
+                   value ? printable(as_text(*value).substr(0, longest_header_bytes)) : "");
     else if (!name.starts_with(delay_header_prefix))
       letter.record.headers.emplace_back(name, value);
   }
@@ -36,6 +40,7 @@ client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, cons
                       .advice = "Name a topic that a share group has as its errors.deadletterqueue.topic.name"});
   letter.source = {said["topic"], *source_partition};
   letter.source_offset = *source_offset;
+  letter.source_topic_id = said["topic.id"];
   letter.group = said["group"];
   letter.deliveries = said["delivery.count"];
   letter.reason = said["message"];

@@ -1,6 +1,8 @@
 // Lists the dead letters of a topic, and sends them back. Each answer is bounded in size and time.
 #include "cli/dead_letters.h"
 
+#include <fmt/core.h>
+
 #include <boost/json/array.hpp>
 
 #include "cli/console/handlers.h"
@@ -35,10 +37,13 @@ task<Reply> list_dead_letters(client::Cluster& cluster, const Question& question
 
 task<Reply> send_back_dead_letters(client::Cluster& cluster, const Question& question) {
   const Resent resent = co_await resend_dead_letters(cluster, question.path[1], {.time_limit_ms = 3'000});
-  if (resent.error && resent.records == 0) co_return fail(client::Error(*resent.error));
-  co_return boost::json::value(boost::json::object{{"sent_back", resent.records},
-                                                   {"deleted", resent.deleted},
-                                                   {"has_more", resent.has_more || resent.error.has_value()}});
+  if (resent.error) {
+    client::Error error = *resent.error;
+    if (resent.records > 0) error.message += fmt::format(". Records sent back before: {}", resent.records);
+    co_return fail(std::move(error));
+  }
+  co_return boost::json::value(
+      boost::json::object{{"sent_back", resent.records}, {"deleted", resent.deleted}, {"has_more", resent.has_more}});
 }
 
 }  // namespace moldau::cli::console

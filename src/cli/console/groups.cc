@@ -135,6 +135,7 @@ task<Reply> show_group_settings(client::Cluster& cluster, const Question& questi
 
 task<Reply> change_group(client::Cluster& cluster, const Question& question) {
   MOLDAU_CO_TRY(auto changes, changes_in(question));
+  if (changes.empty()) co_return fail(invalid_question("the body has no settings"));
   MOLDAU_CO_CHECK(co_await client::alter_group_configs(cluster, question.path[1], std::move(changes)));
   co_return boost::json::value(boost::json::object{{"group", question.path[1]}});
 }

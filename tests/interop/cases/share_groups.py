@@ -167,6 +167,35 @@ def letters_in_console(world):
     check(status == 400 and "is not a dead letter" in refusal["error"], f"the letters of an ordinary topic: {status} {refusal}")
 
 
+@case("share groups: resending stops at a letter that cannot be delivered, names it, and writes no record twice")
+def undeliverable(world):
+    client = world.client("librdkafka")
+    moldau(world, "topic", "create", "small", "--set", "max.message.bytes=2000")
+    moldau(world, "topic", "create", "dlq.small", "--set", "errors.deadletterqueue.group.enable=true")
+    fitting = [b"%3d" % n + b"x" * 500 for n in range(20)]
+    client.produce(world.bootstrap, "small", [Record(None, b"of a new topic")])
+    of_former_topic = dead_letter("small", 0, None)
+    of_former_topic.headers.append(("__dlq.errors.topic.id", b"TW9sZGF1TW9sZGF1TW9sZA"))
+    client.produce(world.bootstrap, "dlq.small", [*(dead_letter("small", 0, value) for value in fitting), dead_letter("small", 0, b"x" * 3000),
+                                                  dead_letter("gone", 0, b"v"), dead_letter("x" * 40_000, 0, b"v"), of_former_topic,
+                                                  dead_letter("small", 0, b"last")])
+
+    def resend(*more):
+        done = subprocess.run([moldau_binary(), "dead-letter", "resend", "dlq.small", "-b", world.bootstrap, "--json", *more],
+                              capture_output=True, text=True, timeout=60)
+        check(done.returncode > 0, f"exit code {done.returncode}: {done.stderr}")
+        return json.loads(done.stdout), done.stderr
+
+    for sent_back in (20, 0):
+        outcome, complaint = resend()
+        check(outcome["sent_back"] == sent_back and "letter 0@20" in complaint and "max.message.bytes is 2000" in complaint, f"{outcome} {complaint}")
+    outcome, _ = resend("--skip-undeliverable")
+    equal((outcome["sent_back"], outcome["undeliverable"], outcome["deleted"]), (1, 3, 1), "letters sent back, skipped, and without a record")
+    written = subprocess.run([moldau_binary(), "consume", "small", "--from-beginning", "--until-end", "--isolation", "read_uncommitted", "-b", world.bootstrap],
+                             capture_output=True, timeout=60, check=True).stdout.splitlines()
+    equal(written, [b"of a new topic", *fitting, b"last"], "the records, also those of aborted transactions")
+
+
 @case("share groups: the command refuses an invalid setting and says where the valid ones are")
 def invalid_setting(world):
     done = subprocess.run([moldau_binary(), "group", "alter", "workers", "--set", "nonsense=1", "-b", world.bootstrap], capture_output=True, text=True, timeout=60)
