@@ -1,15 +1,13 @@
 // What the doctor has found, and what it could not examine.
 import { sentence } from "./api.js";
-import { html, to } from "./parts.js";
-
-const recordOf = (f) => `${to("topics", f.topic, "records")}?${new URLSearchParams({ from: "offset", at: f.offset, partitions: f.partition })}`;
+import { html, to, toRecord } from "./parts.js";
 
 export function Findings({ findings, isOpen }) {
   return html`<ul class="findings">${findings.map((f) => html`<li class=${f.severity}><details open=${isOpen || f.severity === "critical"}>
       <summary><b>${f.severity}</b> ${f.summary}</summary>
       <ul>${f.evidence.map((line) => html`<li>${line}</li>`)}</ul>
       ${f.cure.map((line) => html`<p class="cure">→ ${line}</p>`)}
-      ${f.offset != null ? html`<a href=${recordOf(f)}>Look at the record</a> ` : f.topic && html`<a href=${to("topics", f.topic)}>Look at ${f.topic}</a> `}
+      ${f.offset != null ? html`<a href=${toRecord(f.topic, f.partition, f.offset)}>Look at the record</a> ` : f.topic && html`<a href=${to("topics", f.topic)}>Look at ${f.topic}</a> `}
       ${f.group && !isOpen && html`<a href=${to("groups", f.group)}>Look at the group ${f.group}</a>`}
     </details></li>`)}</ul>`;
 }

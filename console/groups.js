@@ -9,6 +9,7 @@ const causes = {
   "poll timeout": "took longer between two polls than it may", unchanged: "a subscription changed, or a topic got partitions",
 };
 
+const hostName = (host) => host.replace(/^\//, ""); // Kafka writes /127.0.0.1
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 
 /** A user without the right to see a group is told nothing of it. */
@@ -121,17 +122,17 @@ function InFlight({ partitions, memberName }) {
   const notListed = sum(known.map((p) => p.in_flight.records)) - byKey - sum(ranges.map((r) => r.last - r.first + 1));
   return html`<section class="card in-flight"><h2>In flight</h2>
     ${ranges.length === 0 ? html`<p class="quiet">No member has a record.</p>` : html`<div class="scrolls"><table>
-      <thead><tr><th scope="col">Records</th><th scope="col" class="number">Deliveries</th><th scope="col">State</th><th scope="col" class="extra">Member</th></tr></thead>
+      <thead><tr><th scope="col">Records</th><th scope="col" class="number extra">Deliveries</th><th scope="col">State</th><th scope="col">Member</th></tr></thead>
       <tbody>${ranges.map((r) => html`<tr key=${`${r.topic}:${r.partition}:${r.first}`}>
         <th scope="row"><a href=${toRecord(r.topic, r.partition, r.first)}>${r.topic}-${r.partition}@${r.first}${r.last > r.first && `..${r.last}`}</a></th>
-        <td class="number">${r.deliveries}</td><td class=${r.state === "given up" ? "warning" : ""}>${rangeState(r)}</td><td class="cut extra">${memberName(r.member)}</td></tr>`)}</tbody></table></div>`}
+        <td class="number extra">${r.deliveries}</td><td class=${r.state === "given up" ? "warning" : ""}>${rangeState(r)}</td><td>${memberName(r.member)}</td></tr>`)}</tbody></table></div>`}
     ${notListed > 0 && html`<p class="quiet">And ${count(notListed)} more.</p>`}
     ${byKey > 0 && html`<p class="quiet">Waiting for an earlier record with the same key: ${count(byKey)}</p>`}</section>`;
 }
 
 function Rebalances({ rebalances, isKnown }) {
   return html`<section class="card"><h2>Rebalances of the last ten minutes</h2>
-    ${rebalances.length ? html`<ul>${rebalances.map((r) => html`<li>${time(r.time)}: ${r.client && html`<b>${r.client}</b> at ${r.host} `}${causes[r.cause]}${r.times > 1 && `, ${r.times} times since ${time(r.since)}`}</li>`)}</ul>`
+    ${rebalances.length ? html`<ul>${rebalances.map((r) => html`<li>${time(r.time)}: ${r.client && html`<b>${r.client}</b> at ${hostName(r.host)} `}${causes[r.cause]}${r.times > 1 && `: ${r.times} rebalances since ${time(r.since)}`}</li>`)}</ul>`
       : html`<p class="quiet">${isKnown ? "None." : "Looking …"}</p>`}</section>`;
 }
 
@@ -158,7 +159,7 @@ export function Group({ name, tab = "partitions" }) {
   const behind = Math.max(0, ...data.partitions.map((p) => p.lag_seconds ?? 0));
   const losses = data.partitions.map((p) => p.seconds_to_loss).filter((s) => s != null);
   const findings = doctor.data?.findings.filter((f) => f.group === name) ?? [];
-  const members = new Map(data.members.map((m) => [m.member, `${m.client} at ${m.host}`]));
+  const members = new Map(data.members.map((m) => [m.member, `${m.client} at ${hostName(m.host)}`]));
   const memberName = (id) => members.get(id) ?? id ?? "–";
   const isShared = data.type === "share";
   const letters = isShared && settings.data?.["errors.deadletterqueue.topic.name"]?.value;
@@ -166,13 +167,13 @@ export function Group({ name, tab = "partitions" }) {
     await ask(path, { method: "PATCH", body: { settings: { [setting]: value } } });
     settings.refresh();
   };
-  return html`${head}<div class="bar"><h1>${name}</h1><span class="rest" /><button onClick=${() => setMoving(true)} disabled=${data.members.length > 0}>Move offsets</button></div>
+  return html`${head}<div class="bar"><h1>${name}</h1><span class="quiet">${data.type} group</span><span class="rest" /><button onClick=${() => setMoving(true)} disabled=${data.members.length > 0}>Move offsets</button></div>
     <${Trouble} error=${error} />
     ${data.members.length > 0 && html`<p class="quiet">Offsets can be moved while the group has no members.</p>`}
     <dl class="figures">
       <${Figure} name="State" value=${state(data.state)} /><${Figure} name="Members" value=${data.members.length} />
       <${Figure} name=${isShared ? "Not done yet" : "Not read yet"} value=${brief(sum(data.partitions.map((p) => p.lag ?? 0)))} /><${Figure} name="Behind" value=${duration(behind)} />
-      ${losses.length > 0 && html`<${Figure} name="Until unread records are deleted" value=${duration(Math.min(...losses))} />`}
+      ${losses.length > 0 && html`<${Figure} name="Deleted unread in" value=${duration(Math.min(...losses))} />`}
     </dl>
     ${letters && html`<p>Records that the group gives up go to <a href=${to("topics", letters, "dead-letters")}>${letters}</a>.</p>`}
     ${findings.length > 0 && html`<section class="card"><${Findings} findings=${findings} isOpen /></section>`}

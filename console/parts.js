@@ -114,14 +114,21 @@ export function Command({ text }) {
   return html`<p class="command"><code ref=${code}>${command(text)}</code> <button type="button" class="plain small" onClick=${copy}>${outcome ?? "Copy"}</button></p>`;
 }
 
+const unlisted = {
+  topic: ["moldau.delivery.delay.ms", "moldau.delivery.priorities", "moldau.durable.acks"],
+  group: ["moldau.share.order", "moldau.share.retry.backoff.ms", "moldau.share.retry.backoff.max.ms"],
+};
+
 /** Settings with their source; defaults are pale. `onChange(name, value)` edits one; null goes back to the default. */
 export function Settings({ settings, own, onChange }) {
   const [search, setSearch] = useState("");
   const [isBrief, setBrief] = useState(false);
   const [edited, setEdited] = useState();
+  const [isAdding, setAdding] = useState(false);
   const shown = Object.entries(settings).filter(([name, s]) => name.includes(search) && (!isBrief || s.source !== "default")).sort(([a], [b]) => (a < b ? -1 : 1));
   return html`<div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a setting" />
-      <label><input type="checkbox" checked=${isBrief} onInput=${(e) => setBrief(e.target.checked)} /> only changed ones</label></div>
+      <label><input type="checkbox" checked=${isBrief} onInput=${(e) => setBrief(e.target.checked)} /> only changed ones</label>
+      ${onChange && html`<span class="rest" /><button class="plain" onClick=${() => setAdding(true)}>Set another</button>`}</div>
     <div class="wide"><table>
       <thead><tr><th scope="col">Setting</th><th scope="col">Value</th><th scope="col">From</th>${onChange && html`<td />`}</tr></thead>
       <tbody>${shown.map(([name, { value, source }]) => html`<tr key=${name} class=${source === "default" ? "default" : ""}>
@@ -129,8 +136,12 @@ export function Settings({ settings, own, onChange }) {
         ${onChange && html`<td class="end"><button class="plain small" aria-label="Change ${name}" onClick=${() => setEdited(name)}>Change</button></td>`}</tr>`)}
       </tbody></table></div>
     ${shown.length === 0 && html`<p class="quiet">No setting fits.</p>`}
-    ${edited && html`<${Dialog} title=${edited} action="Save" onClose=${() => setEdited()} onSubmit=${({ value, reset }) => onChange(edited, reset ? null : value)}>
-      <${Field} label="Value"><input name="value" value=${settings[edited].value ?? ""} autofocus /><//>
+    ${isAdding && html`<${Dialog} title="Set another" action="Save" onClose=${() => setAdding(false)} onSubmit=${({ name, value }) => onChange(name, value)}>
+      <${Field} label="Setting" hint="Those that Apache Kafka lacks are listed only once they are set."><input name="name" list="unlisted" required autofocus /><//>
+      <datalist id="unlisted">${unlisted[own].map((name) => html`<option value=${name} />`)}</datalist>
+      <${Field} label="Value"><input name="value" /><//><//>`}
+    ${edited && settings[edited] && html`<${Dialog} title=${edited} action="Save" onClose=${() => setEdited()} onSubmit=${({ value, reset }) => onChange(edited, reset ? null : value)}>
+      <${Field} label="Value"><input name="value" defaultValue=${settings[edited].value ?? ""} autofocus /><//>
       ${settings[edited].source === own && html`<label><input type="checkbox" name="reset" /> Back to the default</label>`}
     <//>`}`;
 }

@@ -157,11 +157,12 @@ export function Records({ topic, partitions, query: address }) {
     const signal = begin();
     setBusy(false);
     const follow = async () => {
-      let where = { limit: 1, ...chosen() }; // only to learn where the topic ends
+      let where = { limit: pageSize, ...chosen() }; // The newest records replace the list, so that it has no gap.
       while (!signal.aborted) {
         try {
           const answer = await get({ wait_ms: 10_000, limit: 500, ...where }, signal);
-          if (!where.limit && answer.records.length) setResult((last) => ({ ...last, records: [...newestFirst(answer.records), ...last.records].slice(0, mostShown) }));
+          if (where.limit) setResult({ ...nothing, ...answer, records: newestFirst(answer.records), isBack: true, isDone: answer.at_start });
+          else if (answer.records.length) setResult((last) => ({ ...last, records: [...newestFirst(answer.records), ...last.records].slice(0, mostShown) }));
           where = { next: answer.next };
           setError();
         } catch (failure) {
