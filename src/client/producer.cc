@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "client/partitioner.h"
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
@@ -22,6 +23,7 @@ struct Producer::Batch {
   size_t buffered_bytes = 0;
   int64_t opened_us = 0;
   bool is_sent = false;
+  bool may_be_stored = false;  // an attempt has failed in a way that leaves this open
   std::vector<Callback> callbacks;
 };
 
@@ -47,6 +49,13 @@ size_t size_of(const OutgoingRecord& record) {
   if (record.value) bytes += record.value->size();
   for (const auto& [name, value] : record.headers) bytes += name.size() + (value ? value->size() : 0) + 4;
   return bytes;
+}
+
+// Whether this error proves that the attempt has stored nothing. A leader also answers NOT_LEADER_OR_FOLLOWER and other
+// retriable errors after it has appended a batch.
+bool is_refusal(const Error& error) {
+  if (error.kind != Error::Kind::server) return error.kind == Error::Kind::invalid;
+  return !protocol::is_retriable(error.code) && error.code != ErrorCode::unknown_server_error;
 }
 
 // Whether one sequence comes before another; they wrap at 2^31 and are never far apart.
@@ -253,7 +262,9 @@ task<void> Producer::recover(Partition& partition) {
 }
 
 task<void> Producer::deliver(Partition& partition, BrokerPtr broker, std::shared_ptr<Batch> batch, Uuid topic_id) {
-  settle(partition, batch, co_await attempt(partition, std::move(broker), *batch, topic_id));
+  const client_result<Delivery> outcome = co_await attempt(partition, std::move(broker), *batch, topic_id);
+  if (!outcome && !is_refusal(outcome.error())) batch->may_be_stored = true;
+  settle(partition, batch, outcome);
 }
 
 task<client_result<Delivery>> Producer::attempt(const Partition& partition, BrokerPtr broker, const Batch& batch,
@@ -321,7 +332,9 @@ void Producer::settle(Partition& partition, const std::shared_ptr<Batch>& batch,
     partition.changed.notify_all();
     return;
   }
-  const bool is_fate_unknown = error.kind != Error::Kind::server && error.kind != Error::Kind::invalid;
+  // Then its numbers must not go to the next batch, which the leader would acknowledge as a repeat without storing it.
+  bool is_fate_unknown = error.kind != Error::Kind::server && error.kind != Error::Kind::invalid;
+  if (!MOLDAU_MUTANT("sequence-of-stored-batch-reused")) is_fate_unknown |= batch->may_be_stored;
   if (options_.idempotent && (is_fate_unknown || error.code == ErrorCode::out_of_order_sequence_number ||
                               error.code == ErrorCode::invalid_producer_epoch)) {
     give_up(error);

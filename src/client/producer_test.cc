@@ -185,6 +185,13 @@ TEST(Producer, fails_for_good_when_a_batchs_fate_stays_unknown) {
   EXPECT_THAT(lines, ElementsAre("NONE", "NONE")) << "a connection's error, not a broker's";
 }
 
+// The leader would take the next batch for a repeat, and acknowledge it without storing it.
+TEST(Producer, reuses_no_number_of_a_batch_that_is_refused_after_its_answer_was_lost) {
+  FakeBroker broker{.failures = {ErrorCode::none, ErrorCode::message_too_large}, .closes_before_answer = 1};
+  EXPECT_THAT(run(broker, one_a_batch(), {"a", "b"}).lines, ElementsAre("MESSAGE_TOO_LARGE", "MESSAGE_TOO_LARGE"));
+  EXPECT_THAT(broker.stored, ElementsAre("0:a"));
+}
+
 TEST(Producer, asks_for_no_answer_with_acks_zero) {
   FakeBroker broker;
   ProducerOptions options = one_a_batch();
