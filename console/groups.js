@@ -167,13 +167,13 @@ export function Group({ name, tab = "partitions" }) {
     await ask(path, { method: "PATCH", body: { settings: { [setting]: value } } });
     settings.refresh();
   };
-  return html`${head}<div class="bar"><h1>${name}</h1><span class="quiet">${data.type} group</span><span class="rest" /><button onClick=${() => setMoving(true)} disabled=${data.members.length > 0}>Move offsets</button></div>
+  return html`${head}<div class="bar"><h1>${name} <small>${data.type} group</small></h1><span class="rest" /><button onClick=${() => setMoving(true)} disabled=${data.members.length > 0}>Move offsets</button></div>
     <${Trouble} error=${error} />
     ${data.members.length > 0 && html`<p class="quiet">Offsets can be moved while the group has no members.</p>`}
     <dl class="figures">
       <${Figure} name="State" value=${state(data.state)} /><${Figure} name="Members" value=${data.members.length} />
       <${Figure} name=${isShared ? "Not done yet" : "Not read yet"} value=${brief(sum(data.partitions.map((p) => p.lag ?? 0)))} /><${Figure} name="Behind" value=${duration(behind)} />
-      ${losses.length > 0 && html`<${Figure} name="Deleted unread in" value=${duration(Math.min(...losses))} />`}
+      ${losses.length > 0 && html`<${Figure} name="Retention deletes in" value=${duration(Math.min(...losses))} />`}
     </dl>
     ${letters && html`<p>Records that the group gives up go to <a href=${to("topics", letters, "dead-letters")}>${letters}</a>.</p>`}
     ${findings.length > 0 && html`<section class="card"><${Findings} findings=${findings} isOpen /></section>`}

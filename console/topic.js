@@ -68,7 +68,7 @@ export function Topic({ name, tab: chosen, query }) {
   const records = data.partitions.reduce((sum, p) => sum + (recordsIn(p) ?? 0), 0);
   return html`<p><a href=${to("topics")}>Topics</a></p>
     <div class="bar"><h1>${name}</h1><span class="rest" />
-      <button onClick=${() => setDialog("write")}>Write a record</button><button class="plain" onClick=${() => setDialog("delete")}>Delete</button></div>
+      <button class=${takesLetters(data) ? "plain" : ""} onClick=${() => setDialog("write")}>Write a record</button><button class="plain" onClick=${() => setDialog("delete")}>Delete</button></div>
     <${Trouble} error=${error} />
     <dl class="figures">
       <${Figure} name="Records" value=${brief(records)} />
