@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "replicas/cleaner.h"
 #include "replicas/partition.h"
+#include "replicas/replicas.h"
 #include "replicas/shard_cleaner.h"
 
 namespace moldau::replicas {
