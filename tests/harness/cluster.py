@@ -13,10 +13,11 @@ import time
 from harness import apache_kafka
 from harness.cluster_node import CONTROLLER, INTERNAL_PARTITIONS, ClusterNode
 from harness.node import NodeFailed
-from harness.requests import create_topic, metadata_of
+from harness.requests import create_topic, error_of_list_offsets, metadata_of
 
 NEWCOMER = 9
 NEW_CONTROLLER = 7
+NOT_LEADER_OR_FOLLOWER = 6
 
 INTERNAL_TOPICS = {
     "__consumer_offsets": {"cleanup.policy": "compact", "compression.type": "producer"},
@@ -160,7 +161,7 @@ class Cluster:
 
     def create_topic(self, name, replicas, configs=None):
         """Creates a topic, with a list of brokers for each partition, and waits until every running broker knows its
-        leaders."""
+        leaders, and these serve it."""
         asked = self.awake()[0]
         error, reason = create_topic(asked.port, name, configs=configs, replicas=replicas, host=asked.host)
         if error:
@@ -170,7 +171,13 @@ class Cluster:
             leaders = {b: [p.leader for p in self.look(b).topics.get(name, {}).values()] for b in self.awake()}
             return [broker for broker, known in leaders.items() if min(known, default=-1) < 0]
 
+        # A broker of either kind names itself as the leader before it has opened the log.
+        def unserved():
+            return [f"{name}-{p}" for b in self.awake() for p, state in self.look(b).topics[name].items()
+                    if state.leader == b.number and error_of_list_offsets(b.port, name, p, -1, b.host) == NOT_LEADER_OR_FOLLOWER]
+
         settle(unaware)
+        settle(unserved)
 
     def reassign(self, replicas, seconds=60):
         """Gives partitions new replicas, {(topic, partition): [broker]}, and waits until they have them."""

@@ -93,10 +93,10 @@ def create_topic(port, name, partitions=1, replication_factor=1, configs=None, r
     return code, answer[at + 4:at + 4 + max(size, 0)].decode()
 
 
-def error_of_list_offsets(port, topic, partition, leader_epoch):
-    """Asks for the latest offset as a client that knows this leader epoch. Returns the error code."""
+def error_of_list_offsets(port, topic, partition, leader_epoch, host="127.0.0.1"):
+    """Asks for the latest offset as a client that knows this leader epoch (-1: none). Returns the error code."""
     partitions = array([struct.pack(">iiq", partition, leader_epoch, -1)])
-    answer = ask(port, LIST_OFFSETS, 4, struct.pack(">ib", -1, 0) + array([string(topic) + partitions]))
+    answer = ask(port, LIST_OFFSETS, 4, struct.pack(">ib", -1, 0) + array([string(topic) + partitions]), host=host)
     return struct.unpack_from(">h", answer, 4 + 4 + len(string(topic)) + 4 + 4)[0]
 
 
