@@ -5,6 +5,7 @@
 #include "groups/consumer_commits.h"
 #include "groups/error_replies.h"
 #include "groups/operations.h"
+#include "groups/streams_commits.h"
 
 namespace moldau::groups {
 namespace {
