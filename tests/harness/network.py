@@ -67,6 +67,8 @@ class Network:
 
     def close(self):
         """Kills what still runs on the hosts, and removes them."""
+        # The kernel removes the links of a deleted namespace later, which may be too late for the next network.
+        subprocess.run(["ip", "link", "delete", self.name], capture_output=True)
         for namespace in (*self.namespaces, self.router):
             if pathlib.Path("/run/netns", namespace).exists():
                 for process in ip("netns", "pids", namespace).split():
