@@ -1,4 +1,6 @@
 """Coordinators move between both kinds of broker with the leadership of __consumer_offsets and __transaction_state."""
+import json
+import subprocess
 import time
 
 from cluster.scenario import scenario
@@ -6,7 +8,8 @@ from cluster.traffic import Traffic, read
 from exactly_once.shop import run_shop
 from harness.cluster import replicas_on
 from harness.cluster_node import INTERNAL_PARTITIONS
-from harness.runner import equal
+from harness.node import moldau_binary
+from harness.runner import equal, eventually
 
 
 def records_of(log):
@@ -55,7 +58,15 @@ def streams_group_moves(_, cluster):
     cluster.make_whole()
     cluster.reassign({("__consumer_offsets", p): replicas for p, replicas in enumerate(replicas_on(cluster.brokers, INTERNAL_PARTITIONS))})
 
+    def has_its_tasks():
+        described = subprocess.run([moldau_binary(), "group", "describe", "shop", "--json", "-b", cluster.bootstrap], capture_output=True, timeout=60)
+        group = json.loads(described.stdout) if described.returncode == 0 else {}
+        return group.get("state") == "Stable" and len(group["members"]) == 4
+
     def move(_):
+        # If a move swallows the response that has a member's tasks, Apache Kafka never sends them again:
+        # findings/kafka-streams-group-lost-response.sh.
+        eventually(has_its_tasks, "the four threads have their tasks", 90)
         for broker in (cluster.guest, cluster.peers[0], cluster.guest, cluster.peers[1]):
             cluster.lead("__consumer_offsets", broker)
             time.sleep(4)
