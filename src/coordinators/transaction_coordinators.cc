@@ -79,10 +79,36 @@ task<void> TransactionCoordinators::stop() {
 
 // --- requests ---
 
+// Whether clients give up their producer after this answer.
+static bool is_fatal(const TransactionAnswer& answer) {
+  if (!answer) return false;
+  const ErrorCode error = std::get<transactions::Answer>(*answer).error;
+  return error == ErrorCode::producer_fenced || error == ErrorCode::invalid_txn_state ||
+         error == ErrorCode::invalid_producer_id_mapping;
+}
+
+// Leaders add their partitions to a transaction (KIP-890), and they may know of a new coordinator before the old one
+// and the client do. The old one then sees the end of a transaction that never began. So a coordinator makes sure that
+// it has no successor before it refuses EndTxn for good.
+task<TransactionAnswer> TransactionCoordinators::ask_here(int32_t index, transactions::Call call,
+                                                          transactions::Request request) {
+  Hosts::Host* const host = hosts_.find(index);
+  if (host == nullptr || !std::holds_alternative<transactions::EndTransaction>(request))
+    co_return co_await hosts_.ask_here(index, call, std::move(request));
+  const auto partition = host->partition().shared_from_this();
+  const LeaderEpoch epoch(partition->leader_epoch());
+  TransactionAnswer answer = co_await hosts_.ask_here(index, call, std::move(request));
+  if (is_fatal(answer) && !(co_await partition->is_leader_beyond_doubt() && partition->leads(epoch)))
+    co_return fail(ErrorCode::not_coordinator);
+  co_return answer;
+}
+
 task<TransactionAnswer> TransactionCoordinators::ask_for(std::string transactional_id, transactions::Request request) {
   transactions::Call call;
   while (true) {
-    TransactionAnswer answer = co_await hosts_.ask(transactional_id, call, request);
+    const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
+    const int32_t index = coordinator_partition_of(*image, protocol::transaction_state_topic, transactional_id);
+    TransactionAnswer answer = co_await hosts_.at_home(*image, index, [&] { return ask_here(index, call, request); });
     const auto* outcome = answer ? std::get_if<transactions::Answer>(&*answer) : nullptr;
     if (outcome == nullptr || !outcome->needs_producer_id) co_return answer;
     MOLDAU_CO_TRY(call.fresh_id, co_await services_.new_producer_id());

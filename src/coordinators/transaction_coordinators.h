@@ -54,6 +54,8 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
  private:
   using Written = transactions::Partitions;
 
+  [[nodiscard]] runtime::task<Hosts::Answer> ask_here(int32_t index, transactions::Call call,
+                                                      transactions::Request request);
   [[nodiscard]] runtime::task<Hosts::Answer> ask_for(std::string transactional_id, transactions::Request request);
   runtime::task<void> write_all(int32_t partition, LeaderEpoch epoch, transactions::Markers markers);
   runtime::task<void> write_at(int32_t leader, protocol::WriteTxnMarkersRequest request, Written& written);

@@ -368,8 +368,6 @@ bool Partition::holds_back(int32_t follower) const {
   });
 }
 
-// A reader that is ahead of this log may have read from a successor of which this leader has not heard yet. Only news
-// from the controllers that were asked for after the reader came can rule that out.
 task<bool> Partition::is_leader_beyond_doubt() {
   constexpr int64_t step_ms = 20;
   if (context_.current_since_us == nullptr || MOLDAU_MUTANT("cut-off-leader-resets-readers")) co_return true;
@@ -383,6 +381,7 @@ task<bool> Partition::is_leader_beyond_doubt() {
 
 task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   const auto self = shared_from_this();
+  // A reader that is ahead of this log may have read from a successor of which this leader has not heard yet.
   if (!terms.follower && leading_ && offset > log_->log_end_offset() && !co_await is_leader_beyond_doubt())
     co_return ReadAnswer{.error = refusal()};
   const std::shared_ptr<storage::Log> log = log_;

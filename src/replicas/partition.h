@@ -121,6 +121,9 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // Whether this leader may answer clients. Not if another may have been elected, because neither the controllers nor a
   // follower in sync has been heard from for the length of a session: this process was frozen, or is cut off.
   [[nodiscard]] bool may_serve_as_leader() const;
+  // Whether this broker still leads, according to metadata that it requested after this call. Waits for that metadata
+  // for up to a session. Ask before an answer that would harm a client if a successor had been elected already.
+  [[nodiscard]] runtime::task<bool> is_leader_beyond_doubt();
   // The error for a client that this replica does not serve.
   [[nodiscard]] protocol::ErrorCode refusal() const;
   [[nodiscard]] int32_t leader_id() const { return leader_id_; }
@@ -220,7 +223,6 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
  private:
   using Watches = std::vector<std::shared_ptr<FetchWatch>>;
 
-  [[nodiscard]] runtime::task<bool> is_leader_beyond_doubt();
   void lead(const replication::PartitionState& state);
   void end_leadership();
   void appended(const storage::AppendInfo& info, size_t size_bytes);

@@ -8,7 +8,10 @@ from cluster.coordinates import records_of
 from cluster.leads import PARTITIONS, move_leaders
 from cluster.traffic import LIBRDKAFKA, Traffic, read
 from harness.cluster import replicas_on, settle
-from harness.runner import case, check, equal
+from harness.requests import error_of_commit, init_producer, transaction_coordinator
+from harness.runner import Skipped, case, check, equal, eventually
+
+NOT_COORDINATOR, INVALID_TXN_STATE = 16, 48
 
 
 @case("alone: three equal nodes, each broker and controller, keep every acknowledged record")
@@ -29,6 +32,30 @@ def equal_nodes(world):
         reader.kill()
         equal(ended, None, f"the command that reads has ended: {reader.communicate()[1]}")
         equal(records_of(read(cluster, "copies")), records_of(log), "the records that were copied exactly once")
+        cluster.check_nodes()
+    finally:
+        cluster.close()
+
+
+@case("alone: a coordinator that may have been replaced gives a transactional producer no fatal error")
+def doubtful_coordinator(world):
+    if world.given.guest == "kafka":
+        raise Skipped("Apache Kafka does: findings/kafka-replaced-coordinator-ends-producer.sh")
+    cluster = world.new_cluster("doubtful", controller=None, peers=0, guests=3)
+    try:
+        for node in cluster.brokers:
+            node.properties["broker.session.timeout.ms"] = "3000"
+        cluster.start()
+        eventually(lambda: transaction_coordinator(cluster.guest.port, "paying") > 0, "the transactional id has a coordinator")
+        coordinator = cluster.broker(transaction_coordinator(cluster.guest.port, "paying"))
+        producer = eventually(lambda: init_producer(coordinator.port, "paying"), "the producer has an id")
+        # To a coordinator, a transaction that began at its successor looks like none.
+        equal(error_of_commit(coordinator.port, "paying", producer), INVALID_TXN_STATE, "the answer of a coordinator that is sure")
+        for node in cluster.brokers:
+            if node is not coordinator:
+                node.freeze()
+        time.sleep(0.1)  # for what they had sent already
+        equal(error_of_commit(coordinator.port, "paying", producer), NOT_COORDINATOR, "the answer of one that hears no other node")
         cluster.check_nodes()
     finally:
         cluster.close()

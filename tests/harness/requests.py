@@ -4,7 +4,7 @@ import json
 import socket
 import struct
 
-LIST_OFFSETS, METADATA, CREATE_TOPICS = 2, 3, 19
+LIST_OFFSETS, METADATA, FIND_COORDINATOR, CREATE_TOPICS, INIT_PRODUCER_ID, END_TXN = 2, 3, 10, 19, 22, 26
 
 Partition = collections.namedtuple("Partition", "leader epoch replicas isr offline")
 
@@ -98,6 +98,26 @@ def error_of_list_offsets(port, topic, partition, leader_epoch, host="127.0.0.1"
     partitions = array([struct.pack(">iiq", partition, leader_epoch, -1)])
     answer = ask(port, LIST_OFFSETS, 4, struct.pack(">ib", -1, 0) + array([string(topic) + partitions]), host=host)
     return struct.unpack_from(">h", answer, 4 + 4 + len(string(topic)) + 4 + 4)[0]
+
+
+def transaction_coordinator(port, transactional_id):
+    """Returns the id of the coordinator's broker, or -1 if there is none yet."""
+    answer = ask(port, FIND_COORDINATOR, 1, string(transactional_id) + b"\1")
+    error, message_size = struct.unpack_from(">hh", answer, 4)
+    return -1 if error else struct.unpack_from(">i", answer, 8 + max(message_size, 0))[0]
+
+
+def init_producer(port, transactional_id):
+    """Returns the producer's id and epoch, or None after an error."""
+    error, *producer = struct.unpack_from(">hqh", ask(port, INIT_PRODUCER_ID, 1, string(transactional_id) + struct.pack(">i", 60_000)), 4)
+    return None if error else producer
+
+
+def error_of_commit(port, transactional_id, producer):
+    """Commits as a client does that leaves it to the leaders to add partitions (EndTxn version 5)."""
+    no_tags, name = b"\0", transactional_id.encode()
+    body = no_tags + bytes([len(name) + 1]) + name + struct.pack(">qh?", *producer, True) + no_tags
+    return struct.unpack_from(">h", ask(port, END_TXN, 5, body, timeout=30), 5)[0]
 
 
 def decoded(tools, port, api, version, body):
