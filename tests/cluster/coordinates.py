@@ -1,4 +1,5 @@
 """Coordinators move between both kinds of broker with the leadership of __consumer_offsets and __transaction_state."""
+import contextlib
 import json
 import subprocess
 import time
@@ -26,14 +27,21 @@ def copy_while_coordinators_move(cluster, coordinators, topic, java, librdkafka)
     cluster.create_topic(copies, everywhere)
     copier = {"kind": "copier", "name": "copier", "group": f"{topic}-copier", "to": copies}
     with Traffic(cluster, topic, (*java, copier), librdkafka) as traffic:
+        def move_to(broker):
+            # For a moment, a transaction coordinator of Apache Kafka that was replaced still answers, and may end a
+            # healthy producer: findings/kafka-replaced-coordinator-ends-producer.sh.
+            leaders = {cluster.broker(p.leader) for p in cluster.look().topics[coordinators].values()}
+            leaves_kafka = any(leader.target == "kafka" for leader in leaders - {broker})
+            with traffic.excusing_replaced_producers() if leaves_kafka else contextlib.nullcontext():
+                cluster.lead(coordinators, broker)
+                time.sleep(2)
+
         for broker in (cluster.guest, cluster.peers[0], cluster.guest):
-            cluster.lead(coordinators, broker)
-            time.sleep(2)
+            move_to(broker)
         cluster.guest.kill()
         time.sleep(1)
         cluster.make_whole()
-        cluster.lead(coordinators, cluster.guest)
-        time.sleep(2)
+        move_to(cluster.guest)
         log = traffic.finish()
     equal(records_of(read(cluster, copies)), records_of(log), "the records that were copied exactly once")
 

@@ -28,8 +28,10 @@ def longest_silence(events, partitions, since, until):
     return max(b - a for each in times.values() for a, b in itertools.pairwise([*each, until]))
 
 
-def faults_of_clients(events):
-    return [f"{e.client} failed: {' '.join(map(str, e.details))}" for e in of_kind(events, "failed")]
+def faults_of_clients(events, excused=()):
+    """No client may fail. Nor may one have to replace its producer, except in the periods `excused`, [(since, until)]."""
+    replaced = [e for e in of_kind(events, "replaced") if not any(since <= e.time <= until for since, until in excused)]
+    return [f"{e.client} failed: {' '.join(map(str, e.details))}" for e in (*of_kind(events, "failed"), *replaced)]
 
 
 def faults_of_writers(events, log, writer_of):

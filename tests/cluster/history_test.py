@@ -33,6 +33,11 @@ class HistoryTest(unittest.TestCase):
         self.assertEqual(history.faults_of_readers(events(READ), LOG), [])
         self.assertEqual(history.faults_of_members(events(PROCESSED), LOG), [])
 
+    def test_only_a_replaced_producer_is_excused_and_only_in_its_period(self):
+        self.assertEqual(history.faults_of_clients(events(["5 a replaced fenced"]), [(4, 6)]), [])
+        self.one(history.faults_of_clients(events(["7 a replaced fenced"]), [(4, 6)]), "a failed: fenced")
+        self.one(history.faults_of_clients(events(["5 a failed fenced"]), [(4, 6)]), "a failed: fenced")
+
     def test_a_lost_record_is_found(self):
         self.one(written([*WRITTEN, "6 b acknowledged 0 1 4"]), "it is at no offset")
 

@@ -3,10 +3,12 @@
 tests/clients/README.md describes the clients and what they report.
 """
 import bisect
+import contextlib
 import json
 import pathlib
 import subprocess
 import sys
+import time
 
 from cluster import history
 from harness import apache_kafka
@@ -65,7 +67,7 @@ class Program:
 class Traffic:
     def __init__(self, cluster, topic, java=JAVA, librdkafka=LIBRDKAFKA, pause_ms=10):
         """Starts the clients, and waits until each has written or read a record. The topic must exist and be empty."""
-        self.cluster, self.topic = cluster, topic
+        self.cluster, self.topic, self.excused = cluster, topic, []
         options = {"bootstrap": cluster.bootstrap, "topic": topic, "partitions": len(cluster.look().topics[topic]),
                    "pause_ms": pause_ms}
         in_java = apache_kafka.java("Traffic", jvm=JVM, level="ERROR", classpath=[CLASSES], version=cluster.tools.version)
@@ -83,6 +85,14 @@ class Traffic:
         for program in self.programs:
             program.update()
         return [e for program in self.programs for e in program.events]
+
+    @contextlib.contextmanager
+    def excusing_replaced_producers(self):
+        """Meanwhile it is no fault if a transactional producer gets a fatal error and is replaced. Its records are
+        checked as always."""
+        since = time.monotonic() * 1000
+        yield
+        self.excused.append((since, time.monotonic() * 1000))
 
     def finish(self):
         """Ends the writers, waits until the readers have everything, and fails unless the topic holds what the clients
@@ -110,7 +120,7 @@ class Traffic:
 
     def check(self, log):
         events = self.events()
-        faults = [*history.faults_of_clients(events), *history.faults_of_readers(events, log),
+        faults = [*history.faults_of_clients(events, self.excused), *history.faults_of_readers(events, log),
                   *history.faults_of_writers(events, log, writers(self.cluster, self.topic)),
                   *history.faults_of_members(events, log)]
         check(not faults, f"{len(faults)} faults:\n" + "\n".join(faults[:10]))

@@ -140,37 +140,48 @@ public final class Traffic {
         }
     }
 
-    /** Commits most transactions and aborts every fifth. */
+    /** Commits most transactions and aborts every fifth. After a fatal error, a new producer takes over. */
     private void transact() throws Exception {
         settings.put("transactional.id", name);
-        try (var producer = producer()) {
-            retried(producer::initTransactions);
-            for (int round = 1; writing; ++round) {
-                Map<Sent, Future<RecordMetadata>> all = new HashMap<>();
-                boolean committed = false;
+        while (writing) {
+            try (var producer = producer()) {
+                retried(producer::initTransactions);
                 try {
-                    producer.beginTransaction();
-                    for (int i = 0; i < RECORDS_IN_TRANSACTION; ++i) {
-                        Sent sent = next();
-                        all.put(sent, producer.send(recordOf(sent)));
-                        Thread.sleep(pauseMs);
-                    }
-                    if (round % 5 != 0) {
-                        retried(producer::commitTransaction);
-                        committed = true;
-                    }
+                    for (int round = 1; writing; ++round) runTransaction(producer, round % 5 != 0);
                 } catch (KafkaException e) {
-                    say("retries", e);
-                }
-                // Fails if the error was fatal, which ends this client.
-                if (!committed) retried(producer::abortTransaction);
-                for (var e : all.entrySet()) {
-                    Sent sent = e.getKey();
-                    if (committed) say("acknowledged", sent.partition, sent.number, e.getValue().get().offset());
-                    else say("aborted", sent.partition, sent.number);
+                    say("replaced", e.toString().replace('\n', ' '));
+                    // Aborts what is still open, even if this client is about to end.
+                    try (var successor = producer()) {
+                        retried(successor::initTransactions);
+                    }
                 }
             }
         }
+    }
+
+    private void runTransaction(KafkaProducer<String, String> producer, boolean commits) throws Exception {
+        Map<Sent, Future<RecordMetadata>> all = new HashMap<>();
+        boolean committed = false;
+        try {
+            producer.beginTransaction();
+            for (int i = 0; i < RECORDS_IN_TRANSACTION; ++i) {
+                Sent sent = next();
+                all.put(sent, producer.send(recordOf(sent)));
+                Thread.sleep(pauseMs);
+            }
+            if (commits) {
+                retried(producer::commitTransaction);
+                committed = true;
+            }
+        } catch (KafkaException e) {
+            say("retries", e);
+        }
+        for (var e : all.entrySet()) {
+            Sent sent = e.getKey();
+            if (committed) say("acknowledged", sent.partition, sent.number, e.getValue().get().offset());
+            else say("aborted", sent.partition, sent.number);
+        }
+        if (!committed) retried(producer::abortTransaction);  // fails if the error was fatal
     }
 
     private static void retried(Runnable step) {
