@@ -92,17 +92,18 @@ def throttled_move(world):
 
 @case("alone: records with delivery times come once and not too early, whichever leader dies")
 def delivery_times(world):
-    from confluent_kafka import Consumer, Producer
+    from confluent_kafka import Consumer, Producer, TopicPartition
     cluster = world.new_cluster("delays", controller=None, peers=0, guests=3)
     try:
         cluster.start()
         cluster.create_topic("timed", [[1, 2, 3]], {"min.insync.replicas": "2", "moldau.delivery.delay.ms": "0"})
         failed = []
         producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "enable.idempotence": True, "message.timeout.ms": 60_000})
-        consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "group.id": "timed", "auto.offset.reset": "earliest",
-                             "session.timeout.ms": 6000})  # a coordinator may die while the consumer joins
-        consumer.subscribe(["timed"])
-        wanted, early, got = 0, [], collections.Counter()
+        # In no group: a member that loses its session together with its coordinators reads again what it had not committed.
+        consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "group.id": "none", "enable.auto.commit": False,
+                             "auto.offset.reset": "error"})
+        consumer.assign([TopicPartition("timed", 0, 0)])
+        wanted, early, got = 0, [], collections.defaultdict(list)
 
         def read(seconds):
             end = time.time() + seconds
@@ -111,7 +112,7 @@ def delivery_times(world):
                     if message.error():
                         continue
                     number, due_ms = map(int, message.value().split())
-                    got[number] += 1
+                    got[number].append(message.offset())
                     if time.time() * 1000 < due_ms:
                         early.append(number)
 
@@ -135,7 +136,8 @@ def delivery_times(world):
         read(1)
         consumer.close()
         equal((failed, early), ([], []), "records that were refused, and those that came early")
-        equal((len(got), max(got.values())), (wanted, 1), "records that came, and how often one did")
+        equal(len(got), wanted, "records that came")
+        equal({number: offsets for number, offsets in got.items() if len(offsets) > 1}, {}, "the offsets of those that came twice")
         cluster.check_nodes()
     finally:
         cluster.close()
