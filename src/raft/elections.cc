@@ -81,6 +81,13 @@ bool Elections::has_won() const {
   return counted > voters_.size() / 2 || granted_.size() == voters_.size();
 }
 
+// A dead leader never answers. If its voters waited for it, a split vote would cost them a whole election timeout.
+bool Elections::awaits_answer() const {
+  return std::ranges::any_of(voters_, [this](const ReplicaKey& voter) {
+    return voter.id != lost_leader_ && !granted_.contains(voter.id) && !refused_.contains(voter.id);
+  });
+}
+
 void Elections::count(int64_t now_ms) {
   if (has_won()) {
     if (ballot_->is_pre_vote) return ask(false, now_ms);
@@ -88,7 +95,8 @@ void Elections::count(int64_t now_ms) {
     leader_ = options_.self.id;
     ballot_.reset();
     lost_rounds_ = 0;
-  } else if (granted_.size() + refused_.size() == voters_.size()) {
+    lost_leader_ = -1;
+  } else if (!awaits_answer()) {
     const int64_t longest_ms = std::min(options_.backoff_max_ms, first_backoff_ms << std::min(lost_rounds_++, 20));
     deadline_ms_ = std::min(deadline_ms_, now_ms + spread(std::max<int64_t>(longest_ms / 2, 1)));
   }
@@ -157,6 +165,7 @@ void Elections::hear_leader(bool is_caught_up, int64_t now_ms) {
   if (role_ != Role::follower) return;
   has_heard_leader_ = true;
   lost_rounds_ = 0;
+  lost_leader_ = -1;
   deadline_ms_ = now_ms + options_.fetch_timeout_ms;
   if (is_caught_up) options_.is_blank = false;
 }
@@ -164,6 +173,7 @@ void Elections::hear_leader(bool is_caught_up, int64_t now_ms) {
 void Elections::lose_leader(int64_t now_ms) {
   if (role_ != Role::follower) return;
   role_ = Role::unattached;
+  lost_leader_ = leader_;
   deadline_ms_ = std::min(deadline_ms_, now_ms + spread(first_backoff_ms));
 }
 

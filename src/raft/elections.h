@@ -116,6 +116,7 @@ class Elections {
 
  private:
   [[nodiscard]] bool has_won() const;
+  [[nodiscard]] bool awaits_answer() const;
   [[nodiscard]] int64_t spread(int64_t ms) const { return ms + static_cast<int64_t>(options_.random() % ms); }
   void enter(LeaderEpoch epoch, int64_t now_ms);
   void ask(bool is_pre_vote, int64_t now_ms);
@@ -129,7 +130,8 @@ class Elections {
   int32_t leader_ = -1;  // whom the epoch has elected, even if it is lost meanwhile: there is no other in this epoch
   std::optional<ReplicaKey> voted_;
   bool has_heard_leader_ = false;
-  int64_t deadline_ms_ = 0;  // of a leader, or of an answer
+  int32_t lost_leader_ = -1;  // the last leader, if its process seemed to be gone
+  int64_t deadline_ms_ = 0;   // of a leader, or of an answer
   std::optional<Ballot> ballot_;
   uint64_t ballots_ = 0;
   int lost_rounds_ = 0;  // since the last leader

@@ -127,6 +127,27 @@ TEST(Elections, followers_elect_at_once_when_the_leaders_process_is_gone) {
   EXPECT_EQ(two.role(), Role::leader);
 }
 
+TEST(Elections, a_split_vote_does_not_wait_for_the_leader_that_is_gone) {
+  Elections two = node(2);
+  Elections three = node(3);
+  for (Elections* each : {&two, &three}) {
+    ASSERT_TRUE(each->learn(LeaderEpoch(5), 1, 0));
+    each->hear_leader(true, 0);
+    each->lose_leader(100);
+    each->tick(150);
+  }
+  const Elections::Ballot pre_vote = *three.ballot();
+  const Elections::Answer granted = two.vote(question_of(three, empty), empty, 150);
+  ask(two, empty, three, empty, 150);
+  three.answered(pre_vote, 2, granted, 150);
+  ask(two, empty, three, empty, 151);
+  ask(three, empty, two, empty, 151);
+  for (const Elections* each : {&two, &three}) {
+    ASSERT_EQ(each->role(), Role::candidate);
+    EXPECT_LE(each->wake_ms(), 200);
+  }
+}
+
 TEST(Elections, rumours_of_a_dead_leader_give_it_no_time) {
   Elections two = node(2);
   ASSERT_TRUE(two.learn(LeaderEpoch(5), 1, 0));
