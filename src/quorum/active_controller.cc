@@ -53,7 +53,7 @@ task<Done> ActiveController::lead() {
   }
   if (!leads(epoch)) co_return Done{};
   is_active_ = true;
-  take_lost_brokers();
+  background_.spawn(take_lost_brokers_and_fence());  // usually one has died with the last active controller
   begin_work();
   co_return Done{};
 }
@@ -215,16 +215,12 @@ task<result<void, raft::VoterRefusal>> ActiveController::change_voters(DecideVot
 
 // --- what the controller does by itself ---
 
-void ActiveController::take_lost_brokers() {
+task<void> ActiveController::take_lost_brokers_and_fence() {
   for (const auto& [id, broker] : state_.image()->brokers) {
     const BrokerWatch::State state = broker_watch_.state_of(id, broker->epoch);
     if (state == BrokerWatch::State::lost) state_.controller().lose_broker(id);
     if (state == BrokerWatch::State::gone) state_.controller().end_broker(id);
   }
-}
-
-task<void> ActiveController::take_lost_brokers_and_fence() {
-  take_lost_brokers();
   return fence_silent_brokers();
 }
 

@@ -78,7 +78,6 @@ class ActiveController {
   runtime::task<void> commit_later(LeaderEpoch epoch, Offset end);
   [[nodiscard]] runtime::task<protocol::ErrorCode> upgrade_kraft_version(metadata::MetadataRecords& records);
   void begin_work();
-  void take_lost_brokers();
   runtime::task<void> take_lost_brokers_and_fence();
   [[nodiscard]] runtime::task<void> fence_silent_brokers();
   using Elections = metadata::MetadataRecords (controller::Controller::*)() const;

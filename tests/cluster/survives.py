@@ -1,5 +1,6 @@
 """Three equal nodes, each on a host of its own, lose nothing, whatever happens to the nodes and their network."""
 import contextlib
+import datetime
 import itertools
 import random
 import re
@@ -147,6 +148,13 @@ def active_controller(cluster):
     return cluster.broker(ask(cluster, "quorum")[1]["leader"])
 
 
+def seconds_between(node, first, second):
+    """Returns the time between the last lines of a node's log that contain these texts."""
+    lines = node.log.read_text().splitlines()
+    since, until = (datetime.datetime.fromisoformat([line for line in lines if text in line][-1][:23]) for text in (first, second))
+    return (until - since).total_seconds()
+
+
 @case("survives: nothing is lost when any node is killed, or all are, and when one after the other restarts")
 def processes(world):
     with trial(world, "killed") as it:
@@ -155,6 +163,8 @@ def processes(world):
         # Once a node is back, it only follows: nobody gives it its partitions back so soon.
         for node in (leader, leader, controller):
             it.endure(Trial.killed, node)
+        took = seconds_between(active_controller(it.cluster), "leads the metadata quorum", f"fenced broker {controller.number}")
+        check(took < 1, f"the next controller fenced the node only at its periodic check, after {took} s")
         it.endure(Trial.all_killed, leader)
         for node in it.cluster.brokers:
             it.endure(Trial.stopped, node)
