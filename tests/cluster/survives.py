@@ -150,7 +150,7 @@ def active_controller(cluster):
 
 def seconds_between(node, first, second):
     """Returns the time between the last lines of a node's log that contain these texts."""
-    lines = node.log.read_text().splitlines()
+    lines = node.log_file.read_text().splitlines()
     since, until = (datetime.datetime.fromisoformat([line for line in lines if text in line][-1][:23]) for text in (first, second))
     return (until - since).total_seconds()
 
