@@ -112,10 +112,10 @@ TEST(Voters, a_killed_process_is_missed_at_once) {
       cluster.world.run_for(TestCluster::second_us);
     }
   }
-  // Two candidates at once take another round, after a pause that each chooses by chance.
   std::ranges::sort(without_leader_us);
-  EXPECT_LT(without_leader_us[without_leader_us.size() / 2], 3 * TestCluster::second_us / 2);
-  EXPECT_LT(without_leader_us.back(), 4 * TestCluster::second_us);
+  EXPECT_LT(without_leader_us[without_leader_us.size() / 2], TestCluster::second_us);
+  // The simulated network holds back the resets of some kills for seconds. Even then, nobody waits for the session.
+  EXPECT_LT(without_leader_us.back(), 6 * TestCluster::second_us);
 }
 
 TEST(Voters, all_may_lose_power_at_once) {
