@@ -99,6 +99,8 @@ TEST(Voters, a_killed_process_is_missed_at_once) {
     cluster.world.run_for(TestCluster::second_us);
     for (int id = 1; id <= 3; ++id) {
       SCOPED_TRACE(id);
+      // The kernel closes a killed process's connections at once; the simulated network may take five seconds.
+      cluster.world.wire().break_connections(cluster.machine(id).host);
       cluster.kill(id);
       const int64_t killed_us = cluster.world.now_us();
       cluster.run_client([&](Cluster& client) -> task<void> {
@@ -114,8 +116,7 @@ TEST(Voters, a_killed_process_is_missed_at_once) {
   }
   std::ranges::sort(without_leader_us);
   EXPECT_LT(without_leader_us[without_leader_us.size() / 2], TestCluster::second_us);
-  // The simulated network holds back the resets of some kills for seconds. Even then, nobody waits for the session.
-  EXPECT_LT(without_leader_us.back(), 6 * TestCluster::second_us);
+  EXPECT_LT(without_leader_us.back(), 4 * TestCluster::second_us);
 }
 
 TEST(Voters, all_may_lose_power_at_once) {
