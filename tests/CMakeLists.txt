@@ -1,3 +1,3 @@
-foreach(folder vectors_runner node)
+foreach(folder programs/check_vectors programs/moldau_node)
   add_subdirectory(${folder})
 endforeach()

@@ -19,7 +19,7 @@ using protocol::ListGroupsRequest;
 using protocol::ListGroupsResponse;
 
 std::vector<std::string> lines_of(const std::string& name) {
-  std::ifstream file(std::string(MOLDAU_SOURCE_DIR) + "/tests/vectors/groups/" + name);
+  std::ifstream file(std::string(MOLDAU_SOURCE_DIR) + "/tests/data/vectors/groups/" + name);
   std::vector<std::string> lines;
   for (std::string line; std::getline(file, line);) lines.push_back(line);
   return lines;

@@ -1,5 +1,5 @@
 // Replays logs and snapshots written by Apache Kafka 4.3.1 and 4.4.0, and compares them with what clients of that node
-// saw (tests/vectors/metadata).
+// saw (tests/data/vectors/metadata).
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -16,7 +16,7 @@ namespace moldau::metadata {
 namespace {
 
 std::string vector_file(const std::string& name) {
-  std::ifstream in(std::string(MOLDAU_SOURCE_DIR) + "/tests/vectors/metadata/" + name, std::ios::binary);
+  std::ifstream in(std::string(MOLDAU_SOURCE_DIR) + "/tests/data/vectors/metadata/" + name, std::ios::binary);
   EXPECT_TRUE(in) << name;
   return {std::istreambuf_iterator<char>(in), {}};
 }

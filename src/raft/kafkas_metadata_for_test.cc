@@ -8,7 +8,7 @@
 namespace moldau::raft {
 
 std::string vector_file(const std::string& name) {
-  std::ifstream in(std::string(MOLDAU_SOURCE_DIR) + "/tests/vectors/metadata/" + name, std::ios::binary);
+  std::ifstream in(std::string(MOLDAU_SOURCE_DIR) + "/tests/data/vectors/metadata/" + name, std::ios::binary);
   EXPECT_TRUE(in) << name;
   return {std::istreambuf_iterator<char>(in), {}};
 }

@@ -1,4 +1,4 @@
-// Test support: metadata directories written by Apache Kafka (tests/vectors/metadata), and directory ids.
+// Test support: metadata directories written by Apache Kafka (tests/data/vectors/metadata), and directory ids.
 #pragma once
 
 #include <string>

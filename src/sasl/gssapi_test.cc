@@ -1,4 +1,4 @@
-// These tests run a KDC of their own (tests/kerberos/kdc), with a port chosen by the kernel.
+// These tests run a KDC of their own (tests/programs/kdc), with a port chosen by the kernel.
 #include "sasl/gssapi.h"
 
 #include <gtest/gtest.h>
@@ -40,7 +40,7 @@ struct Gssapi : testing::Test {
   static void SetUpTestSuite() {
     folder = (std::filesystem::temp_directory_path() / "moldau-kdc-XXXXXX").string();
     ASSERT_NE(mkdtemp(folder.data()), nullptr);
-    const std::string command = std::string("exec " MOLDAU_SOURCE_DIR "/tests/kerberos/kdc ") + folder + " " +
+    const std::string command = std::string("exec " MOLDAU_SOURCE_DIR "/tests/programs/kdc ") + folder + " " +
                                 std::to_string(free_port()) + " alice kafka/localhost kafka/other";
     kdc = popen(command.c_str(), "r");
     ASSERT_EQ(std::fscanf(kdc, "ready %d", &kdc_pid), 1) << "is krb5-kdc installed?";

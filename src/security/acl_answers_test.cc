@@ -1,6 +1,6 @@
 // Decisions agree with those of Apache Kafka 4.4.0, whose StandardAuthorizer was asked about the same 10,000 random
-// sets of ACLs (tests/kafka/AclAnswers.java). testdata/acl_answers.txt has a digit for each set, with a bit for each of
-// four questions; the last one is for any resource of a type.
+// sets of ACLs (tests/programs/apache-kafka/AclAnswers.java). testdata/acl_answers.txt has a digit for each set, with a
+// bit for each of four questions; the last one is for any resource of a type.
 #include <gtest/gtest.h>
 
 #include <fstream>

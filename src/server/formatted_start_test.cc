@@ -70,10 +70,10 @@ TEST(FormattedStart, a_directory_of_another_cluster_is_not_formatted_again) {
   });
 }
 
-// --- by Apache Kafka 4.4: tests/vectors/metadata/4.4 ---
+// --- by Apache Kafka 4.4: tests/data/vectors/metadata/4.4 ---
 
 task<void> copy(FileSystem& files, std::string name, std::string to) {
-  std::ifstream in(std::string(MOLDAU_SOURCE_DIR) + "/tests/vectors/metadata/4.4/" + name, std::ios::binary);
+  std::ifstream in(std::string(MOLDAU_SOURCE_DIR) + "/tests/data/vectors/metadata/4.4/" + name, std::ios::binary);
   const std::string content{std::istreambuf_iterator<char>(in), {}};
   EXPECT_FALSE(content.empty()) << name;
   EXPECT_TRUE(co_await runtime::make_directories(files, to));

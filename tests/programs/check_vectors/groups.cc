@@ -1,0 +1,189 @@
+// values/assign-server-*.jsonl and values/topic-hash.jsonl: what the coordinator of groups computes.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include "check_vectors/json_lines.h"
+#include "check_vectors/kinds.h"
+#include "groups/assignor.h"
+#include "groups/share_assignor.h"
+#include "groups/topic_hash.h"
+
+namespace moldau::vectors {
+
+namespace json = boost::json;
+
+namespace {
+
+using groups::AssignorInput;
+using groups::Partitions;
+using groups::SubscribedMember;
+
+Uuid topic_id(const json::object& topics, std::string_view name) {
+  return Uuid::parse(text_of(object_of(topics, name), "topicId")).value();
+}
+
+// Reads {"topic0": [0, 1], ...}.
+Partitions partitions_of(const json::object& assignment, const json::object& topics) {
+  Partitions partitions;
+  for (const auto& [topic, numbers] : assignment)
+    for (const json::value& number : numbers.as_array())
+      partitions[topic_id(topics, topic)].push_back(static_cast<int32_t>(number.get_int64()));
+  return partitions;
+}
+
+SubscribedMember member_of(const json::object& line, const json::object& topics) {
+  std::vector<Uuid> subscribed;
+  for (const json::value& topic : line.at("topics").as_array())
+    subscribed.push_back(topic_id(topics, topic.get_string()));
+  std::ranges::sort(subscribed);
+  SubscribedMember member{
+      .id = text_of(line, "memberId"),
+      .instance_id = {},
+      .topics = std::make_shared<const std::vector<Uuid>>(std::move(subscribed)),
+      .current = std::make_shared<const Partitions>(partitions_of(object_of(line, "current"), topics))};
+  if (find(line, "instanceId") != nullptr) member.instance_id = text_of(line, "instanceId");
+  return member;
+}
+
+AssignorInput input_of(const json::object& line) {
+  const json::object& topics = object_of(line, "topics");
+  AssignorInput input;
+  for (const json::value& member : line.at("members").as_array()) {
+    input.members.push_back(member_of(member.as_object(), topics));
+    for (const Uuid& topic : *input.members.back().topics) input.partition_counts[topic];
+  }
+  std::ranges::sort(input.members, {}, &SubscribedMember::id);
+  for (const auto& [name, topic] : topics)
+    if (const auto count = input.partition_counts.find(topic_id(topics, name)); count != input.partition_counts.end())
+      count->second = static_cast<int32_t>(number_of(topic.as_object(), "partitions"));
+  return input;
+}
+
+// An assignment is better the more even it is, and among equally even ones, the fewer partitions it moves.
+struct Quality {
+  std::size_t sum_of_squares = 0;
+  std::size_t moved = 0;
+  friend auto operator<=>(const Quality&, const Quality&) = default;
+};
+
+Quality quality_of(const AssignorInput& input, const std::vector<Partitions>& assignment) {
+  Quality quality;
+  for (std::size_t i = 0; i < assignment.size(); ++i) {
+    std::size_t load = 0;
+    for (const auto& [topic, partitions] : assignment[i]) {
+      load += partitions.size();
+      const auto before = input.members[i].current->find(topic);
+      for (const int32_t partition : partitions)
+        quality.moved +=
+            before == input.members[i].current->end() || !std::ranges::binary_search(before->second, partition);
+    }
+    quality.sum_of_squares += load * load;
+  }
+  return quality;
+}
+
+// Calls compare(input, got, wanted) for each line; the assignments are in the order of the members.
+template <class Assign, class Compare>
+void check_assignor(Assign assign, const std::filesystem::path& path, std::string_view file, Report& report,
+                    Compare compare) {
+  for_each_line(path, [&](const json::object& line) {
+    const AssignorInput input = input_of(line);
+    std::vector<Partitions> got;
+    for (const groups::PartitionsPtr& partitions : assign(input)) got.push_back(*partitions);
+    std::vector<Partitions> wanted;
+    for (const SubscribedMember& member : input.members) {
+      const json::value* assigned = find(object_of(line, "assignment"), member.id);
+      wanted.push_back(assigned ? partitions_of(assigned->as_object(), object_of(line, "topics")) : Partitions());
+    }
+    report.add(file, fmt::format("group-{}-round-{}", number_of(line, "group"), number_of(line, "round")),
+               compare(input, got, wanted));
+  });
+}
+
+std::vector<groups::PartitionsPtr> share_all(const AssignorInput& input) {
+  Partitions all;
+  for (const auto& [topic, count] : input.partition_counts)
+    for (int32_t index = 0; index < count; ++index) all[topic].push_back(index);
+  return groups::assign_shared(input.members, all);
+}
+
+std::set<std::pair<Uuid, int32_t>> assigned_partitions(const std::vector<Partitions>& assignment) {
+  std::set<std::pair<Uuid, int32_t>> all;
+  for (const Partitions& of_member : assignment)
+    for (const auto& [topic, partitions] : of_member)
+      for (const int32_t partition : partitions) all.emplace(topic, partition);
+  return all;
+}
+
+std::string check_topic_hash(const json::object& line) {
+  const json::object& racks = object_of(line, "racks");
+  std::map<std::string, int64_t> hashes;
+  for (const json::value& value : line.at("topics").as_array()) {
+    const json::object& topic = value.as_object();
+    groups::HashedTopic hashed{
+        .id = Uuid::parse(text_of(topic, "topicId")).value(), .name = text_of(topic, "name"), .racks = {}};
+    for (const json::value& replicas : topic.at("replicas").as_array()) {
+      std::vector<std::string>& partition = hashed.racks.emplace_back();
+      for (const json::value& broker : replicas.as_array())
+        if (const std::string id = std::to_string(broker.get_int64()); find(racks, id) != nullptr)
+          partition.push_back(text_of(racks, id));
+    }
+    const int64_t hash = hashes[hashed.name] = groups::topic_hash(hashed);
+    if (hash != number_of(topic, "hash")) return fmt::format("the hash of {} is {}", hashed.name, hash);
+  }
+  const int64_t hash = groups::group_hash(hashes);
+  return hash == number_of(line, "groupHash") ? "" : fmt::format("the group's hash is {}", hash);
+}
+
+}  // namespace
+
+void check_range_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
+  check_assignor(
+      std::bind_front(groups::assign, groups::Assignor::range), path, file, report,
+      [](const AssignorInput& input, const std::vector<Partitions>& got, const std::vector<Partitions>& wanted) {
+        const auto [one, other] = std::ranges::mismatch(got, wanted);
+        return one == got.end()
+                   ? std::string()
+                   : "has other partitions for " + input.members[static_cast<std::size_t>(one - got.begin())].id;
+      });
+}
+
+// Kafka breaks ties by the order of a hash map, so its very assignment cannot be predicted.
+void check_uniform_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
+  check_assignor(
+      std::bind_front(groups::assign, groups::Assignor::uniform), path, file, report,
+      [](const AssignorInput& input, const std::vector<Partitions>& got, const std::vector<Partitions>& wanted) {
+        const Quality ours = quality_of(input, got);
+        const Quality kafkas = quality_of(input, wanted);
+        if (ours.sum_of_squares > kafkas.sum_of_squares) return "is less even than Kafka's";
+        return ours > kafkas ? "moves more partitions than Kafka" : "";
+      });
+}
+
+// Members share partitions, so it matters only that every partition is read and that every member has work.
+void check_share_assignor(const std::filesystem::path& path, std::string_view file, Report& report) {
+  check_assignor(share_all, path, file, report,
+                 [](const AssignorInput& input, const std::vector<Partitions>& got,
+                    const std::vector<Partitions>& wanted) -> std::string {
+                   if (assigned_partitions(got) != assigned_partitions(wanted))
+                     return "assigns other partitions than Kafka";
+                   for (std::size_t i = 0; i < got.size(); ++i)
+                     if (got[i].empty() && !wanted[i].empty()) return "has no partition for " + input.members[i].id;
+                   return "";
+                 });
+}
+
+void check_topic_hashes(const std::filesystem::path& path, std::string_view file, Report& report) {
+  int number = 0;
+  for_each_line(path, [&](const json::object& line) {
+    // Lines with a note describe cases without any topic.
+    if (line.contains("topics")) report.add(file, fmt::format("line-{}", ++number), check_topic_hash(line));
+  });
+}
+
+}  // namespace moldau::vectors
