@@ -15,7 +15,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
 
-struct FakeNode : MetricsSource {
+struct FakeMetrics : MetricsSource {
   std::vector<MetricFamily> collect(Detail) override {
     return {{"moldau_x_total", "X.", MetricKind::counter, {MetricSample{.value = 4}}}};
   }
@@ -36,7 +36,7 @@ std::string talk(uint16_t port, const std::string& request) {
 
 class HttpServerTest : public ::testing::Test {
  protected:
-  FakeNode node;
+  FakeMetrics node;
   std::unique_ptr<HttpServer> server = *HttpServer::start("127.0.0.1", 0, node, "1.2.3");
 };
 

@@ -9,7 +9,6 @@
 
 namespace moldau::broker {
 
-using metadata::ResourceType;
 using runtime::task;
 
 namespace {
@@ -32,8 +31,8 @@ metadata::ConfigMap config_after(const RequestContext& context, const Request& c
   const std::string self = std::to_string(context.broker.config.node_id.value());
   const metadata::ConfigContext node{.node_id = context.broker.config.node_id.value(),
                                      .fixed = &context.broker.replicas.given_config};
-  metadata::ConfigMap for_all = image.find_configs(ResourceType::broker, "");
-  metadata::ConfigMap for_this = image.find_configs(ResourceType::broker, self);
+  metadata::ConfigMap for_all = image.find_configs(metadata::ResourceType::broker, "");
+  metadata::ConfigMap for_this = image.find_configs(metadata::ResourceType::broker, self);
   metadata::ConfigMap& changed = resource.resource_name.empty() ? for_all : for_this;
   for (const auto& record : records_of(change, node, image)) {
     const auto* setting = std::get_if<protocol::ConfigRecord>(&record.message);
@@ -54,8 +53,9 @@ task<std::vector<ConfigRefusal>> refuse(const RequestContext& context, Request& 
   auto kept = request.resources;
   kept.clear();
   for (auto& resource : request.resources) {
-    const bool concerns_this_node = static_cast<ResourceType>(resource.resource_type) == ResourceType::broker &&
-                                    (resource.resource_name.empty() || resource.resource_name == self);
+    const bool concerns_this_node =
+        static_cast<metadata::ResourceType>(resource.resource_type) == metadata::ResourceType::broker &&
+        (resource.resource_name.empty() || resource.resource_name == self);
     if (concerns_this_node && std::ranges::any_of(resource.configs, names_files)) {
       Request change;
       change.resources.push_back(resource);

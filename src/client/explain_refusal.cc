@@ -17,14 +17,14 @@ using protocol::ErrorCode;
 using protocol::SaslHandshakeRequest;
 using protocol::SaslHandshakeResponse;
 
-constexpr int64_t patience_ms = 2000;
+constexpr int64_t probe_timeout_ms = 2000;
 constexpr int16_t version = 1;
-constexpr size_t size_prefix = 4;
+constexpr size_t frame_size_bytes = 4;
 constexpr size_t answer_max_bytes = 10'000;
 
 Bytes ask_for_mechanisms() {
   protocol::Writer writer;
-  writer.skip(size_prefix);
+  writer.skip(frame_size_bytes);
   writer.int16(static_cast<int16_t>(protocol::ApiKey::sasl_handshake));
   writer.int16(version);
   writer.int32(0);
@@ -32,7 +32,7 @@ Bytes ask_for_mechanisms() {
   SaslHandshakeRequest request;
   request.mechanism = "?";
   write(writer, request, version);
-  writer.patch_int32(0, static_cast<int32_t>(writer.size() - size_prefix));
+  writer.patch_int32(0, static_cast<int32_t>(writer.size() - frame_size_bytes));
   return writer.take();
 }
 
@@ -51,15 +51,15 @@ task<std::optional<SaslHandshakeResponse>> ask(runtime::Connection& connection) 
   if (!co_await connection.write(std::span(&part, 1))) co_return std::nullopt;
   Bytes answer(answer_max_bytes);
   size_t filled = 0;
-  size_t wanted = size_prefix;
+  size_t wanted = frame_size_bytes;
   while (filled < wanted) {
     const auto got = co_await connection.read(MutableByteView(answer).subspan(filled));
     if (!got || *got == 0) co_return std::nullopt;
     filled += *got;
-    if (filled >= size_prefix) wanted = size_prefix + load_be<uint32_t>(answer.data());
+    if (filled >= frame_size_bytes) wanted = frame_size_bytes + load_be<uint32_t>(answer.data());
     if (wanted > answer.size()) co_return std::nullopt;
   }
-  protocol::Reader reader(ByteView(answer).subspan(size_prefix, wanted - size_prefix));
+  protocol::Reader reader(ByteView(answer).subspan(frame_size_bytes, wanted - frame_size_bytes));
   reader.int32();  // the correlation id
   auto response = protocol::decode<SaslHandshakeResponse>(reader, version);
   co_return response ? std::optional(std::move(*response)) : std::nullopt;
@@ -73,7 +73,7 @@ struct Listener {
 
 task<std::optional<Listener>> examine(runtime::Environment& environment, const runtime::Address& address,
                                       bool with_tls) {
-  auto opened = co_await environment.network().connect(address, patience_ms);
+  auto opened = co_await environment.network().connect(address, probe_timeout_ms);
   if (!opened) co_return std::nullopt;
   std::unique_ptr<runtime::Connection> connection = std::move(*opened);
   runtime::Shard& shard = runtime::Shard::current();
@@ -84,7 +84,7 @@ task<std::optional<Listener>> examine(runtime::Environment& environment, const r
     connection = std::move(wrapped);
   }
   const runtime::TimerId timer =
-      shard.call_at(shard.now_us() + patience_ms * 1000, [&connection] { connection->close(); });
+      shard.call_at(shard.now_us() + probe_timeout_ms * 1000, [&connection] { connection->close(); });
   std::optional<Listener> found;
   const bool is_ready = encrypted == nullptr || (co_await encrypted->handshake()).has_value();
   if (is_ready) {

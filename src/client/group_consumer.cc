@@ -15,10 +15,6 @@ bool is_out_of_group(const Error& error) {
          error.code == ErrorCode::rebalance_in_progress;
 }
 
-std::string name_of(const TopicPartition& partition) {
-  return fmt::format("{}-{}", partition.topic, partition.partition);
-}
-
 }  // namespace
 
 GroupConsumer::GroupConsumer(Cluster& cluster, GroupConsumerOptions options)

@@ -11,10 +11,6 @@ namespace moldau::client {
 
 namespace {
 
-std::string name_of(const TopicPartition& partition) {
-  return fmt::format("{}-{}", partition.topic, partition.partition);
-}
-
 // The queries of `places`, in one request.
 protocol::ListOffsetsRequest request_for(const std::vector<OffsetQuery>& queries, const std::vector<size_t>& places,
                                          Isolation isolation) {

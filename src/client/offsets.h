@@ -2,6 +2,8 @@
 // (ListOffsets).
 #pragma once
 
+#include <fmt/core.h>
+
 #include <compare>
 #include <optional>
 #include <string>
@@ -41,5 +43,9 @@ struct FoundOffset {
 // fails for a while (no leader, a leader that moved) is tried again up to the cluster's retry timeout.
 task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std::vector<OffsetQuery> queries,
                                                            Isolation isolation = Isolation::read_uncommitted);
+
+[[nodiscard]] inline std::string name_of(const TopicPartition& partition) {
+  return fmt::format("{}-{}", partition.topic, partition.partition);
+}
 
 }  // namespace moldau::client

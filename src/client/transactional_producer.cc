@@ -42,7 +42,7 @@ int16_t finalized_level(const protocol::ApiVersionsResponse& offered, std::strin
 }
 
 template <class Response>
-ErrorCode code_of(const Response& response) {
+ErrorCode top_level_code(const Response& response) {
   return response.error_code;
 }
 
@@ -98,7 +98,7 @@ task<client_result<>> TransactionalProducer::get_identity(bool goes_on) {
     request.producer_epoch = identity_.producer_epoch.value();
   }
   MOLDAU_CO_TRY(const InitProducerIdResponse given,
-                co_await ask<InitProducerIdResponse>(key(), std::move(request), code_of<InitProducerIdResponse>,
+                co_await ask<InitProducerIdResponse>(key(), std::move(request), top_level_code<InitProducerIdResponse>,
                                                      INT16_MAX, "cannot initialize the producer"));
   co_await take_identity(given.producer_id, given.producer_epoch);
   co_return client_result<>{};
@@ -167,8 +167,9 @@ task<client_result<>> TransactionalProducer::add_group(std::string group_id) {
   request.producer_id = identity_.producer_id.value();
   request.producer_epoch = identity_.producer_epoch.value();
   request.group_id = group_id;
-  MOLDAU_CO_CHECK(co_await ask<AddOffsetsToTxnResponse>(key(), std::move(request), code_of<AddOffsetsToTxnResponse>,
-                                                        INT16_MAX, "cannot add a group to the transaction"));
+  MOLDAU_CO_CHECK(co_await ask<AddOffsetsToTxnResponse>(key(), std::move(request),
+                                                        top_level_code<AddOffsetsToTxnResponse>, INT16_MAX,
+                                                        "cannot add a group to the transaction"));
   is_known_ = true;
   groups_.insert(std::move(group_id));
   co_return client_result<>{};
@@ -227,7 +228,7 @@ task<client_result<>> TransactionalProducer::end(bool commits) {
   const int16_t max_version = is_at_level_2() ? int16_t{INT16_MAX} : last_end_below_level_2;
   MOLDAU_CO_TRY(
       const EndTxnResponse ended,
-      co_await ask<EndTxnResponse>(key(), std::move(request), code_of<EndTxnResponse>, max_version,
+      co_await ask<EndTxnResponse>(key(), std::move(request), top_level_code<EndTxnResponse>, max_version,
                                    commits ? "cannot commit the transaction" : "cannot abort the transaction"));
   if (is_at_level_2()) co_await take_identity(ended.producer_id, ended.producer_epoch);
   co_return client_result<>{};

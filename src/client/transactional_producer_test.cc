@@ -94,9 +94,9 @@ struct TransactionalBroker {
   }
 };
 
-using Script = task<void> (*)(TransactionalProducer& producer);
+using ProducerScript = task<void> (*)(TransactionalProducer& producer);
 
-void run(TransactionalBroker& broker, Script script, int16_t max_level = 2) {
+void run(TransactionalBroker& broker, ProducerScript script, int16_t max_level = 2) {
   ScriptedEnvironment environment(
       [&broker](ScriptedConnection& connection, const ScriptedRequest& request) { broker(connection, request); });
   const auto main = [&]() -> task<void> {

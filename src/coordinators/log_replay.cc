@@ -12,7 +12,7 @@ using protocol::ErrorCode;
 using runtime::task;
 
 // A new leader of several partitions reads all of them at the same time.
-static constexpr uint32_t read_bytes = 256 << 10;
+static constexpr uint32_t replay_read_bytes = 256 << 10;
 
 static void replay_marker(const protocol::RecordBatchHeader& header, const protocol::Record& record,
                           ReplayTarget& target) {
@@ -47,7 +47,7 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
   bool is_committed = true;
   Bytes buffer;
   while (next < replayed.end && !is_over) {
-    MOLDAU_CO_CHECK(co_await storage::read_log_bytes(*log, next, read_bytes, buffer));
+    MOLDAU_CO_CHECK(co_await storage::read_log_bytes(*log, next, replay_read_bytes, buffer));
     if (is_over) break;
     if (buffer.empty()) break;  // compaction has removed the last records
     const Offset before = next;

@@ -22,11 +22,6 @@ bool waits_for_partitions(const ConsumerGroup& group, const ConsumerMember& memb
   return member.state == MemberState::unreleased_partitions || group.epoch > group.target_epoch;
 }
 
-std::unexpected<Refusal> refuse(ErrorCode error, std::string message) {
-  return fail(Refusal{error, std::move(message)});
-}
-std::unexpected<Refusal> invalid(std::string message) { return refuse(ErrorCode::invalid_request, std::move(message)); }
-
 bool is_empty(const std::optional<std::string>& text) { return text && text->empty(); }
 
 result<void, Refusal> validate_first(const ConsumerGroupHeartbeatRequest& request) {

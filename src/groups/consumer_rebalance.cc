@@ -15,10 +15,6 @@ namespace {
 // New topics are matched against regular expressions at the next heartbeat, but in a group only so often.
 constexpr int64_t regex_pause_ms = 5'000;
 
-DeadlineKey revocation_key(const std::string& group_id, const std::string& member_id) {
-  return {DeadlineKind::revocation, group_id, member_id};
-}
-
 bool must_resolve(const Turn& turn, const ConsumerGroup& group, const std::set<std::string>& regexes) {
   const ShardState& shard = turn.shard;
   return std::ranges::any_of(regexes, [&](const std::string& regex) {

@@ -52,4 +52,12 @@ void restart_sessions(Turn& turn, Group& group);
 // A member has missed its session timeout, or has not done in time what its rebalance asked of it.
 void consumer_deadline_passed(Turn& turn, const DeadlineKey& key);
 
+[[nodiscard]] inline std::unexpected<Refusal> refuse(ErrorCode error, std::string message) {
+  return fail(Refusal{error, std::move(message)});
+}
+
+[[nodiscard]] inline std::unexpected<Refusal> invalid(std::string message) {
+  return refuse(ErrorCode::invalid_request, std::move(message));
+}
+
 }  // namespace moldau::groups

@@ -48,4 +48,8 @@ class Deadlines {
   uint64_t next_order_ = 0;
 };
 
+[[nodiscard]] inline DeadlineKey revocation_key(const std::string& group_id, const std::string& member_id) {
+  return {DeadlineKind::revocation, group_id, member_id};
+}
+
 }  // namespace moldau::groups

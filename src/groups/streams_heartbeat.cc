@@ -21,12 +21,7 @@ using protocol::StreamsGroupHeartbeatRequest;
 using protocol::StreamsGroupHeartbeatResponse;
 
 // A member that waits for its tasks comes back soon.
-constexpr int32_t waiting_interval_ms = 1'000;
-
-std::unexpected<Refusal> refuse(ErrorCode error, std::string message) {
-  return fail(Refusal{error, std::move(message)});
-}
-std::unexpected<Refusal> invalid(std::string message) { return refuse(ErrorCode::invalid_request, std::move(message)); }
+constexpr int32_t task_waiting_interval_ms = 1'000;
 
 bool is_blank(std::string_view text) { return text.find_first_not_of(" \t\r\n") == std::string_view::npos; }
 template <class Tasks>
@@ -377,7 +372,7 @@ result<void, Refusal> serve(Turn& turn, const Call& call, const StreamsGroupHear
   response.heartbeat_interval_ms =
       streams_setting(turn, request.group_id, "heartbeat.interval.ms", config.heartbeat_interval_ms);
   if (delay || !group.plan->missing_topics.empty() || member->state == StreamsMemberState::unreleased_tasks)
-    response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, waiting_interval_ms);
+    response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, task_waiting_interval_ms);
   response.task_offset_interval_ms =
       streams_setting(turn, request.group_id, "task.offset.interval.ms", config.task_offset_interval_ms);
   response.acceptable_recovery_lag = acceptable_recovery_lag(turn, request.group_id);

@@ -15,10 +15,6 @@ namespace {
 constexpr std::string_view standby_config = "num.standby.replicas";
 constexpr std::string_view rack_tags_config = "rack.aware.assignment.tags";
 
-DeadlineKey revocation_key(const std::string& group_id, const std::string& member_id) {
-  return {DeadlineKind::revocation, group_id, member_id};
-}
-
 // Whether this happened less than `pause_ms` ago. The clock may have been set back.
 bool is_recent(const Turn& turn, int64_t time_ms, int32_t pause_ms) {
   const int64_t age_ms = turn.now_ms - time_ms;

@@ -15,7 +15,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-Uuid id_of(int64_t number) { return {number * 7919, number + 1000}; }
+Uuid topic_id_of(int64_t number) { return {number * 7919, number + 1000}; }
 const MetadataVersion& version() { return *find_metadata_version(latest_metadata_version); }
 
 MetadataRecord broker_at(int32_t id, bool fenced, std::vector<std::string> listeners = {"PLAINTEXT", "INTERNAL"}) {
@@ -25,19 +25,19 @@ MetadataRecord broker_at(int32_t id, bool fenced, std::vector<std::string> liste
   broker.fenced = fenced;
   for (const std::string& listener : listeners)
     broker.endpoints.push_back({listener, fmt::format("{}-{}", listener, id), static_cast<uint16_t>(9000 + id), 0});
-  broker.log_dirs = {id_of(-id), id_of(-id - 100)};
+  broker.log_dirs = {topic_id_of(-id), topic_id_of(-id - 100)};
   return broker_record(broker, version());
 }
 void add_topic(MetadataRecords& records, const std::string& name, int64_t id, std::vector<Partition> partitions) {
   protocol::TopicRecord topic;
   topic.name = name;
-  topic.topic_id = id_of(id);
+  topic.topic_id = topic_id_of(id);
   records.push_back({topic, 0});
   for (int32_t i = 0; Partition & one : partitions) {
     one.index = i++;
     one.leader_epoch = 7;
     if (one.directories.empty())
-      for (const int32_t replica : one.replicas) one.directories.push_back(id_of(-replica));
+      for (const int32_t replica : one.replicas) one.directories.push_back(topic_id_of(-replica));
     records.push_back(partition_record(topic.topic_id, one, version()));
   }
 }
@@ -57,7 +57,7 @@ MetadataImagePtr cluster() {
   add_topic(records, "hidden", 2, {led_by(4, {4, 1}, {4, 1})});
   add_topic(records, "__consumer_offsets", 3, {led_by(2, {2}, {2})});
   Partition failed = led_by(1, {1, 2}, {1});
-  failed.directories = {id_of(-1), id_of(555)};
+  failed.directories = {topic_id_of(-1), topic_id_of(555)};
   add_topic(records, "failed-dir", 4, {failed});
   return image_of(records, Offset(0), LeaderEpoch(1), 0).value();
 }
@@ -154,12 +154,12 @@ TEST(Metadata, lists_missing_topics_last_and_creates_only_valid_names) {
 TEST(Metadata, accepts_topic_ids_from_version_12_on) {
   protocol::MetadataRequest request;
   request.topics.emplace();
-  request.topics->push_back({id_of(1), std::nullopt, {}});
-  request.topics->push_back({id_of(77), std::nullopt, {}});
+  request.topics->push_back({topic_id_of(1), std::nullopt, {}});
+  request.topics->push_back({topic_id_of(77), std::nullopt, {}});
   const auto topics = answer_metadata(request, *cluster(), view_of(12), true).response.topics;
   ASSERT_EQ(topics.size(), 2U);
   EXPECT_EQ(topics[0].error_code, ErrorCode::unknown_topic_id);
-  EXPECT_EQ(topics[0].topic_id, id_of(77));
+  EXPECT_EQ(topics[0].topic_id, topic_id_of(77));
   EXPECT_EQ(topics[0].name, std::nullopt);
   EXPECT_EQ(topics[1].name, "t");
   const auto refused = answer_metadata(request, *cluster(), view_of(11), true).response.topics;

@@ -20,4 +20,12 @@ struct ApiError {
   return {code, std::string(protocol::error_message(code))};
 }
 
+[[nodiscard]] inline ApiError invalid_config(std::string message) {
+  return {protocol::ErrorCode::invalid_config, std::move(message)};
+}
+
+[[nodiscard]] inline ApiError invalid_request(std::string message) {
+  return {protocol::ErrorCode::invalid_request, std::move(message)};
+}
+
 }  // namespace moldau::metadata

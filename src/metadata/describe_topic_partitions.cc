@@ -16,11 +16,11 @@ using protocol::ErrorCode;
 
 namespace {
 
-using ResponseTopic = DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic;
-using ResponsePartition = DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponsePartition;
+using DescribedTopic = DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic;
+using DescribedPartition = DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponsePartition;
 
-ResponsePartition describe(const MetadataImage& image, const Partition& partition, const ClientView& view) {
-  ResponsePartition described;
+DescribedPartition describe_partition(const MetadataImage& image, const Partition& partition, const ClientView& view) {
+  DescribedPartition described;
   described.partition_index = partition.index;
   described.leader_id =
       visible_endpoint(image, partition.leader, view.listener) != nullptr ? partition.leader : no_leader;
@@ -33,8 +33,8 @@ ResponsePartition describe(const MetadataImage& image, const Partition& partitio
   return described;
 }
 
-ResponseTopic missing(const std::string& name, ErrorCode error) {
-  ResponseTopic topic;
+DescribedTopic missing(const std::string& name, ErrorCode error) {
+  DescribedTopic topic;
   topic.name = name;
   topic.is_internal = protocol::is_internal_topic(name);
   topic.error_code = error;
@@ -61,13 +61,14 @@ class Collection {
                                                     : ErrorCode::unknown_topic_or_partition));
       return true;
     }
-    ResponseTopic described;
+    DescribedTopic described;
     described.name = name;
     described.topic_id = topic->id;
     described.is_internal = protocol::is_internal_topic(name);
     const size_t begin = std::min(static_cast<size_t>(first_partition), topic->partitions.size());
     const size_t end = std::min(topic->partitions.size(), begin + remaining_);
-    for (size_t i = begin; i < end; ++i) described.partitions.push_back(describe(image_, topic->partitions[i], view_));
+    for (size_t i = begin; i < end; ++i)
+      described.partitions.push_back(describe_partition(image_, topic->partitions[i], view_));
     response.topics.push_back(std::move(described));
     remaining_ -= end - begin;
     if (end == topic->partitions.size()) return true;
@@ -106,7 +107,7 @@ DescribeTopicPartitionsResponse answer_describe_topic_partitions(const DescribeT
   };
   const int32_t limit = std::max(std::min(most_partitions, request.response_partition_limit), 1);
   Collection collection(image, view, static_cast<size_t>(limit));
-  std::vector<ResponseTopic> hidden;
+  std::vector<DescribedTopic> hidden;
   if (wants_all) {
     for (auto at = image.topics_by_name.lower_bound(from); at != image.topics_by_name.end(); ++at) {
       if (!view.access.may_describe_topic(at->first, false)) continue;
@@ -122,7 +123,7 @@ DescribeTopicPartitionsResponse answer_describe_topic_partitions(const DescribeT
       if (!collection.add(name, first_partition(name), true)) break;
     }
   }
-  for (ResponseTopic& topic : collection.response.topics)
+  for (DescribedTopic& topic : collection.response.topics)
     topic.topic_authorized_operations = view.access.topic_operations(*topic.name);
   std::ranges::move(hidden, std::back_inserter(collection.response.topics));
   return std::move(collection.response);

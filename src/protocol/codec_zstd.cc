@@ -10,7 +10,7 @@ namespace moldau::protocol {
 
 namespace {
 
-constexpr int default_level = 3;
+constexpr int default_zstd_level = 3;
 
 class Zstd : public Decompressor {
  public:
@@ -52,7 +52,8 @@ std::unique_ptr<Decompressor> open_zstd(ByteView compressed) { return std::make_
 
 Bytes compress_zstd(ByteView bytes, std::optional<int> level) {
   Bytes out(ZSTD_compressBound(bytes.size()));
-  const size_t size = ZSTD_compress(out.data(), out.size(), bytes.data(), bytes.size(), level.value_or(default_level));
+  const size_t size =
+      ZSTD_compress(out.data(), out.size(), bytes.data(), bytes.size(), level.value_or(default_zstd_level));
   MOLDAU_ASSERT(!ZSTD_isError(size));
   out.resize(size);
   return out;

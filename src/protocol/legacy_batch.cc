@@ -11,12 +11,12 @@ namespace moldau::protocol {
 
 namespace {
 
-constexpr size_t crc_at = 12;
-constexpr size_t magic_at = 16;
+constexpr size_t legacy_crc_at = 12;
+constexpr size_t legacy_magic_at = 16;
 constexpr size_t timestamp_at = 18;
 constexpr int8_t legacy_log_append_time_bit = 0x08;
 
-BatchError malformed(std::string what) { return {BatchError::Reason::malformed, std::move(what)}; }
+BatchError malformed_message(std::string what) { return {BatchError::Reason::malformed, std::move(what)}; }
 
 // The common format of outer messages and inner records.
 struct Message {
@@ -29,7 +29,7 @@ struct Message {
   std::optional<ByteView> value;
 };
 
-std::optional<ByteView> read_nullable(Reader& in) {
+std::optional<ByteView> read_legacy_bytes(Reader& in) {
   const int32_t length = in.int32();
   if (length < 0) return std::nullopt;
   return in.take(static_cast<size_t>(length));
@@ -45,14 +45,14 @@ result<Message, BatchError> read_message(ByteView bytes) {
   message.magic = in.int8();
   message.attributes = in.int8();
   if (message.magic == 1) message.timestamp_ms = in.int64();
-  message.key = read_nullable(in);
-  message.value = read_nullable(in);
-  if (in.failed()) return fail(malformed("a message's key or value extends beyond its end"));
+  message.key = read_legacy_bytes(in);
+  message.value = read_legacy_bytes(in);
+  if (in.failed()) return fail(malformed_message("a message's key or value extends beyond its end"));
   return message;
 }
 
 bool is_crc_right(ByteView bytes, uint32_t crc) {
-  const ByteView covered = bytes.subspan(magic_at);
+  const ByteView covered = bytes.subspan(legacy_magic_at);
   return crc32(0, reinterpret_cast<const Bytef*>(covered.data()), static_cast<uInt>(covered.size())) == crc;
 }
 
@@ -68,15 +68,15 @@ result<void, BatchError> read_inner_messages(LegacyBatch& batch, const Message& 
   while (true) {
     MOLDAU_TRY(const auto inner, cursor.next());
     if (!inner) break;
-    if (inner->magic == 2) return fail(malformed("a record batch inside a compressed message"));
+    if (inner->magic == 2) return fail(malformed_message("a record batch inside a compressed message"));
     MOLDAU_TRY(const Message message, read_message(inner->bytes));
     if (codec_of_attributes(message.attributes) != Codec::none)
-      return fail(malformed("a compressed message inside a compressed message"));
+      return fail(malformed_message("a compressed message inside a compressed message"));
     const bool has_wrapper_time = batch.timestamp_type == TimestampType::log_append_time;
     batch.records.push_back({message.offset, has_wrapper_time ? wrapper.timestamp_ms : message.timestamp_ms,
                              message.key, message.value, static_cast<uint32_t>(inner->bytes.size())});
   }
-  if (batch.records.empty()) return fail(malformed("a compressed message with no messages inside"));
+  if (batch.records.empty()) return fail(malformed_message("a compressed message with no messages inside"));
   make_offsets_absolute(batch, wrapper.offset);
   return {};
 }
@@ -84,16 +84,16 @@ result<void, BatchError> read_inner_messages(LegacyBatch& batch, const Message& 
 }  // namespace
 
 result<LegacyBatch, BatchError> read_legacy_batch(ByteView bytes, size_t max_bytes) {
-  MOLDAU_ASSERT(bytes.size() > batch_up_to_magic_bytes && load_be<int8_t>(bytes.data() + magic_at) < 2);
+  MOLDAU_ASSERT(bytes.size() > batch_up_to_magic_bytes && load_be<int8_t>(bytes.data() + legacy_magic_at) < 2);
   LegacyBatch batch;
-  batch.magic = load_be<int8_t>(bytes.data() + magic_at);
-  const auto attributes = load_be<int8_t>(bytes.data() + magic_at + 1);
+  batch.magic = load_be<int8_t>(bytes.data() + legacy_magic_at);
+  const auto attributes = load_be<int8_t>(bytes.data() + legacy_magic_at + 1);
   const auto codec = codec_of_attributes(attributes);
   if (!codec)
     return fail(BatchError{BatchError::Reason::unknown_codec, fmt::format("the unknown codec {}", attributes & 7)});
-  if (*codec == Codec::zstd) return fail(malformed("zstd is not allowed in magic 0 and 1"));
+  if (*codec == Codec::zstd) return fail(malformed_message("zstd is not allowed in magic 0 and 1"));
   batch.codec = *codec;
-  batch.crc = load_be<uint32_t>(bytes.data() + crc_at);
+  batch.crc = load_be<uint32_t>(bytes.data() + legacy_crc_at);
   batch.is_crc_right = is_crc_right(bytes, batch.crc);
   batch.last_offset = Offset(load_be<int64_t>(bytes.data()));
   if (batch.magic == 1 && bytes.size() >= timestamp_at + sizeof(int64_t)) {
@@ -112,7 +112,7 @@ result<LegacyBatch, BatchError> read_legacy_batch(ByteView bytes, size_t max_byt
         {message->offset, message->timestamp_ms, message->key, message->value, static_cast<uint32_t>(bytes.size())});
     return batch;
   }
-  if (!message->value) return fail(malformed("a compressed message without a value"));
+  if (!message->value) return fail(malformed_message("a compressed message without a value"));
   const bool may_have_wrong_header = batch.codec == Codec::lz4 && batch.magic == 0;
   const Bytes fixed = may_have_wrong_header ? with_right_lz4_header(*message->value) : Bytes();
   auto inner = decompress(batch.codec, may_have_wrong_header ? ByteView(fixed) : *message->value, max_bytes);
@@ -124,15 +124,15 @@ result<LegacyBatch, BatchError> read_legacy_batch(ByteView bytes, size_t max_byt
 
 RecordBatchHeader read_header_of_any_magic(ByteView front) {
   MOLDAU_ASSERT(front.size() >= timestamp_at);
-  const auto magic = load_be<int8_t>(front.data() + magic_at);
+  const auto magic = load_be<int8_t>(front.data() + legacy_magic_at);
   if (magic >= 2) return read_batch_header(front);
   RecordBatchHeader header;
   header.base_offset = Offset(load_be<int64_t>(front.data()));
   header.length = load_be<int32_t>(front.data() + 8);
   header.magic = magic;
-  header.crc = load_be<uint32_t>(front.data() + crc_at);
+  header.crc = load_be<uint32_t>(front.data() + legacy_crc_at);
   // Codec and timestamp type use the same bits as in magic 2; ignore the others.
-  const auto attributes = load_be<int8_t>(front.data() + magic_at + 1);
+  const auto attributes = load_be<int8_t>(front.data() + legacy_magic_at + 1);
   header.attributes = static_cast<int16_t>(attributes & (magic == 0 ? codec_mask : codec_mask | log_append_time_bit));
   if (magic == 1 && front.size() >= timestamp_at + sizeof(int64_t))
     header.base_timestamp_ms = header.max_timestamp_ms = load_be<int64_t>(front.data() + timestamp_at);
@@ -140,8 +140,8 @@ RecordBatchHeader read_header_of_any_magic(ByteView front) {
 }
 
 bool is_crc_right_in_any_magic(ByteView batch) {
-  if (load_be<int8_t>(batch.data() + magic_at) >= 2) return is_batch_crc_right(batch);
-  return is_crc_right(batch, load_be<uint32_t>(batch.data() + crc_at));
+  if (load_be<int8_t>(batch.data() + legacy_magic_at) >= 2) return is_batch_crc_right(batch);
+  return is_crc_right(batch, load_be<uint32_t>(batch.data() + legacy_crc_at));
 }
 
 result<Offset, BatchError> first_offset_in_any_magic(ByteView batch) {

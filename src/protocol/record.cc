@@ -71,13 +71,13 @@ std::vector<RecordHeader> RecordHeaders::decode() const {
 
 namespace {
 
-size_t varint_size(int64_t value) {
+size_t signed_varint_size(int64_t value) {
   const uint64_t raw = (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
   return (static_cast<size_t>(std::bit_width(raw | 1)) + 6) / 7;
 }
 
 size_t nullable_size(std::optional<ByteView> bytes) {
-  return bytes ? varint_size(static_cast<int64_t>(bytes->size())) + bytes->size() : varint_size(-1);
+  return bytes ? signed_varint_size(static_cast<int64_t>(bytes->size())) + bytes->size() : signed_varint_size(-1);
 }
 
 void write_nullable(Writer& writer, std::optional<ByteView> bytes) {
@@ -89,8 +89,8 @@ void write_nullable(Writer& writer, std::optional<ByteView> bytes) {
 
 void write_record(Writer& writer, int64_t timestamp_delta, int32_t offset_delta, std::optional<ByteView> key,
                   std::optional<ByteView> value, std::span<const RecordHeader> headers) {
-  size_t size = 1 + varint_size(timestamp_delta) + varint_size(offset_delta) + nullable_size(key) +
-                nullable_size(value) + varint_size(static_cast<int64_t>(headers.size()));
+  size_t size = 1 + signed_varint_size(timestamp_delta) + signed_varint_size(offset_delta) + nullable_size(key) +
+                nullable_size(value) + signed_varint_size(static_cast<int64_t>(headers.size()));
   for (const RecordHeader& header : headers) size += nullable_size(as_bytes(header.key)) + nullable_size(header.value);
   MOLDAU_ASSERT(size <= std::numeric_limits<int32_t>::max());
 

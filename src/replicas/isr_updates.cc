@@ -14,7 +14,7 @@ using protocol::AlterPartitionResponse;
 using protocol::ErrorCode;
 using runtime::task;
 
-static constexpr int64_t retry_ms = 50;
+static constexpr int64_t isr_update_retry_ms = 50;
 
 IsrUpdates::IsrUpdates(Replicas& replicas, quorum::ControllerChannel& controller)
     : replicas_(replicas), controller_(controller), checks_(replicas.environment.shards(), [](const runtime::Shard&) {
@@ -56,7 +56,7 @@ task<void> IsrUpdates::send_all() {
   while (!stopping_ && !waiting_.empty()) {
     const Proposals proposals = std::exchange(waiting_, {});
     if (co_await send(proposals) || stopping_) continue;
-    (void)co_await stop_asked_.wait_until(runtime::Shard::current().now_us() + retry_ms * 1000);
+    (void)co_await stop_asked_.wait_until(runtime::Shard::current().now_us() + isr_update_retry_ms * 1000);
   }
   is_sending_ = false;
 }

@@ -13,7 +13,7 @@ namespace {
 
 constexpr int64_t deleted_files_interval_ms = 5'000;
 constexpr int64_t flush_interval_ms = 1'000;
-constexpr int64_t retry_interval_ms = 5'000;
+constexpr int64_t maintenance_retry_interval_ms = 5'000;
 constexpr int64_t room_interval_ms = 1'000;
 constexpr int64_t high_watermark_checkpoint_interval_ms = 5'000;  // replica.high.watermark.checkpoint.interval.ms
 constexpr int64_t clock_interval_ms = 5'000;
@@ -69,7 +69,7 @@ void Maintenance::start_on(ReplicaShard& shard) {
   work.every(deleted_files_interval_ms, [&shard, now_ms] {
     return for_each_log(shard, [now_ms = now_ms()](storage::Log& log) { return remove_deleted(log, now_ms); });
   });
-  work.every(retry_interval_ms, [&shard] { return retry_unopened(shard); });
+  work.every(maintenance_retry_interval_ms, [&shard] { return retry_unopened(shard); });
   work.every(logs.producer_id_expiration_check_interval_ms, [&shard] {
     return for_each_log(shard, [](storage::Log& log) {
       log.expire_producers();

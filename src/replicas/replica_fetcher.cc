@@ -22,7 +22,7 @@ using storage::log_result;
 namespace {
 
 // Short, because a leader that was down when this began may be back: its producers wait for the followers.
-constexpr int64_t connect_timeout_ms = 2000;
+constexpr int64_t leader_connect_timeout_ms = 2000;
 constexpr int64_t throttle_pause_ms = 100;
 
 replication::LogView view_of(const storage::Log& log) {
@@ -162,7 +162,7 @@ task<bool> ReplicaFetcher::connect() {
     opened = co_await client::BrokerConnection::open(
         shard_.replicas.environment, background_, {endpoint->host, endpoint->port},
         {.client_id = fmt::format("broker-{}-fetcher-{}", config.node_id, shard_.shard.index()),
-         .connect_timeout_ms = connect_timeout_ms,
+         .connect_timeout_ms = leader_connect_timeout_ms,
          .request_timeout_ms = config.replication.socket_timeout_ms,
          .security = shard_.replicas.to_brokers});
   if (!opened) {

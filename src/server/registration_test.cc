@@ -12,7 +12,7 @@ namespace {
 
 using runtime::task;
 
-task<void> story(TestBroker& broker) {
+task<void> registration_story(TestBroker& broker) {
   const metadata::MetadataImage& image = *broker.broker().replicas.first_shard().image;
   const auto* controller = image.controllers.find(1);
   EXPECT_NE(controller, nullptr);
@@ -25,7 +25,7 @@ task<void> story(TestBroker& broker) {
   EXPECT_FALSE((*controller)->incarnation_id.is_zero());
 }
 
-TEST(Registration, contains_the_controllers_endpoints_and_features) { with_broker(story); }
+TEST(Registration, contains_the_controllers_endpoints_and_features) { with_broker(registration_story); }
 
 task<void> ask_the_controller(TestBroker& broker) {
   broker.client().listener_name = "CONTROLLER";

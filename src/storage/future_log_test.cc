@@ -20,7 +20,7 @@ using runtime::simulated::Node;
 using runtime::simulated::World;
 
 constexpr int64_t second_us = 1'000'000;
-constexpr int64_t first_ms = 1'750'000'000'000;
+constexpr int64_t first_timestamp_ms = 1'750'000'000'000;
 constexpr const char* future_name = "t-0.0123456789abcdef0123456789abcdef-future";
 constexpr const char* deleted_name = "t-0.0123456789abcdef0123456789abcdef-delete";
 
@@ -30,7 +30,7 @@ Bytes batch_of_producer(int64_t producer, int32_t sequence) {
   options.producer_epoch = ProducerEpoch(0);
   options.base_sequence = sequence;
   protocol::BatchBuilder builder(options);
-  builder.append(first_ms + sequence, std::nullopt, as_bytes("value " + std::to_string(sequence)));
+  builder.append(first_timestamp_ms + sequence, std::nullopt, as_bytes("value " + std::to_string(sequence)));
   return builder.finish();
 }
 
@@ -209,7 +209,7 @@ TEST(FutureLog, goes_back_to_the_common_history_before_it_goes_on) {
 TEST(FutureLog, a_log_that_begins_within_a_batch_is_copied) {
   tell([](Node&, Directories& world_of) -> task<void> {
     protocol::BatchBuilder builder(protocol::BatchOptions{});
-    for (int i = 0; i < 4; ++i) builder.append(first_ms, std::nullopt, as_bytes("value"));
+    for (int i = 0; i < 4; ++i) builder.append(first_timestamp_ms, std::nullopt, as_bytes("value"));
     Bytes batch = builder.finish();
     EXPECT_TRUE(co_await world_of.current->append_as_leader({.records = batch}));
     world_of.current->update_high_watermark(Offset(4));

@@ -19,7 +19,7 @@ namespace {
 constexpr uint32_t read_block_bytes = 256 << 10;
 constexpr uint64_t turn_bytes = 4 << 20;
 
-Error corrupt(std::string what) { return Error(ErrorCode::corrupt_message, std::move(what)); }
+Error corrupt_repair(std::string what) { return Error(ErrorCode::corrupt_message, std::move(what)); }
 
 bool is_abort_marker(ByteView batch, const RecordBatchHeader& header) {
   if (header.magic != 2 || !header.is_control()) return false;
@@ -75,7 +75,7 @@ class Rewriting {
       protocol::BatchCursor cursor(records.batches);
       while (!is_past_end) {
         const auto batch = cursor.next();
-        if (!batch) co_return fail(corrupt(batch.error().what));
+        if (!batch) co_return fail(corrupt_repair(batch.error().what));
         if (!*batch) break;
         MOLDAU_CO_TRY(const Offset first, first_offset_of((*batch)->bytes));
         is_past_end = first >= wanted.end;
@@ -113,9 +113,9 @@ class Rewriting {
  private:
   static log_result<Offset> first_offset_of(ByteView batch) {
     if (!protocol::is_crc_right_in_any_magic(batch) && !MOLDAU_MUTANT("repaired-with-unchecked-batches"))
-      return fail(corrupt("it gave a batch with a wrong checksum"));
+      return fail(corrupt_repair("it gave a batch with a wrong checksum"));
     const auto first = protocol::first_offset_in_any_magic(batch);
-    if (!first) return fail(corrupt(first.error().what));
+    if (!first) return fail(corrupt_repair(first.error().what));
     return *first;
   }
 
@@ -123,8 +123,8 @@ class Rewriting {
   log_result<Offset> take_copied(ByteView batch, Offset first, Offset end, const std::vector<AbortedRange>& aborted) {
     const RecordBatchHeader header = protocol::read_header_of_any_magic(batch);
     if (first < next_ || header.last_offset() >= end)
-      return fail(corrupt(fmt::format("its batch of offsets {} to {} overlaps sound batches of this replica", first,
-                                      header.last_offset())));
+      return fail(corrupt_repair(fmt::format("its batch of offsets {} to {} overlaps sound batches of this replica",
+                                             first, header.last_offset())));
     if (is_abort_marker(batch, header)) {
       std::optional<Offset> began;
       for (const AbortedRange& range : aborted)
@@ -141,8 +141,8 @@ class Rewriting {
   log_result<> take(ByteView batch, const RecordBatchHeader& header) {
     if (header.last_offset() < next_ || header.leader_epoch < epoch_)
       return fail(
-          corrupt(fmt::format("the batch up to offset {} of leader epoch {} cannot follow offset {} of epoch {}",
-                              header.last_offset(), header.leader_epoch, next_ - 1, epoch_)));
+          corrupt_repair(fmt::format("the batch up to offset {} of leader epoch {} cannot follow offset {} of epoch {}",
+                                     header.last_offset(), header.leader_epoch, next_ - 1, epoch_)));
     if (!output_.can_hold(header.last_offset()) ||
         uint64_t{output_.size_bytes()} + bytes_.size() + batch.size() > INT32_MAX)
       return fail(Error(ErrorCode::record_list_too_large,

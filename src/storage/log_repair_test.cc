@@ -17,9 +17,9 @@ namespace {
 using protocol::ErrorCode;
 using runtime::task;
 
-struct Quiet {
-  Quiet() { set_log_level(LogLevel::off); }
-  ~Quiet() { set_log_level(level); }
+struct QuietLog {
+  QuietLog() { set_log_level(LogLevel::off); }
+  ~QuietLog() { set_log_level(level); }
   LogLevel level = log_level();
 };
 
@@ -58,7 +58,7 @@ std::map<Offset, Bytes> batches_of(Log& log) {
 
 // Three segments and a replica that has the same.
 struct DamagedLog {
-  const Quiet quiet;
+  const QuietLog quiet;
   LogWorld world;
   OtherReplica other;
   std::vector<Offset> bases;
@@ -183,7 +183,7 @@ Bytes keyed(std::string_view key, std::optional<std::string_view> value) {
 // This replica still has an old value of `a`, and its tombstone is damaged. The other one has dropped both.
 TEST(LogRepair, does_not_bring_a_deleted_key_of_a_compacted_log_back) {
   for (const bool was_compacted_once : {false, true}) {
-    const Quiet quiet;
+    const QuietLog quiet;
     LogWorld world;
     world.config.is_compacted = !was_compacted_once;
     world.open();
@@ -212,7 +212,7 @@ TEST(LogRepair, does_not_bring_a_deleted_key_of_a_compacted_log_back) {
 
 // This replica has dropped an old value of `a` and its tombstone; the other one still has both.
 TEST(LogRepair, takes_a_tombstone_together_with_what_it_deleted) {
-  const Quiet quiet;
+  const QuietLog quiet;
   LogWorld world;
   world.config.is_compacted = true;
   world.open();
@@ -239,7 +239,7 @@ TEST(LogRepair, takes_a_tombstone_together_with_what_it_deleted) {
 
 // A recovery past the damage has built a transaction index without the transaction whose marker it could not read.
 TEST(LogRepair, brings_the_end_of_an_aborted_transaction_back) {
-  const Quiet quiet;
+  const QuietLog quiet;
   LogWorld world;
   world.open();
   const protocol::BatchOptions in_transaction{

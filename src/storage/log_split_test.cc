@@ -10,7 +10,7 @@ namespace {
 
 constexpr int64_t far = int64_t{INT32_MAX} + 1;  // the first offset that a segment with base 0 cannot hold
 
-Bytes batch_at(int64_t offset, int count = 1) {
+Bytes batch_at_offset(int64_t offset, int count = 1) {
   return batch_of(count, 1'750'000'000'000 + offset, {.base_offset = Offset(offset), .leader_epoch = LeaderEpoch(1)});
 }
 
@@ -48,7 +48,8 @@ class SplitLog : public testing::Test {
 };
 
 TEST_F(SplitLog, becomes_segments_that_hold_the_same_bytes) {
-  put({batch_at(0, 2), batch_at(far - 1), batch_at(far), batch_at(far + 7, 3), batch_at(5 * far)});
+  put({batch_at_offset(0, 2), batch_at_offset(far - 1), batch_at_offset(far), batch_at_offset(far + 7, 3),
+       batch_at_offset(5 * far)});
   world_.open();
   expect_whole({0, far, 5 * far}, 5 * far + 1);
   for (const int64_t offset : {int64_t{1}, far - 1, far, far + 9, 5 * far}) {
@@ -61,17 +62,17 @@ TEST_F(SplitLog, becomes_segments_that_hold_the_same_bytes) {
 }
 
 TEST_F(SplitLog, is_split_after_a_clean_stop_when_its_index_is_missing) {
-  put({batch_at(0), batch_at(far)});
+  put({batch_at_offset(0), batch_at_offset(far)});
   world_.reopen(true, Offset(far + 1));
   expect_whole({0, far}, far + 1);
 }
 
 // Nothing looks into it when it is opened, and compaction could not write it again.
 TEST_F(SplitLog, is_split_after_a_clean_stop_when_the_next_segment_begins_too_far_away) {
-  put({batch_at(0), batch_at(far)});
+  put({batch_at_offset(0), batch_at_offset(far)});
   put_file(world_, "00000000000000000000.index", Bytes(8));
-  add(bytes_, batch_at(6 * far));
-  put_file(world_, file_name(Offset(6 * far), FileKind::log).c_str(), batch_at(6 * far));
+  add(bytes_, batch_at_offset(6 * far));
+  put_file(world_, file_name(Offset(6 * far), FileKind::log).c_str(), batch_at_offset(6 * far));
   world_.config.is_compacted = true;
   world_.reopen(true, Offset(6 * far + 1));
   expect_whole({0, far, 6 * far}, 6 * far + 1);
@@ -86,22 +87,22 @@ TEST_F(SplitLog, is_split_after_a_clean_stop_when_the_next_segment_begins_too_fa
 }
 
 TEST_F(SplitLog, a_segment_without_such_offsets_stays_as_it_is) {
-  put({batch_at(0), batch_at(far - 2)});
+  put({batch_at_offset(0), batch_at_offset(far - 2)});
   put_file(world_, "00000000000000000000.index", Bytes(8));
-  add(bytes_, batch_at(6 * far));
-  put_file(world_, file_name(Offset(6 * far), FileKind::log).c_str(), batch_at(6 * far));
+  add(bytes_, batch_at_offset(6 * far));
+  put_file(world_, file_name(Offset(6 * far), FileKind::log).c_str(), batch_at_offset(6 * far));
   world_.reopen(true, Offset(6 * far + 1));
   expect_whole({0, 6 * far}, 6 * far + 1);
 }
 
 TEST_F(SplitLog, a_batch_that_crosses_the_bound_goes_to_the_next_segment) {
-  put({batch_at(3), batch_at(far - 1, 2)});
+  put({batch_at_offset(3), batch_at_offset(far - 1, 2)});
   world_.open();
   expect_whole({0, far - 1}, far + 1);
 }
 
 TEST_F(SplitLog, a_first_batch_too_far_away_names_the_segment) {
-  put({batch_at(far), batch_at(far + 1)});
+  put({batch_at_offset(far), batch_at_offset(far + 1)});
   world_.open();
   expect_whole({far}, far + 2);
 }
@@ -115,8 +116,8 @@ TEST_F(SplitLog, an_old_compressed_message_begins_where_its_first_record_does) {
 
 // No checksum covers the offset of a batch.
 TEST_F(SplitLog, an_offset_that_belongs_to_another_segment_is_damage) {
-  put({batch_at(far)});
-  put_file(world_, "00000000000000000100.log", batch_at(100));
+  put({batch_at_offset(far)});
+  put_file(world_, "00000000000000000100.log", batch_at_offset(100));
   LogOptions options = world_.options();
   options.had_clean_shutdown = true;
   const auto opened = now(Log::open(options));
@@ -125,8 +126,8 @@ TEST_F(SplitLog, an_offset_that_belongs_to_another_segment_is_damage) {
 }
 
 TEST_F(SplitLog, a_torn_tail_is_cut_from_the_last_piece) {
-  put({batch_at(0), batch_at(far), batch_at(far + 1)});
-  const size_t whole_bytes = bytes_.size() - batch_at(far + 1).size();
+  put({batch_at_offset(0), batch_at_offset(far), batch_at_offset(far + 1)});
+  const size_t whole_bytes = bytes_.size() - batch_at_offset(far + 1).size();
   put_file(world_, "00000000000000000000.log", Bytes(bytes_.begin(), bytes_.end() - 1));
   world_.open();
   EXPECT_EQ(bases(), (std::vector<int64_t>{0, far}));
@@ -149,7 +150,7 @@ TEST_F(SplitLog, keeps_aborted_transactions_with_their_markers) {
       builder.append(1, as_bytes("key"), as_bytes("value"));
     return builder.finish();
   };
-  put({transactional(0, false), transactional(far, true), batch_at(far + 1)});
+  put({transactional(0, false), transactional(far, true), batch_at_offset(far + 1)});
   world_.open();
   expect_whole({0, far}, far + 2);
   world_.log->update_high_watermark(Offset(far + 2));
@@ -163,7 +164,7 @@ TEST_F(SplitLog, a_stop_at_any_moment_loses_nothing) {
   for (int renames = 0;; ++renames) {
     world_.crash();
     world_.environment.disk.files.clear();
-    put({batch_at(0), batch_at(far), batch_at(3 * far)});
+    put({batch_at_offset(0), batch_at_offset(far), batch_at_offset(3 * far)});
     world_.environment.disk.renames_left = renames;
     auto opened = now(Log::open(world_.options()));
     world_.environment.disk.renames_left = INT32_MAX;

@@ -14,7 +14,7 @@ using runtime::task;
 
 namespace {
 
-constexpr uint64_t copy_block_bytes = 1 << 20;
+constexpr uint64_t salvage_block_bytes = 1 << 20;
 
 // Copies the sound stretches of `from` to the file at `path`, one behind the other.
 task<log_result<uint64_t>> copy_sound(runtime::FileSystem& files, SegmentPtr from, std::string path) {
@@ -22,7 +22,7 @@ task<log_result<uint64_t>> copy_sound(runtime::FileSystem& files, SegmentPtr fro
   MOLDAU_CO_TRY(const FilePtr to, co_await files.open(path, runtime::OpenMode::create_new));
   const uint32_t size = from->size_bytes();
   uint64_t written = 0;
-  Bytes block(copy_block_bytes);
+  Bytes block(salvage_block_bytes);
   for (uint32_t begin = 0; begin < size;) {
     const uint32_t end = from->trust().sound_end(begin, size);
     for (uint64_t at = begin; at < end;) {

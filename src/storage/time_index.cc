@@ -10,13 +10,13 @@ using runtime::io_result;
 using runtime::task;
 
 namespace {
-int64_t relative_offset(const std::byte* entry) { return load_be<int32_t>(entry + 8); }
+int64_t time_entry_offset(const std::byte* entry) { return load_be<int32_t>(entry + 8); }
 }  // namespace
 
 task<io_result<TimestampOffset>> TimeIndex::entry(std::string path, uint32_t n) {
   std::array<std::byte, entry_size> bytes;
   MOLDAU_CO_CHECK(co_await file_.read(std::move(path), n, 1, bytes));
-  co_return TimestampOffset{load_be<int64_t>(bytes.data()), base_offset_ + relative_offset(bytes.data())};
+  co_return TimestampOffset{load_be<int64_t>(bytes.data()), base_offset_ + time_entry_offset(bytes.data())};
 }
 
 task<io_result<bool>> TimeIndex::load(std::string path) {
@@ -38,7 +38,7 @@ task<io_result<bool>> TimeIndex::load(std::string path) {
 task<io_result<>> TimeIndex::load_after_kill(std::string path) {
   MOLDAU_CO_CHECK(co_await file_.load(path));
   MOLDAU_CO_TRY(uint32_t kept, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {
-                  return load_be<int64_t>(at) == 0 && relative_offset(at) == 0;
+                  return load_be<int64_t>(at) == 0 && time_entry_offset(at) == 0;
                 }));
   // An entry can lie across two pages, and the process can have been killed between them.
   if (kept > 1) {
@@ -83,7 +83,7 @@ task<io_result<TimestampOffset>> TimeIndex::lookup(std::string path, int64_t tim
 task<io_result<>> TimeIndex::truncate_to(std::string path, Offset offset) {
   const int64_t relative = offset - base_offset_;
   MOLDAU_CO_TRY(const uint32_t kept, co_await count_before<entry_size>(file_, path, [relative](const std::byte* at) {
-                  return relative_offset(at) >= relative;
+                  return time_entry_offset(at) >= relative;
                 }));
   MOLDAU_CO_CHECK(co_await file_.truncate(path, kept));
   last_ = {-1, base_offset_};

@@ -8,18 +8,18 @@ namespace moldau::broker {
 
 using protocol::CreatePartitionsRequest;
 using protocol::ErrorCode;
-using Topic = CreatePartitionsRequest::CreatePartitionsTopic;
+using GrowingTopic = CreatePartitionsRequest::CreatePartitionsTopic;
 
 runtime::task<Reply> handle_create_partitions(RequestContext& context, Gate<ApiKey::create_partitions> gate) {
   MOLDAU_DECODE(CreatePartitionsRequest, request, context);
-  const NamedTwice<std::string> twice(request.topics, [](const Topic& topic) { return topic.name; });
+  const NamedTwice<std::string> twice(request.topics, [](const GrowingTopic& topic) { return topic.name; });
   const auto sifted = gate.sift<security::Operation::alter>(
-      request.topics, [&](const Topic& topic) -> std::optional<security::Resource> {
+      request.topics, [&](const GrowingTopic& topic) -> std::optional<security::Resource> {
         if (twice.contains(topic.name)) return std::nullopt;
         return security::Resource{security::ResourceType::topic, topic.name};
       });
   auto response = co_await ask_controller(context, sifted.kept, std::move(request));
-  for (const Topic& topic : sifted.denied) {
+  for (const GrowingTopic& topic : sifted.denied) {
     auto& answer = response.results.emplace_back();
     answer.name = topic.name;
     answer.error_code = ErrorCode::topic_authorization_failed;

@@ -11,7 +11,7 @@ using protocol::CreateTopicsRequest;
 using protocol::ErrorCode;
 using security::Operation;
 using security::ResourceType;
-using Topic = CreateTopicsRequest::CreatableTopic;
+using CreatableTopic = CreateTopicsRequest::CreatableTopic;
 
 static void hide_configs(protocol::CreateTopicsResponse::CreatableTopicResult& topic) {
   topic.topic_config_error_code = ErrorCode::topic_authorization_failed;
@@ -34,14 +34,15 @@ static void hide_other_topic(protocol::CreateTopicsResponse::CreatableTopicResul
 runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::create_topics> gate) {
   MOLDAU_DECODE(CreateTopicsRequest, request, context);
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
-  std::vector<Topic> denied;
+  std::vector<CreatableTopic> denied;
   if (!access) {
-    const NamedTwice<std::string> twice(request.topics, [](const Topic& topic) { return topic.name; });
-    auto sifted =
-        gate.sift<Operation::create>(request.topics, [&](const Topic& topic) -> std::optional<security::Resource> {
-          if (twice.contains(topic.name) || topic.name == "__cluster_metadata") return std::nullopt;
-          return security::Resource{ResourceType::topic, topic.name};
-        });
+    const NamedTwice<std::string> twice(request.topics, [](const CreatableTopic& topic) { return topic.name; });
+    auto sifted = gate.sift<Operation::create>(request.topics,
+                                               [&](const CreatableTopic& topic) -> std::optional<security::Resource> {
+                                                 if (twice.contains(topic.name) || topic.name == "__cluster_metadata")
+                                                   return std::nullopt;
+                                                 return security::Resource{ResourceType::topic, topic.name};
+                                               });
     access = sifted.kept;
     denied = std::move(sifted.denied);
   }
@@ -51,7 +52,7 @@ runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::
     if (topic.error_code == ErrorCode::none &&
         !gate.may<Operation::describe_configs, ResourceType::topic>(topic.name, false))
       hide_configs(topic);
-  for (const Topic& topic : denied) {
+  for (const CreatableTopic& topic : denied) {
     auto& answer = response.topics.emplace_back();
     answer.name = topic.name;
     answer.error_code = ErrorCode::topic_authorization_failed;

@@ -16,14 +16,15 @@ using replicas::Partition;
 using runtime::task;
 using security::Operation;
 
-using PartitionAnswer = DeleteRecordsResponse::DeleteRecordsPartitionResult;
+using DeleteRecordsResult = DeleteRecordsResponse::DeleteRecordsPartitionResult;
 
-static void refuse(PartitionAnswer& answer, ErrorCode error) {
+static void refuse(DeleteRecordsResult& answer, ErrorCode error) {
   answer.error_code = error;
   answer.low_watermark = -1;
 }
 
-static task<void> delete_before(Partition& partition, int64_t offset, int64_t deadline_us, PartitionAnswer& answer) {
+static task<void> delete_before(Partition& partition, int64_t offset, int64_t deadline_us,
+                                DeleteRecordsResult& answer) {
   const std::shared_ptr<Partition> held = partition.shared_from_this();
   const storage::Log& log = partition.log();
   if (!log.config().is_deleted)
@@ -51,7 +52,7 @@ task<Reply> handle_delete_records(RequestContext& context, Gate<ApiKey::delete_r
     const auto topic = resolve_topic<Operation::delete_>(gate, *image, request.topics[i].name);
     for (size_t j = 0; j < request.topics[i].partitions.size(); ++j) {
       const auto& asked = request.topics[i].partitions[j];
-      PartitionAnswer& answer = response.topics[i].partitions[j];
+      DeleteRecordsResult& answer = response.topics[i].partitions[j];
       answer.partition_index = asked.partition_index;
       if (!topic) {
         refuse(answer, topic.error());

@@ -11,48 +11,49 @@ using protocol::DeleteTopicsRequest;
 using protocol::ErrorCode;
 using security::Operation;
 using security::ResourceType;
-using Topic = DeleteTopicsRequest::DeleteTopicState;
+using DeletableTopic = DeleteTopicsRequest::DeleteTopicState;
 using TopicsGate = Gate<ApiKey::delete_topics>;
 
 namespace {
 
 struct Sorted {
-  security::Sifted<Topic> sifted;
-  std::vector<Topic> unknown;
+  security::Sifted<DeletableTopic> sifted;
+  std::vector<DeletableTopic> unknown;
 };
 
 // Takes out the topics that the caller may not delete, or may not even know of. Those that are refused whoever asks
 // stay: they are named twice, or named badly. So does a name that this broker does not know yet, if the caller may
 // delete it; other unknown ones are taken out too, because the controller may know them.
-Sorted sift(std::vector<Topic>& topics, const TopicsGate& gate, const metadata::MetadataImage& image) {
+Sorted sift(std::vector<DeletableTopic>& topics, const TopicsGate& gate, const metadata::MetadataImage& image) {
   using Key = std::pair<std::optional<std::string>, Uuid>;
-  const auto key_of = [](const Topic& topic) { return Key{topic.name, topic.topic_id}; };
+  const auto key_of = [](const DeletableTopic& topic) { return Key{topic.name, topic.topic_id}; };
   const NamedTwice<Key> twice(topics, key_of);
-  const auto is_in_order = [&](const Topic& topic) {
+  const auto is_in_order = [&](const DeletableTopic& topic) {
     return topic.name.has_value() == topic.topic_id.is_zero() && !twice.contains(key_of(topic));
   };
-  const auto find = [&image](const Topic& topic) {
+  const auto find = [&image](const DeletableTopic& topic) {
     return topic.name ? image.find_topic(*topic.name) : image.find_topic(topic.topic_id);
   };
-  std::vector<Topic> hidden;
-  std::erase_if(topics, [&](const Topic& topic) {
+  std::vector<DeletableTopic> hidden;
+  std::erase_if(topics, [&](const DeletableTopic& topic) {
     if (!topic.name || !is_in_order(topic) || gate.may<Operation::describe, ResourceType::topic>(*topic.name))
       return false;
     hidden.push_back(topic);
     return true;
   });
-  std::vector<Topic> unknown;
-  std::erase_if(topics, [&](const Topic& topic) {
+  std::vector<DeletableTopic> unknown;
+  std::erase_if(topics, [&](const DeletableTopic& topic) {
     if (!is_in_order(topic) || find(topic) != nullptr) return false;
     if (topic.name && gate.may<Operation::delete_, ResourceType::topic>(*topic.name, false)) return false;
     unknown.push_back(topic);
     return true;
   });
-  auto sifted = gate.sift<Operation::delete_>(topics, [&](const Topic& topic) -> std::optional<security::Resource> {
-    if (!is_in_order(topic)) return std::nullopt;
-    const metadata::Topic* found = find(topic);
-    return security::Resource{ResourceType::topic, found == nullptr ? std::string_view(*topic.name) : found->name};
-  });
+  auto sifted =
+      gate.sift<Operation::delete_>(topics, [&](const DeletableTopic& topic) -> std::optional<security::Resource> {
+        if (!is_in_order(topic)) return std::nullopt;
+        const metadata::Topic* found = find(topic);
+        return security::Resource{ResourceType::topic, found == nullptr ? std::string_view(*topic.name) : found->name};
+      });
   std::ranges::move(hidden, std::back_inserter(sifted.denied));
   return {std::move(sifted), std::move(unknown)};
 }
@@ -62,27 +63,27 @@ Sorted sift(std::vector<Topic>& topics, const TopicsGate& gate, const metadata::
 runtime::task<Reply> handle_delete_topics(RequestContext& context, TopicsGate gate) {
   MOLDAU_DECODE(DeleteTopicsRequest, request, context);
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::delete_>(false);
-  std::vector<Topic> denied;
-  std::vector<Topic> unknown;
+  std::vector<DeletableTopic> denied;
+  std::vector<DeletableTopic> unknown;
   const metadata::MetadataImagePtr image = context.image();
   if (!access) {
     for (std::string& name : request.topic_names) request.topics.emplace_back().name = std::move(name);
     request.topic_names.clear();
-    std::vector<Topic> nothing;  // where no topic can be deleted, all are told just that
+    std::vector<DeletableTopic> nothing;  // where no topic can be deleted, all are told just that
     auto sorted = sift(context.broker.config.topics.delete_topic_enable ? request.topics : nothing, gate, *image);
     access = sorted.sifted.kept;
     denied = std::move(sorted.sifted.denied);
     unknown = std::move(sorted.unknown);
   }
   auto response = co_await ask_controller(context, *access, std::move(request));
-  for (const Topic& topic : unknown) {
+  for (const DeletableTopic& topic : unknown) {
     auto& answer = response.responses.emplace_back();
     answer.name = topic.name;
     answer.topic_id = topic.topic_id;
     answer.error_code = topic.name ? ErrorCode::unknown_topic_or_partition : ErrorCode::unknown_topic_id;
     answer.error_message = protocol::error_message(answer.error_code);
   }
-  for (const Topic& topic : denied) {
+  for (const DeletableTopic& topic : denied) {
     auto& answer = response.responses.emplace_back();
     answer.name = topic.name;
     answer.topic_id = topic.topic_id;

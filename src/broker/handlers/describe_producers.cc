@@ -18,14 +18,14 @@ using replicas::Partition;
 using runtime::task;
 using security::Operation;
 
-using PartitionAnswer = DescribeProducersResponse::PartitionResponse;
+using ProducersResult = DescribeProducersResponse::PartitionResponse;
 
-static void refuse(PartitionAnswer& answer, ErrorCode error) {
+static void refuse(ProducersResult& answer, ErrorCode error) {
   answer.error_code = error;
   answer.error_message = std::string(protocol::error_message(error));
 }
 
-static void describe_in_flight(const share::SharePartition& records, PartitionAnswer& answer) {
+static void describe_in_flight(const share::SharePartition& records, ProducersResult& answer) {
   constexpr size_t most_ranges = 100;
   const int64_t now_ms = runtime::Shard::current().now_us() / 1000;
   answer.in_flight_count = records.in_flight();
@@ -39,7 +39,7 @@ static void describe_in_flight(const share::SharePartition& records, PartitionAn
                                        .remaining_ms = std::max<int64_t>(range.until_ms - now_ms, 0)});
 }
 
-static void describe(Partition& partition, PartitionAnswer& answer) {
+static void describe(Partition& partition, ProducersResult& answer) {
   for (const storage::ActiveProducer& producer : partition.log().active_producers()) {
     auto& entry = answer.active_producers.emplace_back();
     entry.producer_id = producer.producer_id.value();
@@ -58,7 +58,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   response.topics.resize(request.topics.size());
   const std::string& group = request.share_group_id;
   const bool describes_group = !group.empty() && gate.may<Operation::describe, security::ResourceType::group>(group);
-  const auto describe_all = [&](Partition& partition, PartitionAnswer& answer) {
+  const auto describe_all = [&](Partition& partition, ProducersResult& answer) {
     describe(partition, answer);
     if (describes_group)
       if (const auto* records = context.broker.share_readers.records_of(group, partition))
@@ -74,7 +74,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
     if (!bad_name) topic = resolve_topic<Operation::read>(gate, *image, request.topics[i].name);
     for (size_t j = 0; j < request.topics[i].partition_indexes.size(); ++j) {
       const int32_t index = request.topics[i].partition_indexes[j];
-      PartitionAnswer& answer = response.topics[i].partitions[j];
+      ProducersResult& answer = response.topics[i].partitions[j];
       answer.partition_index = index;
       if (!topic) {
         refuse(answer, topic.error());

@@ -35,9 +35,9 @@ bool is_known_timestamp(int64_t timestamp_ms, int16_t version) {
   return false;
 }
 
-using PartitionAnswer = ListOffsetsResponse::ListOffsetsPartitionResponse;
+using ListOffsetsResult = ListOffsetsResponse::ListOffsetsPartitionResponse;
 
-void refuse(PartitionAnswer& answer, ErrorCode error) {
+void refuse(ListOffsetsResult& answer, ErrorCode error) {
   answer.error_code = error;
   answer.timestamp = -1;
   answer.offset = -1;
@@ -46,7 +46,7 @@ void refuse(PartitionAnswer& answer, ErrorCode error) {
 enum class Reader : uint8_t { consumer, consumer_of_committed, follower };
 
 task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffsetsPartition& asked, Reader reader,
-                       ErrorCode not_available, PartitionAnswer& answer) {
+                       ErrorCode not_available, ListOffsetsResult& answer) {
   if (const ErrorCode fenced = partition.check_leader_epoch(asked.current_leader_epoch); fenced != ErrorCode::none)
     co_return refuse(answer, fenced);
   const std::shared_ptr<storage::Log> held = partition.shared_log();
@@ -99,7 +99,7 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
     const auto topic = resolve_topic<Operation::describe>(gate, *image, asked_topic.name);
     for (size_t j = 0; j < asked_topic.partitions.size(); ++j) {
       const auto& asked = asked_topic.partitions[j];
-      PartitionAnswer& answer = topic_answer.partitions[j];
+      ListOffsetsResult& answer = topic_answer.partitions[j];
       answer.partition_index = asked.partition_index;
       if (!topic) {
         refuse(answer, topic.error());

@@ -21,7 +21,7 @@ using security::ResourceType;
 using HeartbeatGate = Gate<ApiKey::streams_group_heartbeat>;
 using MissingTopics = std::vector<protocol::CreateTopicsRequest::CreatableTopic>;
 
-static constexpr const char* not_enabled =
+static constexpr const char* streams_not_enabled =
     "Streams groups are not enabled. Set the feature streams.version to 1: kafka-features upgrade --feature "
     "streams.version=1";
 
@@ -29,7 +29,7 @@ static bool serves_streams_groups(const RequestContext& context) {
   return context.image()->feature_level("streams.version") >= 1 && context.broker.config.groups.streams.is_enabled;
 }
 
-static std::string reason_of(ErrorCode error) { return std::string(protocol::error_message(error)); }
+static std::string message_of(ErrorCode error) { return std::string(protocol::error_message(error)); }
 
 // All topics that a topology names, each once.
 template <class Topology>
@@ -69,7 +69,7 @@ static std::optional<Refused> check_topology(const protocol::StreamsGroupHeartbe
                    fmt::format("Topic names {} are not valid topic names.", fmt::join(invalid, ","))};
   for (const std::string& topic : topics)
     if (!gate.may<Operation::describe, ResourceType::topic>(topic))
-      return Refused{ErrorCode::topic_authorization_failed, reason_of(ErrorCode::topic_authorization_failed)};
+      return Refused{ErrorCode::topic_authorization_failed, message_of(ErrorCode::topic_authorization_failed)};
   return std::nullopt;
 }
 
@@ -106,7 +106,8 @@ static task<void> create_topics(RequestContext& context, const HeartbeatGate& ga
     if (topic.error_code == ErrorCode::none)
       log_info("created topic {} with {} partitions for a streams application", topic.name, topic.num_partitions);
     else if (topic.error_code != ErrorCode::topic_already_exists)
-      problems.push_back(fmt::format("{} ({})", topic.name, topic.error_message.value_or(reason_of(topic.error_code))));
+      problems.push_back(
+          fmt::format("{} ({})", topic.name, topic.error_message.value_or(message_of(topic.error_code))));
   }
   if (problems.empty()) co_return;
   constexpr size_t shown = 3;
@@ -122,14 +123,14 @@ task<Reply> handle_streams_group_heartbeat(RequestContext& context, HeartbeatGat
     set_error(response, error, std::move(reason));
     return make_reply(context, response);
   };
-  if (!serves_streams_groups(context)) co_return refuse(ErrorCode::unsupported_version, not_enabled);
+  if (!serves_streams_groups(context)) co_return refuse(ErrorCode::unsupported_version, streams_not_enabled);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access)
-    co_return refuse(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+    co_return refuse(ErrorCode::group_authorization_failed, message_of(ErrorCode::group_authorization_failed));
   if (auto refused = check_topology(request, gate)) co_return refuse(refused->error, std::move(refused->reason));
   auto answer = co_await ask_coordinator(context, *access, std::move(request));
-  if (!answer) co_return refuse(answer.error(), reason_of(answer.error()));
+  if (!answer) co_return refuse(answer.error(), message_of(answer.error()));
   auto& [response, missing] = std::get<groups::StreamsHeartbeatAnswer>(*answer);
   if (!missing.empty()) co_await create_topics(context, gate, std::move(missing), response);
   co_return make_reply(context, response);
@@ -159,12 +160,13 @@ task<Reply> handle_streams_group_describe(RequestContext& context, Gate<ApiKey::
     set_error(group, error, std::move(reason));
   };
   if (!serves_streams_groups(context)) {
-    for (const std::string& group_id : request.group_ids) refuse(group_id, ErrorCode::unsupported_version, not_enabled);
+    for (const std::string& group_id : request.group_ids)
+      refuse(group_id, ErrorCode::unsupported_version, streams_not_enabled);
     co_return make_reply(context, response);
   }
   const auto sifted = gate.sift<Operation::describe>(request.group_ids, group_resource);
   for (const std::string& group_id : sifted.denied)
-    refuse(group_id, ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+    refuse(group_id, ErrorCode::group_authorization_failed, message_of(ErrorCode::group_authorization_failed));
   const auto part_of = [&request](const std::vector<std::string>& ids) {
     protocol::StreamsGroupDescribeRequest part;
     part.group_ids = ids;
@@ -175,7 +177,7 @@ task<Reply> handle_streams_group_describe(RequestContext& context, Gate<ApiKey::
        co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context), request.group_ids, part_of)) {
     if (!part.answer)
       for (const std::string& group_id : part.groups)
-        refuse(group_id, part.answer.error(), reason_of(part.answer.error()));
+        refuse(group_id, part.answer.error(), message_of(part.answer.error()));
     else
       std::ranges::move(std::get<protocol::StreamsGroupDescribeResponse>(*part.answer).groups,
                         std::back_inserter(response.groups));
@@ -194,9 +196,9 @@ task<Reply> handle_streams_group_topology_description_update(
   MOLDAU_DECODE(StreamsGroupTopologyDescriptionUpdateRequest, request, context);
   protocol::StreamsGroupTopologyDescriptionUpdateResponse response;
   if (!serves_streams_groups(context))
-    set_error(response, ErrorCode::unsupported_version, not_enabled);
+    set_error(response, ErrorCode::unsupported_version, streams_not_enabled);
   else if (!gate.may<Operation::read, ResourceType::group>(request.group_id))
-    set_error(response, ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
+    set_error(response, ErrorCode::group_authorization_failed, message_of(ErrorCode::group_authorization_failed));
   else
     set_error(response, ErrorCode::unsupported_version,
               "The broker has no streams group topology description plugin configured.");

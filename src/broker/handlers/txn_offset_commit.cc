@@ -12,16 +12,17 @@ using protocol::TxnOffsetCommitRequest;
 using protocol::TxnOffsetCommitResponse;
 using security::Operation;
 using security::ResourceType;
-using Topic = TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic;
+using TxnCommitTopic = TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic;
 
 static constexpr int16_t first_txn_offset_commit_version_by_id = 6;  // KIP-1319
 
 // Takes the partitions that exist and that the caller may read out of `asked`, and answers the others. The answers to
 // those that were taken are to be added.
-static std::vector<Topic> take_known(std::vector<Topic>& asked, bool by_id, Gate<ApiKey::txn_offset_commit> gate,
-                                     const metadata::MetadataImage& image, TxnOffsetCommitResponse& response) {
-  std::vector<Topic> known;
-  for (Topic& topic : asked) {
+static std::vector<TxnCommitTopic> take_known(std::vector<TxnCommitTopic>& asked, bool by_id,
+                                              Gate<ApiKey::txn_offset_commit> gate,
+                                              const metadata::MetadataImage& image, TxnOffsetCommitResponse& response) {
+  std::vector<TxnCommitTopic> known;
+  for (TxnCommitTopic& topic : asked) {
     const metadata::Topic* found = by_id ? image.find_topic(topic.topic_id) : image.find_topic(topic.name);
     const std::string name = found == nullptr ? topic.name : found->name;
     const Uuid id = found == nullptr ? topic.topic_id : found->id;
@@ -30,7 +31,7 @@ static std::vector<Topic> take_known(std::vector<Topic>& asked, bool by_id, Gate
     const ErrorCode error = is_unknown_id ? ErrorCode::unknown_topic_id
                             : may_read    ? ErrorCode::unknown_topic_or_partition
                                           : ErrorCode::topic_authorization_failed;
-    Topic taken{.name = name, .topic_id = id};
+    TxnCommitTopic taken{.name = name, .topic_id = id};
     TxnOffsetCommitResponse::TxnOffsetCommitResponseTopic refused{.name = name, .topic_id = id};
     for (auto& partition : topic.partitions) {
       if (may_read && found != nullptr && found->find(partition.partition_index) != nullptr)

@@ -27,9 +27,6 @@ struct Change {
 
 constexpr std::size_t value_max_bytes = 32767;
 
-ApiError invalid_config(std::string message) { return {ErrorCode::invalid_config, std::move(message)}; }
-ApiError invalid_request(std::string message) { return {ErrorCode::invalid_request, std::move(message)}; }
-
 std::string_view operation_name(Operation operation) {
   switch (operation) {
     case Operation::set:

@@ -15,9 +15,6 @@ namespace {
 
 using protocol::ErrorCode;
 
-ApiError invalid_config(std::string message) { return {ErrorCode::invalid_config, std::move(message)}; }
-ApiError invalid_request(std::string message) { return {ErrorCode::invalid_request, std::move(message)}; }
-
 // Every key known to the table and every value allowed by it; `noun` is for the message.
 ApiError check_each(const ConfigMap& settings, ConfigTable table, std::string_view noun) {
   for (const auto& [name, text] : settings)

@@ -35,15 +35,15 @@ std::optional<std::string> read_text(const std::string& field) {
   return field;
 }
 
-MetadataRecord topic_record(std::string name, int64_t id) {
+MetadataRecord numbered_topic(std::string name, int64_t id) {
   protocol::TopicRecord record;
   record.name = std::move(name);
   record.topic_id = Uuid{7, id};
   return {std::move(record), 0};
 }
 
-MetadataRecord config_record(ResourceType type, std::string resource, std::string name,
-                             std::optional<std::string> value) {
+MetadataRecord setting_record(ResourceType type, std::string resource, std::string name,
+                              std::optional<std::string> value) {
   protocol::ConfigRecord record;
   record.resource_type = static_cast<int8_t>(type);
   record.resource_name = std::move(resource);
@@ -105,14 +105,14 @@ Cluster fresh_cluster() {
   elr.name = eligible_leader_replicas_feature;
   elr.feature_level = 1;
   cluster.replay({{elr, 0},
-                  config_record(ResourceType::broker, "", "min.insync.replicas", "1"),
-                  topic_record("plain", 1),
-                  topic_record("own", 2),
-                  config_record(ResourceType::topic, "own", "cleanup.policy", "compact , delete"),
-                  config_record(ResourceType::topic, "own", "retention.ms", " 1000 "),
-                  config_record(ResourceType::topic, "own", "internal.segment.bytes", "4096"),
-                  config_record(ResourceType::topic, "own", "preallocate", "TRUE"),
-                  config_record(ResourceType::topic, "own", "min.cleanable.dirty.ratio", "0.25")});
+                  setting_record(ResourceType::broker, "", "min.insync.replicas", "1"),
+                  numbered_topic("plain", 1),
+                  numbered_topic("own", 2),
+                  setting_record(ResourceType::topic, "own", "cleanup.policy", "compact , delete"),
+                  setting_record(ResourceType::topic, "own", "retention.ms", " 1000 "),
+                  setting_record(ResourceType::topic, "own", "internal.segment.bytes", "4096"),
+                  setting_record(ResourceType::topic, "own", "preallocate", "TRUE"),
+                  setting_record(ResourceType::topic, "own", "min.cleanable.dirty.ratio", "0.25")});
   return cluster;
 }
 
@@ -344,8 +344,8 @@ TEST(CheckNewTopic, says_what_is_wrong_with_the_overrides) {
 
 TEST(ListConfigResources, lists_what_there_is_by_type) {
   auto cluster = fresh_cluster();
-  cluster.replay({config_record(ResourceType::group, "g", "consumer.session.timeout.ms", "50000"),
-                  config_record(ResourceType::client_metrics, "m", "interval.ms", "1000")});
+  cluster.replay({setting_record(ResourceType::group, "g", "consumer.session.timeout.ms", "50000"),
+                  setting_record(ResourceType::client_metrics, "m", "interval.ms", "1000")});
   protocol::ListConfigResourcesRequest request;
   const auto names = [&](int16_t version) {
     std::vector<std::string> out;

@@ -151,8 +151,6 @@ void describe_logger(const Asked& asked, Result& result) {
   result.configs.push_back(std::move(root));
 }
 
-ApiError invalid_request(std::string message) { return {ErrorCode::invalid_request, std::move(message)}; }
-
 // `or_empty`: the message for an empty name is that of describing a broker.
 ApiError check_this_node(const Asked& asked, const std::string& name, std::string_view or_empty) {
   const auto id = parse_integer(name, INT32_MIN, INT32_MAX);

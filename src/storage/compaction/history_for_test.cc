@@ -10,14 +10,14 @@ using runtime::task;
 
 namespace {
 
-constexpr int keys = 12;
+constexpr int key_count = 12;
 constexpr int64_t first_idempotent = 100;
 constexpr int64_t first_transactional = 200;
 
 // The aborted transactions at work on what is read, as Kafka's consumer tracks them.
-class AbortedAtRead {
+class AbortedInHistory {
  public:
-  explicit AbortedAtRead(std::vector<AbortedRange> ranges) : ranges_(std::move(ranges)) {
+  explicit AbortedInHistory(std::vector<AbortedRange> ranges) : ranges_(std::move(ranges)) {
     std::ranges::sort(ranges_, {}, &AbortedRange::first_offset);
   }
   bool hides(const protocol::RecordBatchHeader& batch, ByteView bytes) {
@@ -86,7 +86,7 @@ task<> History::append(Log& log, ProducerId id, int64_t now_ms) {
   const Offset first = log.log_end_offset();
   for (int64_t i = 0; i < count; ++i) {
     WrittenRecord record;
-    record.key = fmt::format("key-{}", pick(keys));
+    record.key = fmt::format("key-{}", pick(key_count));
     if (pick(5) != 0)
       record.value = fmt::format("value-{}-{}", ++values_, std::string(static_cast<size_t>(pick(30)), 'x'));
     record.timestamp_ms = now_ms - pick(100);
@@ -161,7 +161,7 @@ task<ConsumedRecords> History::consume(Log& log, ReadIsolation isolation) {
     Bytes bytes(read->size_bytes);
     const auto got = co_await read->file->read_at(read->position, bytes);
     EXPECT_TRUE(got && *got == bytes.size());
-    AbortedAtRead aborted(read->aborted);
+    AbortedInHistory aborted(read->aborted);
     protocol::BatchCursor cursor(bytes);
     Offset next = at;
     while (true) {

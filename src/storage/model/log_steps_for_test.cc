@@ -12,8 +12,8 @@
 namespace moldau::storage::test {
 
 static constexpr int64_t keys = 12;
-static constexpr int64_t first_idempotent = 100;
-static constexpr int64_t first_transactional = 200;
+static constexpr int64_t first_idempotent_id = 100;
+static constexpr int64_t first_transactional_id = 200;
 
 task<void> LogStory::step() {
   enum Kind : uint8_t {
@@ -85,7 +85,7 @@ task<void> LogStory::append() {
   const int64_t kind = pick(4);
   if (kind > 1) {
     options.is_transactional = kind == 3;
-    options.producer_id = ProducerId((kind == 3 ? first_transactional : first_idempotent) + pick(3));
+    options.producer_id = ProducerId((kind == 3 ? first_transactional_id : first_idempotent_id) + pick(3));
     while (retired_.contains(options.producer_id)) options.producer_id = ProducerId(options.producer_id.value() + 3);
     const auto known = naive_.producers();
     const auto producer = known.find(options.producer_id);
