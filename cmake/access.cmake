@@ -7,4 +7,3 @@ add_custom_command(
   DEPENDS ${CMAKE_SOURCE_DIR}/schema/access.table ${CMAKE_SOURCE_DIR}/schema/apis.table ${access_requests}
           ${CMAKE_SOURCE_DIR}/tools/generate_access.py
   VERBATIM)
-target_sources(moldau_security PRIVATE ${access_generated})

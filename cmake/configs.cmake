@@ -7,4 +7,3 @@ add_custom_command(
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/generate_configs.py tables ${CMAKE_SOURCE_DIR}/schema/configs ${configs_generated}
   DEPENDS ${configs_schema} ${CMAKE_SOURCE_DIR}/tools/generate_configs.py
   VERBATIM)
-target_sources(moldau_metadata PRIVATE ${configs_generated})

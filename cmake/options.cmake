@@ -25,12 +25,20 @@ target_compile_options(moldau_options INTERFACE
   -Wall -Wextra -Wpedantic -Werror -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wimplicit-fallthrough
   -Wno-missing-field-initializers
   ${moldau_hardening}
-  -fno-omit-frame-pointer -gline-tables-only)
+  -fno-omit-frame-pointer)
+option(MOLDAU_LINE_TABLES "Let debuggers and profilers show source lines; it costs a tenth of the build's time" ON)
+if(MOLDAU_LINE_TABLES)
+  target_compile_options(moldau_options INTERFACE -gline-tables-only)
+endif()
 if(CMAKE_UNITY_BUILD)
   # A local may have the name of something in a source that only this build puts in front of it.
   target_compile_options(moldau_options INTERFACE -Wno-shadow)
 endif()
 target_compile_definitions(moldau_options INTERFACE _GLIBCXX_ASSERTIONS)
+option(MOLDAU_MUTANTS "Compile the planted faults of base/mutant.h, which only test programs can switch on" ON)
+if(MOLDAU_MUTANTS)
+  target_compile_definitions(moldau_options INTERFACE MOLDAU_MUTANTS)
+endif()
 if(CMAKE_BUILD_TYPE MATCHES "Rel" AND NOT MOLDAU_SANITIZE)
   target_compile_definitions(moldau_options INTERFACE _FORTIFY_SOURCE=3)
 endif()

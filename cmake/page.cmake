@@ -6,4 +6,3 @@ add_custom_command(
   COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/generate_page.py ${CMAKE_SOURCE_DIR}/console ${page_generated}
   DEPENDS ${page_files} ${CMAKE_SOURCE_DIR}/tools/generate_page.py
   VERBATIM)
-target_sources(moldau_cli PRIVATE ${page_generated})

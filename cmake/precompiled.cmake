@@ -12,19 +12,38 @@ set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 # Packages that are installed again give the system's headers other dates, which clang would take for a change.
 list(APPEND CMAKE_CXX_COMPILE_OPTIONS_CREATE_PCH -Xclang -fno-pch-timestamp)
 
-# moldau_precompile(TARGET OWNER [HEADERS...]): TARGET uses the headers that were compiled for OWNER, which may be itself.
-# A library's objects and a program's need one each, because they differ in -fPIC and -fPIE; so do other optimisations.
-function(moldau_precompile target owner)
+# Each kind of target needs headers of its own: libraries and test programs differ in -fPIC and -fPIE, and hot and cold ones
+# in their optimization.
+set(moldau_test_headers <gmock/gmock.h> <gtest/gtest.h>)
+if(CMAKE_BUILD_TYPE MATCHES "Rel")
+  set(moldau_options_of_cold -O0)
+  set(moldau_options_of_cold_test -O0)
+endif()
+
+# moldau_precompile(TARGET KIND): TARGET uses the headers of its kind: hot, cold, hot_test or cold_test.
+function(moldau_precompile target kind)
   if(NOT MOLDAU_PRECOMPILED)
     return()
   endif()
-  if(target STREQUAL owner)
-    set(headers ${moldau_precompiled_headers} ${ARGN})
-    target_precompile_headers(${target} PRIVATE ${headers})
-    moldau_name_precompiled(${target} ${headers})
-  else()
-    target_precompile_headers(${target} REUSE_FROM ${owner})
+  set(owner moldau_precompiled_${kind})
+  if(NOT TARGET ${owner})
+    set(headers ${moldau_precompiled_headers})
+    set(empty ${CMAKE_BINARY_DIR}/generated/empty.cc)
+    file(CONFIGURE OUTPUT ${empty} CONTENT "int main() {}
+")
+    if(kind MATCHES "_test")
+      list(APPEND headers ${moldau_test_headers})
+      add_executable(${owner} EXCLUDE_FROM_ALL ${empty})
+      target_link_libraries(${owner} PRIVATE GTest::gmock)
+    else()
+      add_library(${owner} OBJECT EXCLUDE_FROM_ALL ${empty})
+    endif()
+    target_link_libraries(${owner} PRIVATE moldau_options fmt::fmt)
+    target_compile_options(${owner} PRIVATE ${moldau_options_of_${kind}})
+    target_precompile_headers(${owner} PRIVATE ${headers})
+    moldau_name_precompiled(${owner} ${headers})
   endif()
+  target_precompile_headers(${target} REUSE_FROM ${owner})
 endfunction()
 
 # A precompiled header holds its folder's name, so that no two clones have the same one. What the compiler cache goes by instead

@@ -9,6 +9,7 @@
 // --trace requires a single seed and prints every event. The exit code is 1 if a seed failed.
 #include <fmt/format.h>
 #include <poll.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -32,7 +33,7 @@ struct Settings {
   uint64_t last = 199;
   int jobs = 2;
   uint64_t again = 10;
-  int limit_seconds = 120;  // real time per seed
+  int limit_seconds = 120;  // CPU time per seed, so that a busy machine fails none
   bool until_failure = false;
   bool hashes = false;
   bool trace = false;
@@ -109,7 +110,8 @@ Child start(uint64_t seed, const Settings& settings) {
   if (process == 0) {
     close(ends[0]);
     dup2(ends[1], STDERR_FILENO);  // a failed assertion's message is part of the result
-    alarm(static_cast<unsigned>(settings.limit_seconds));
+    const itimerval limit{.it_value = {.tv_sec = settings.limit_seconds}};
+    setitimer(ITIMER_PROF, &limit, nullptr);
     run_in_child({.seed = seed, .cluster = settings.cluster}, ends[1]);
     _exit(0);
   }
@@ -141,9 +143,10 @@ ChildExit finish(Child& child, int limit_seconds) {
     at = end + 1;
   }
   if (WIFSIGNALED(status))
-    outcome.faults.push_back(WTERMSIG(status) == SIGALRM ? fmt::format("not finished after {} s", limit_seconds)
-                                                         : fmt::format("ended by signal {} ({}){}", WTERMSIG(status),
-                                                                       strsignal(WTERMSIG(status)), noise));
+    outcome.faults.push_back(
+        WTERMSIG(status) == SIGPROF
+            ? fmt::format("not finished after {} s of CPU time", limit_seconds)
+            : fmt::format("ended by signal {} ({}){}", WTERMSIG(status), strsignal(WTERMSIG(status)), noise));
   return outcome;
 }
 
@@ -211,7 +214,7 @@ int run_all(const Settings& settings) {
       ++failed;
       fmt::print("seed {}: {}\n", child.seed, outcome.first_line);
       for (const std::string& fault : outcome.faults) fmt::print("  {}\n", fault);
-      fmt::print("  reproduce with: simulate {0}--seeds {1}..{1} --trace\n", settings.cluster ? "--cluster " : "",
+      fmt::print("  reproduce with: ./dev sim {0}--seeds {1}..{1} --trace\n", settings.cluster ? "--cluster " : "",
                  child.seed);
       std::fflush(stdout);
     }

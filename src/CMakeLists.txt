@@ -13,8 +13,8 @@ moldau_module(oauth LIBRARIES moldau_tls moldau_sasl)
 moldau_module(storage LONG_TESTS LIBRARIES moldau_protocol moldau_runtime)
 moldau_module(client LIBRARIES moldau_protocol moldau_oauth moldau_tls)
 moldau_module(raft LIBRARIES moldau_protocol moldau_xxhash)
-moldau_module(metadata LIBRARIES moldau_protocol moldau_re2)
 include(configs)
+moldau_module(metadata LIBRARIES moldau_protocol moldau_re2 SOURCES ${configs_generated})
 moldau_module(quotas LIBRARIES moldau_metadata)
 moldau_module(controller LIBRARIES moldau_quotas moldau_sasl)
 moldau_module(replication LONG_TESTS LIBRARIES moldau_protocol)
@@ -22,9 +22,9 @@ moldau_module(groups LIBRARIES moldau_metadata moldau_re2 moldau_xxhash)
 moldau_module(transactions LIBRARIES moldau_protocol)
 moldau_module(share LIBRARIES moldau_protocol)
 moldau_module(delivery LIBRARIES moldau_protocol)
-moldau_module(security LIBRARIES moldau_metadata moldau_sasl)
-moldau_module(telemetry LIBRARIES moldau_metadata)
 include(access)
+moldau_module(security LIBRARIES moldau_metadata moldau_sasl SOURCES ${access_generated})
+moldau_module(telemetry LIBRARIES moldau_metadata)
 # These folders' tests have a whole node around their code (server/node_for_test.h).
 set(moldau_node_for_test moldau_server moldau_protocol_json)
 moldau_module(quorum LIBRARIES moldau_storage moldau_client moldau_raft moldau_controller moldau_security
@@ -37,13 +37,14 @@ moldau_module(server LIBRARIES moldau_broker TEST_LIBRARIES moldau_protocol_json
 moldau_module(admin LIBRARIES moldau_broker prometheus-cpp::core)
 # A sanitizer's build has no use for the command line's clients, which are many sources and read what the layers below checked.
 moldau_module(doctor NOT_SANITIZED LIBRARIES moldau_client moldau_groups moldau_re2)
+include(page)
 moldau_module(cli NOT_SANITIZED
                   LIBRARIES moldau_server moldau_admin moldau_client moldau_doctor moldau_record_json CLI11::CLI11
                             Boost::json
-                  EXCLUDE "/cli/main\\.cc$")
-
-include(page)
+                  SOURCES ${page_generated})
 
 add_executable(moldau cli/main.cc)
+moldau_link_hot_first(moldau base protocol runtime sasl tls storage client raft metadata quotas controller replication groups
+                      transactions share delivery security quorum replicas coordinators broker server cli)
 target_link_libraries(moldau PRIVATE moldau_cli)
 set_target_properties(moldau PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

@@ -1,3 +1,51 @@
-foreach(folder programs/check_vectors programs/moldau_node)
-  add_subdirectory(${folder})
-endforeach()
+# The tests that CTest runs besides the unit tests and the fuzzers' corpus (cmake/modules.cmake), and the programs that tests need.
+# Those with the label `faults` belong to that suite, all others to the default one.
+add_library(moldau_select_mutant OBJECT programs/select_mutant.cc)
+target_link_libraries(moldau_select_mutant PRIVATE moldau_options)
+add_subdirectory(programs/check_vectors)
+add_subdirectory(programs/moldau_node)
+
+moldau_test_program(decode_responses cold_test programs/decode_responses.cc)
+target_link_libraries(decode_responses PRIVATE moldau_protocol_json)
+
+set(packed ${CMAKE_CURRENT_SOURCE_DIR}/data/vectors/kafka-4.4.0.tar.xz)
+set(vectors ${CMAKE_BINARY_DIR}/vectors)
+add_custom_command(OUTPUT vectors.stamp DEPENDS ${packed} COMMENT "Unpacking the golden vectors"
+  COMMAND rm -rf ${vectors} && mkdir ${vectors} && tar -xJf ${packed} -C ${vectors} && touch vectors.stamp)
+add_custom_target(vectors DEPENDS vectors.stamp)
+add_test(NAME vectors COMMAND check_vectors ${vectors})
+
+file(GLOB_RECURSE corpus CONFIGURE_DEPENDS data/corpus/*)
+add_custom_command(OUTPUT seeds.stamp DEPENDS programs/fuzz_seeds vectors.stamp ${corpus} COMMENT "Collecting the fuzzers' corpus"
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/programs/fuzz_seeds ${CMAKE_BINARY_DIR} && touch seeds.stamp)
+add_custom_target(fuzz_seeds DEPENDS seeds.stamp)
+add_dependencies(fuzz_seeds vectors moldau_messages)
+
+if(MOLDAU_SANITIZE)
+  return()
+endif()
+
+function(moldau_check name)
+  add_test(NAME check.${name} COMMAND ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+endfunction()
+moldau_check(layers tools/layers/check)
+moldau_check(format tools/format --check)
+moldau_check(configuration_page tools/generate_configs.py check-docs schema/configs docs/configuration.md)
+moldau_check(metrics_page tools/check_metrics_page.py src docs/metrics.md)
+
+# moldau_seeds(NAME FIRST COUNT FIRST_OF_FAULTS END COMMAND...): a test NAME.A-B for each COUNT seeds from FIRST until END.
+# The command has SEEDS in place of A..B.
+function(moldau_seeds name first count first_of_faults end)
+  math(EXPR stop "${end} - 1")
+  foreach(from RANGE ${first} ${stop} ${count})
+    math(EXPR to "${from} + ${count} - 1")
+    list(TRANSFORM ARGN REPLACE SEEDS ${from}..${to} OUTPUT_VARIABLE command)
+    add_test(NAME ${name}.${from}-${to} COMMAND ${command})
+    if(from GREATER_EQUAL first_of_faults)
+      set_tests_properties(${name}.${from}-${to} PROPERTIES LABELS faults)
+    endif()
+  endforeach()
+endfunction()
+moldau_seeds(simulation.node 0 10 40 200 simulate --jobs 1 --seeds SEEDS)
+moldau_seeds(simulation.cluster 0 10 40 300 simulate --jobs 1 --cluster --seeds SEEDS)
+moldau_seeds(model 1000 100 1100 2500 env MOLDAU_LOG_MODEL=SEEDS $<TARGET_FILE:storage_test> --gtest_filter=LogModel.*)

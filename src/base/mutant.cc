@@ -1,16 +1,9 @@
 #include "base/mutant.h"
 
-#ifdef MOLDAU_MUTANTS
-
-#include <cstdlib>
-
 namespace moldau {
 
-bool mutant_is_on(std::string_view name) {
-  static const char* const active = std::getenv("MOLDAU_MUTANT");
-  return active != nullptr && name == active;
-}
+const char* active_mutant = nullptr;
+
+bool is_active_mutant(std::string_view name) { return name == active_mutant; }
 
 }  // namespace moldau
-
-#endif

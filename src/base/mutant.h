@@ -1,21 +1,24 @@
-// Mutants: faults planted on purpose, to prove that the tests and the simulator find them.
+// Mutants: faults planted on purpose, to prove that the tests find them.
 //
-// `if (MOLDAU_MUTANT("crc-unchecked")) return;` compiles to nothing, except in the programs named PROGRAM_mutants
-// (cmake/mutants.cmake). There the condition is true while the environment variable MOLDAU_MUTANT holds that name.
-// Place a mutant beside the line that it breaks, in a source rather than a header, and add it to tests/mutants/list.
+// `if (MOLDAU_MUTANT("crc-unchecked")) return;` is true in a test program while the environment variable MOLDAU_MUTANT
+// holds that name. The program `moldau` lacks the code that sets active_mutant (tests/programs/select_mutant.cc), and
+// packages are compiled without mutants. Place a mutant beside the line that it breaks, and add it to
+// tests/data/mutants.
 #pragma once
-
-#ifdef MOLDAU_MUTANTS
 
 #include <string_view>
 
 namespace moldau {
-[[nodiscard]] bool mutant_is_on(std::string_view name);
+
+// Null, or the name of the mutant that is on. Constant once main() has begun.
+extern const char* active_mutant;
+
+[[nodiscard, gnu::cold]] bool is_active_mutant(std::string_view name);
+
 }  // namespace moldau
-#define MOLDAU_MUTANT(name) (::moldau::mutant_is_on(name))
 
+#ifdef MOLDAU_MUTANTS
+#define MOLDAU_MUTANT(name) (::moldau::active_mutant != nullptr && ::moldau::is_active_mutant(name))
 #else
-
 #define MOLDAU_MUTANT(name) (false)
-
 #endif

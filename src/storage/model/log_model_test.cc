@@ -1,6 +1,6 @@
 // A log and a list in lockstep through everything that a log lives through. Same seed, same story.
 //
-// MOLDAU_LOG_MODEL=SEED, or FIRST..LAST, tells these stories instead, longer ones: tests/model/run.
+// MOLDAU_LOG_MODEL=SEED, or FIRST..LAST, runs these seeds instead; tests/CMakeLists.txt sets it.
 #include <gtest/gtest.h>
 
 #include <charconv>

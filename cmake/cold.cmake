@@ -1,0 +1,42 @@
+# Cold sources: those that neither records nor offset commits pass through. The release build compiles them
+# without optimization, which takes less than half the time. Packages optimize everything.
+option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
+
+# Regular expressions for paths below src/, without `.cc`. A source is cold if it matches the first list and not the second.
+set(moldau_cold_sources
+  admin/.* cli/.* client/.* controller/.* doctor/.* oauth/.* quorum/.* telemetry/.* metadata/config/.*
+  "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
+  "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"
+  "broker/handlers/(incremental_alter_configs|offset_delete|raft_voters|requests_of_nodes|share_groups|streams_groups)"
+  "broker/handlers/(update_features|user_scram_credentials)" broker/refuse_unusable_configs
+  "groups/(describe_|streams_).*" "groups/(delete_groups|group_migration|list_groups|offset_delete)"
+  "server/(controller_options|identity_providers|node|node_principals|node_quorum|node_security|run_server)")
+set(moldau_hot_exceptions
+  broker/handlers/list_offsets groups/streams_assignor
+  "client/(connection|fetched_records|partitioner|producer)"
+  "cli/(consume|produce|line_source|record_format|record_output)")
+
+# moldau_split_cold(SOURCES COLD): moves the cold sources from the list SOURCES to the list COLD.
+function(moldau_split_cold sources_name cold_name)
+  set(cold)
+  if(NOT MOLDAU_OPTIMIZE_COLD)
+    list(JOIN moldau_cold_sources "|" included)
+    list(JOIN moldau_hot_exceptions "|" excluded)
+    set(cold ${${sources_name}})
+    list(FILTER cold INCLUDE REGEX "/src/(${included})\\.cc$")
+    list(FILTER cold EXCLUDE REGEX "/src/(${excluded})\\.cc$")
+    list(REMOVE_ITEM ${sources_name} "" ${cold})
+  endif()
+  set(${sources_name} ${${sources_name}} PARENT_SCOPE)
+  set(${cold_name} ${cold} PARENT_SCOPE)
+endfunction()
+
+# moldau_link_hot_first(PROGRAM MODULES...): the linker takes each inline function and template from the first object that
+# has it. This makes that an optimized one, so that hot code never calls the copy of a cold source.
+function(moldau_link_hot_first program)
+  foreach(module ${ARGN})
+    if(TARGET moldau_${module}_hot)
+      target_sources(${program} PRIVATE $<TARGET_OBJECTS:moldau_${module}_hot>)
+    endif()
+  endforeach()
+endfunction()
