@@ -7,7 +7,7 @@ import pathlib
 import subprocess
 import time
 
-from harness.node import moldau_binary
+from tests.harness.node import moldau_binary
 
 TOPIC_PARTITIONS = 1000
 RECORDS_PER_PARTITION = 6  # keys are spread at random; with six per partition, few stay empty

@@ -7,7 +7,7 @@ import shutil
 import statistics
 import time
 
-from harness.node import Node
+from tests.harness.node import Node
 from process_cost import cpu_seconds, resident_mb
 from queues import programs, rabbitmq
 

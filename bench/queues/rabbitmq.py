@@ -6,8 +6,8 @@ import shutil
 import signal
 import subprocess
 
-from harness import maven
-from harness.runner import eventually
+from tests.harness import maven
+from tests.harness.checks import eventually
 from queues import programs
 
 SCRIPTS = pathlib.Path("/usr/lib/rabbitmq/bin")

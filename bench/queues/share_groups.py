@@ -8,8 +8,8 @@ import json
 import statistics
 import subprocess
 
-from harness import apache_kafka
-from harness.node import Node
+from tests.harness import apache_kafka
+from tests.harness.node import Node
 from process_cost import cpu_seconds
 from queues import programs
 

@@ -7,7 +7,7 @@ import os
 import pathlib
 import subprocess
 
-from harness import maven
+from tests.harness import maven
 
 VERSION = os.environ.get("APACHE_KAFKA_VERSION", "4.4.0")
 HOME = pathlib.Path(os.environ.get("APACHE_KAFKA_HOME", pathlib.Path.home() / ".cache" / "apache-kafka"))
@@ -88,7 +88,9 @@ def java_command(main, *args, classpath, jvm=SMALL_JVM, level="WARN"):
     HOME.mkdir(parents=True, exist_ok=True)
     config = HOME / f"log4j2-{level}.xml"
     if not config.exists() or config.read_text() != LOG4J.replace("LEVEL", level):
-        config.write_text(LOG4J.replace("LEVEL", level))
+        partial = config.with_suffix(f".{os.getpid()}")  # other processes may be reading it
+        partial.write_text(LOG4J.replace("LEVEL", level))
+        partial.replace(config)
     path = ":".join(map(str, classpath))
     return ["java", *jvm, f"-Dlog4j2.configurationFile={config}", "-cp", path, main, *map(str, args)]
 

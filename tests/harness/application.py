@@ -5,8 +5,8 @@ import pathlib
 import signal
 import subprocess
 
-from harness import apache_kafka, maven
-from harness.runner import check, eventually
+from tests.harness import apache_kafka, maven
+from tests.harness.checks import TIMEOUT, check, eventually
 
 INSTALLED = pathlib.Path(__file__).resolve().parents[2] / "build" / "programs"
 OPEN_TO_REFLECTION = ("--add-opens=java.base/java.lang=ALL-UNNAMED", "--add-opens=java.base/java.util=ALL-UNNAMED")
@@ -40,10 +40,10 @@ class Application:
         ended = process.poll()
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, sig)
-        process.wait(60)
+        process.wait(TIMEOUT)
         check(ended is None, f"{self.name} ended with code {ended}:\n{self.said()}")
 
-    def expect(self, question, what, seconds=60):
+    def expect(self, question, what, seconds=TIMEOUT):
         """Waits like eventually() while the program runs. A failure tells its last output."""
         def ask():
             check(self.process.poll() is None, f"{self.name} has ended")

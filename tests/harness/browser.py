@@ -11,6 +11,8 @@ import urllib.request
 
 import websocket
 
+from tests.harness.checks import TIMEOUT
+
 
 class Browser:
     """One tab. `problems` has what its scripts threw or logged as errors."""
@@ -18,12 +20,14 @@ class Browser:
     def __init__(self):
         self.profile = tempfile.mkdtemp(prefix="moldau-browser-")
         self.process = subprocess.Popen(["chromium", "--headless=new", *(["--no-sandbox"] if os.geteuid() == 0 else []), "--disable-gpu", "--remote-debugging-port=0",
-                                         "--remote-allow-origins=*", f"--user-data-dir={self.profile}", "about:blank"],
+                                         "--remote-allow-origins=*", "--no-first-run", "--disable-quic", "--disable-sync",
+                                         "--disable-background-networking", "--disable-component-update",
+                                         f"--user-data-dir={self.profile}", "about:blank"],
                                         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
         port = next(m[1] for m in map(re.compile(r"DevTools listening on ws://[^:]+:(\d+)").search, self.process.stderr) if m)
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/json") as tabs:
             address = next(tab["webSocketDebuggerUrl"] for tab in json.load(tabs) if tab["type"] == "page")
-        self.socket = websocket.create_connection(address, timeout=60)
+        self.socket = websocket.create_connection(address, timeout=TIMEOUT)
         self.ids = itertools.count(1)
         self.problems = []
         for domain in ("Runtime", "Log", "Page"):
@@ -52,7 +56,7 @@ class Browser:
             raise AssertionError(f"{script}: {answer['exceptionDetails']['exception'].get('description')}")
         return answer["result"].get("value")
 
-    def wait(self, script, what, seconds=20):
+    def wait(self, script, what, seconds=TIMEOUT):
         """Waits until the expression is true."""
         deadline = time.monotonic() + seconds
         while not self.run(f"return !!({script})"):

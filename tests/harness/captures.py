@@ -1,8 +1,14 @@
-"""Compares two captures of a node (tests/clients/java/Capture.java), and ignores the expected differences."""
-import pathlib
+"""Compares two captures of a node (tests/programs/clients/java/Capture.java), and ignores the expected differences."""
+import json
 import re
 
-ALLOWED = pathlib.Path(__file__).resolve().parent / "allowed_differences"
+from tests.harness.node import DATA
+
+ALLOWED = DATA / "allowed_differences"
+
+
+def capture(world, node):
+    return json.loads(world.tools.run("Capture", node.bootstrap).ok())
 
 
 def differences(told, seen, path=""):

@@ -1,40 +1,19 @@
-"""Runs the cases of a test suite. A case is a function that raises an exception if its title is not true.
-
-@case("area: title") declares a case. Cases run in the order of their declaration. The run prints each result, and ends with
-`NAME: N passed, N failed`.
-"""
-import fnmatch
-import pathlib
-import sys
+"""Assertions, and waits for a condition."""
 import time
-import traceback
 
-CASES = []
-
-
-class Skipped(Exception):
-    """A case raises it if it cannot run here. The reason is printed, and the case counts neither as passed nor as failed."""
-
-
-class Case:
-    def __init__(self, title, function):
-        self.title = title
-        self.function = function
-
-
-def case(title):
-    def declare(function):
-        CASES.append(Case(title, function))
-        return function
-    return declare
+# Seconds after which every wait, request and command gives up. It only ends a case that hangs: on a busy machine, too,
+# no case comes near it. Limits of time belong on the simulator's clock or in bench/.
+TIMEOUT = 120
 
 
 def check(condition, text):
+    __tracebackhide__ = True
     if not condition:
         raise AssertionError(text)
 
 
 def equal(seen, wanted, what):
+    __tracebackhide__ = True
     if seen != wanted:
         raise AssertionError(f"{what}:\n  wanted {shortened(wanted)}\n  seen   {shortened(seen)}")
 
@@ -44,54 +23,20 @@ def shortened(value, characters=1500):
     return text if len(text) <= characters else text[:characters] + f"... ({len(text)} characters)"
 
 
-def eventually(question, what, seconds=30):
-    """Calls `question` until its result is true, and returns that result. `what` describes the expected state."""
+def eventually(condition, what, seconds=TIMEOUT):
+    """Calls `condition` until its result is true, and returns that result. `what` describes the expected state."""
+    __tracebackhide__ = True
     deadline = time.monotonic() + seconds
-    while True:
-        answer = question()
-        if answer:
-            return answer
-        if time.monotonic() > deadline:
-            raise AssertionError(f"not true after {seconds} s: {what}")
+    while not (result := condition()):
+        check(time.monotonic() < deadline, f"not true after {seconds} s: {what}")
         time.sleep(0.1)
+    return result
 
 
-def run(name, world, patterns=(), report=None):
-    """Runs the cases whose title contains one of the patterns. Returns the exit code for the process."""
-    passed, failed, lines = 0, 0, []
-    for each in CASES:
-        if patterns and not any(p in each.title or fnmatch.fnmatch(each.title, p) for p in patterns):
-            continue
-        started = time.monotonic()
-        try:
-            each.function(world)
-            passed += 1
-            state = "ok    "
-            reason = ""
-        except Skipped as why:
-            state, reason = "skipped", str(why)
-        except Exception as error:  # the other cases still run
-            failed += 1
-            state = "FAILED"
-            reason = f"{error}" if isinstance(error, AssertionError) else traceback.format_exc(limit=-4)
-        print(f"{state} {time.monotonic() - started:5.1f} s  {each.title}", flush=True)
-        if reason:
-            print("    " + reason.rstrip().replace("\n", "\n    "), flush=True)
-        lines.append(f"{state.strip()}\t{each.title}\n")
-    if report:
-        pathlib.Path(report).write_text("".join(lines))
-    print(f"{name}: {passed} passed, {failed} failed", flush=True)
-    return 1 if failed or not passed else 0
-
-
-def use_client_environment():
-    """Installs the clients if necessary, and restarts the program in their Python environment."""
-    import os
-    import subprocess
-    root = pathlib.Path(__file__).resolve().parents[2]
-    python = root / "build" / "clients" / "python" / "bin" / "python"
-    if pathlib.Path(sys.prefix) != python.parents[1]:
-        if subprocess.run([root / "tests" / "clients" / "install"]).returncode:
-            print("clients: 0 passed, 1 failed")
-            sys.exit(1)
-        os.execv(python, [str(python), *sys.argv])
+def settle(remaining, seconds=TIMEOUT):
+    """Calls `remaining` until it returns nothing. Fails with what it returned last."""
+    __tracebackhide__ = True
+    deadline = time.monotonic() + seconds
+    while left := remaining():
+        check(time.monotonic() < deadline, f"after {seconds} s there still is: {shortened(left)}")
+        time.sleep(0.1)

@@ -1,14 +1,15 @@
-"""The clients of the suite. All have the same methods, produce and consume (see tests/clients/README.md)."""
+"""The clients of the suite. All have the same methods, produce and consume (see tests/programs/clients/README.md)."""
 import base64
 import json
 import pathlib
 import subprocess
 import time
 
+from tests.harness.checks import TIMEOUT
+
 BUILT = pathlib.Path(__file__).resolve().parents[2] / "build" / "clients"
 NODE_PROGRAM = BUILT / "node" / "client.js"
 EVERY_CODEC = ("none", "gzip", "snappy", "lz4", "zstd")
-DEADLINE_SECONDS = 30
 
 
 class Record:
@@ -88,7 +89,7 @@ class Program:
 
     def call(self, verb, options, stdin=""):
         options = options | {"security": self.security.to_json()}
-        done = subprocess.run([*self.command, verb, json.dumps(options)], input=stdin, capture_output=True, text=True, timeout=90)
+        done = subprocess.run([*self.command, verb, json.dumps(options)], input=stdin, capture_output=True, text=True, timeout=TIMEOUT)
         if done.returncode:
             raise AssertionError(f"{self.name} {verb} {json.dumps(options)} failed:\n{done.stdout[-500:]}\n{done.stderr[-2000:]}")
         return done.stdout.splitlines()
@@ -140,7 +141,7 @@ class Librdkafka:
                 more["timestamp"] = r.timestamp
             producer.produce(topic, key=r.key, value=r.value, headers=list(r.headers), on_delivery=delivered(index), **more)
             producer.poll(0)
-        producer.flush(DEADLINE_SECONDS)
+        producer.flush(TIMEOUT)
         bad = [a for a in answers if not isinstance(a, tuple)]
         if bad:
             raise AssertionError(f"librdkafka could not produce {len(bad)} of {len(records)} records: {bad[0]}")
@@ -153,10 +154,10 @@ class Librdkafka:
         if group:
             consumer.subscribe([topic])
         else:
-            partitions = consumer.list_topics(topic, timeout=10).topics[topic].partitions
+            partitions = consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions
             consumer.assign([TopicPartition(topic, p, 0) for p in partitions])
         got = []
-        deadline = time.monotonic() + DEADLINE_SECONDS
+        deadline = time.monotonic() + TIMEOUT
         while len(got) < count and time.monotonic() < deadline:
             message = consumer.poll(0.2)
             if message is None:
@@ -186,14 +187,13 @@ class KafkaPython:
                                  max_request_size=20_000_000, **self.security.for_kafka_python())
         sent = [producer.send(topic, key=r.key, value=r.value, headers=list(r.headers), partition=r.partition, timestamp_ms=r.timestamp)
                 for r in records]
-        producer.flush(DEADLINE_SECONDS)
-        answers = [f.get(timeout=DEADLINE_SECONDS) for f in sent]
-        producer.close(5)
+        producer.flush(TIMEOUT)
+        answers = [f.get(timeout=TIMEOUT) for f in sent]
+        producer.close(TIMEOUT)
         return [(a.partition, a.offset) for a in answers]
 
     def consume(self, bootstrap, topic, count, group=None):
-        from kafka import KafkaConsumer
-        from kafka import TopicPartition
+        from kafka import KafkaConsumer, TopicPartition
         consumer = KafkaConsumer(bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest", enable_auto_commit=False,
                                  **self.security.for_kafka_python())
         if group:
@@ -201,7 +201,7 @@ class KafkaPython:
         else:
             consumer.assign([TopicPartition(topic, p) for p in consumer.partitions_for_topic(topic)])
         got = []
-        deadline = time.monotonic() + DEADLINE_SECONDS
+        deadline = time.monotonic() + TIMEOUT
         while len(got) < count and time.monotonic() < deadline:
             for batch in consumer.poll(200, max_records=count - len(got)).values():
                 got += [Record(r.key, r.value, r.headers, r.partition, r.timestamp, r.offset) for r in batch]

@@ -6,14 +6,15 @@ broker is a controller too.
 
     folder/controller-100, folder/broker-1, ...    the folders of the nodes (see node.py)
 """
+import contextlib
 import json
 import signal
-import time
 
-from harness import apache_kafka
-from harness.cluster_node import CONTROLLER, INTERNAL_PARTITIONS, ClusterNode
-from harness.node import NodeFailed
-from harness.requests import create_topic, error_of_list_offsets, metadata_of
+from tests.harness import apache_kafka
+from tests.harness.checks import TIMEOUT, eventually, settle
+from tests.harness.cluster_node import CONTROLLER, INTERNAL_PARTITIONS, ClusterNode
+from tests.harness.node import NodeFailed
+from tests.harness.requests import create_topic, error_of_list_offsets, metadata_of
 
 NEWCOMER = 9
 NEW_CONTROLLER = 7
@@ -110,10 +111,10 @@ class Cluster:
         for node, started in launched:
             node.wait_for_answer(started)
 
-    def make_whole(self, seconds=90):
+    def make_whole(self):
         """Starts and thaws whatever does not run, and waits until every replica is in its ISR."""
         self.start()
-        settle(self.what_is_missing, seconds)
+        settle(self.what_is_missing)
 
     def what_is_missing(self):
         """Returns the fenced brokers, and the partitions that lack a leader or whose ISR lacks a replica.
@@ -138,17 +139,19 @@ class Cluster:
 
     def close(self):
         for node in (*self.brokers, *self.controllers):
-            node.end(signal.SIGKILL, 30)
+            node.end(signal.SIGKILL, TIMEOUT)
 
     def look(self, at=None):
         """Returns the Metadata (see requests.py) of the broker `at`, or of one that answers."""
-        for broker in [at] if at else self.awake():
-            try:
-                return metadata_of(broker.port, broker.host)
-            except OSError:
-                if broker is at:
-                    raise
-        raise AssertionError("no broker answers")
+        if at:
+            return metadata_of(at.port, at.host)
+
+        def of_any():
+            for broker in self.awake():
+                with contextlib.suppress(OSError):
+                    return metadata_of(broker.port, broker.host, timeout=5)  # it may be unreachable
+
+        return eventually(of_any, "a broker answers")
 
     # ---- an operator's work
 
@@ -179,7 +182,7 @@ class Cluster:
         settle(unaware)
         settle(unserved)
 
-    def reassign(self, replicas, seconds=60):
+    def reassign(self, replicas):
         """Gives partitions new replicas, {(topic, partition): [broker]}, and waits until they have them."""
         plan = self.plan([{"topic": t, "partition": p, "replicas": brokers} for (t, p), brokers in replicas.items()],
                          version=1)
@@ -189,16 +192,16 @@ class Cluster:
             topics = self.look().topics
             return [f"{t}-{p}" for (t, p), brokers in replicas.items() if topics[t][p].replicas != brokers]
 
-        settle(unfinished, seconds)
+        settle(unfinished)
 
-    def lead(self, topic, broker, seconds=30):
+    def lead(self, topic, broker):
         """Makes a broker the leader of every partition of the topic of which it has a replica."""
         held = {p: s.replicas for p, s in self.look().topics[topic].items() if broker.number in s.replicas}
         self.reassign({(topic, p): sorted(replicas, key=lambda r: r != broker.number) for p, replicas in held.items()})
         plan = self.plan([{"topic": topic, "partition": p} for p in held])
         self.tool("kafka-leader-election", "--election-type", "preferred", "--path-to-json-file", plan).ok()
         settle(lambda: [f"{topic}-{p} is led by {s.leader}" for p, s in self.look().topics[topic].items()
-                        if p in held and s.leader != broker.number], seconds)
+                        if p in held and s.leader != broker.number])
 
     def plan(self, partitions, **more):
         """Writes a file that names partitions, as Kafka's tools want it, and returns its path."""
@@ -211,15 +214,3 @@ def replicas_on(brokers, partitions):
     """Returns replicas on all these brokers for each partition. The brokers lead in turn."""
     ids = [b.number for b in brokers]
     return [ids[p % len(ids):] + ids[:p % len(ids)] for p in range(partitions)]
-
-
-def settle(question, seconds=30):
-    """Calls `question` until it returns nothing. Fails with what it returned last."""
-    deadline = time.monotonic() + seconds
-    while True:
-        left = question()
-        if not left:
-            return
-        if time.monotonic() > deadline:
-            raise AssertionError(f"after {seconds} s there still is: {left}")
-        time.sleep(0.1)

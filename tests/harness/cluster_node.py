@@ -1,11 +1,10 @@
 """ClusterNode: a controller or a broker of a cluster (see cluster.py)."""
 import shutil
-import signal
 import subprocess
 import urllib.error
 
-from harness import apache_kafka
-from harness.node import Node
+from tests.harness import apache_kafka
+from tests.harness.node import Node
 
 CONTROLLER = 100  # the controller's id
 SESSION_SECONDS = 6  # after this silence the controller fences a broker
@@ -40,7 +39,7 @@ class ClusterNode(Node):
         port = cluster.port + 10 * (number % CONTROLLER)
         super().__init__(target, cluster.folder / f"{role.replace(',', '-')}-{number}", port, shards=cluster.shards, jvm=JVM,
                          version=cluster.tools.version)
-        self.cluster, self.number, self.role, self.frozen = cluster, number, role, False
+        self.cluster, self.number, self.role = cluster, number, role
         self.host = host = cluster.host(number)
         listeners = {"controller": f"CONTROLLER://{host}:{port}", "broker": f"PLAINTEXT://{host}:{port}",
                      "broker,controller": f"PLAINTEXT://{host}:{port},CONTROLLER://{host}:{port + 1}"}[role]
@@ -68,18 +67,6 @@ class ClusterNode(Node):
             subprocess.run([str(self.program), "storage", "format", "--cluster-id", self.cluster.cluster_id,
                             "--config", str(self.properties_file)], check=True, stdout=subprocess.DEVNULL)
         return [*self.cluster.network.inside(self.number), *command] if self.cluster.network else command
-
-    def freeze(self):
-        self.process.send_signal(signal.SIGSTOP)
-        self.frozen = True
-
-    def thaw(self):
-        self.process.send_signal(signal.SIGCONT)
-        self.frozen = False
-
-    def end(self, sig, seconds):
-        self.frozen = False
-        return super().end(sig, seconds)
 
     def wipe(self):
         """Replaces the disk of a stopped node by an empty one."""

@@ -3,8 +3,9 @@ import json
 import urllib.error
 import urllib.request
 
-from harness import maven
-from harness.application import INSTALLED, JavaApplication
+from tests.harness import maven
+from tests.harness.application import INSTALLED, JavaApplication
+from tests.harness.checks import TIMEOUT
 
 VERSION = "4.4.0"
 # Of 4.4.0, Maven Central has no connector for files. This one uses a class that Connect 4.4 lacks, so its folder must
@@ -37,7 +38,7 @@ class Worker(JavaApplication):
 
     def run(self, name, configuration):
         """Gives the worker a connector, once it has started."""
-        self.expect(lambda: self.ask(f"/connectors/{name}/config", configuration), f"Connect has connector {name}", 90)
+        self.expect(lambda: self.ask(f"/connectors/{name}/config", configuration), f"Connect has connector {name}")
 
     def ask(self, path, body=None):
         """Returns the worker's answer, or None while it has none or refuses."""
@@ -45,7 +46,7 @@ class Worker(JavaApplication):
         request = urllib.request.Request(f"http://127.0.0.1:{self.port}{path}", data, method="PUT" if body else "GET",
                                          headers={"Content-Type": "application/json"})
         try:
-            with urllib.request.urlopen(request, timeout=10) as answer:
+            with urllib.request.urlopen(request, timeout=TIMEOUT) as answer:
                 return json.load(answer)
         except (OSError, urllib.error.HTTPError):
             return None

@@ -3,7 +3,7 @@ import json
 import urllib.error
 import urllib.request
 
-from harness.runner import equal
+from tests.harness.checks import TIMEOUT, equal
 
 
 def ask(world, path, method="GET", body=None, headers=None):
@@ -11,7 +11,7 @@ def ask(world, path, method="GET", body=None, headers=None):
     request = urllib.request.Request(f"http://127.0.0.1:{world.node.port + 2}/api/{path}", method=method, data=body and json.dumps(body).encode(),
                                      headers={"X-Moldau": "1"} if headers is None else headers)
     try:
-        with urllib.request.urlopen(request, timeout=15) as answer:
+        with urllib.request.urlopen(request, timeout=TIMEOUT) as answer:
             return answer.status, json.load(answer)
     except urllib.error.HTTPError as error:
         return error.code, json.load(error)

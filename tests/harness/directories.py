@@ -1,7 +1,24 @@
-"""Requests moves with Kafka's tools, and reads their state with kafka-log-dirs."""
+"""Nodes with several log directories. Requests moves with Kafka's tools, and reads their state with kafka-log-dirs."""
 import json
 
-from harness.runner import eventually
+from tests.harness.checks import eventually
+from tests.harness.node import Node
+
+
+def node_with_directories(world, target, name, directories=2, **settings):
+    """Returns a node that is not started. Its `directories` has the paths of its log directories."""
+    paths = [world.folder / name / f"disk{i}" for i in range(directories)]
+    node = world.new_node({"log.dirs": ",".join(map(str, paths)), "offsets.topic.num.partitions": "4"}, target=target,
+                          folder=world.folder / name, **settings)
+    node.directories = paths
+    return node
+
+
+def on(world, target, node):
+    """Returns a node of another kind with the same directories and ports."""
+    other = Node(target, node.folder, node.port, node.properties, shards=world.shards)
+    other.directories = node.directories
+    return other
 
 
 def log_dirs(world, node, topics=None):
@@ -36,6 +53,6 @@ def reassign(world, node, targets, what, *more):
                            f"--{what}", *more)
 
 
-def wait_until_done(world, node, seconds=60):
+def wait_until_done(world, node):
     eventually(lambda: not any(p[2] for entry in log_dirs(world, node).values() for p in entry["partitions"].values()),
-               "every move has ended", seconds)
+               "every move has ended")

@@ -1,6 +1,6 @@
 """Checks what clients saw of a topic while a test disturbed the cluster against what the topic holds at the end.
 
-`events` are the clients' reports (tests/clients/README.md). `log` maps each partition to its records, [(offset,
+`events` are the clients' reports (tests/programs/clients/README.md). `log` maps each partition to its records, [(offset,
 (producer, number))], as a read_committed consumer gets them. All functions return the faults that they find.
 """
 import collections
@@ -28,10 +28,9 @@ def longest_silence(events, partitions, since, until):
     return max(b - a for each in times.values() for a, b in itertools.pairwise([*each, until]))
 
 
-def faults_of_clients(events, excused=()):
-    """No client may fail. Nor may one have to replace its producer, except in the periods `excused`, [(since, until)]."""
-    replaced = [e for e in of_kind(events, "replaced") if not any(since <= e.time <= until for since, until in excused)]
-    return [f"{e.client} failed: {' '.join(map(str, e.details))}" for e in (*of_kind(events, "failed"), *replaced)]
+def faults_of_clients(events):
+    """No client may fail, or have to replace its producer."""
+    return [f"{e.client} failed: {' '.join(map(str, e.details))}" for e in events if e.kind in ("failed", "replaced")]
 
 
 def faults_of_writers(events, log, writer_of):

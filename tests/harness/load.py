@@ -4,9 +4,10 @@ import threading
 import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from harness import runner
 
-RECONNECT = {"reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 50, "log_level": 0, "socket.timeout.ms": 10000}
+from tests.harness.checks import TIMEOUT, eventually
+
+RECONNECT = {"reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 50, "log_level": 0}
 
 
 class Load:
@@ -18,16 +19,16 @@ class Load:
         self.committed = {}   # partition -> the last offset whose commit was acknowledged
         self.attempted = {}   # partition -> the last offset whose commit was tried
         self.commits = 0
-        self.threads = [threading.Thread(target=self.produce, args=(i, codec)) for i, codec in enumerate(("none", "lz4", "zstd"))]
-        self.threads.append(threading.Thread(target=self.consume))
+        self.threads = [threading.Thread(target=self.produce, args=(i, codec), daemon=True) for i, codec in enumerate(("none", "lz4", "zstd"))]
+        self.threads.append(threading.Thread(target=self.consume, daemon=True))
 
     def start(self):
         """Starts the clients and waits until each producer and the consumer got an acknowledgement. librdkafka requests a producer id only every half
         second, and starts over if it loses its connection. Earlier kills could therefore keep it from ever starting."""
         for thread in self.threads:
             thread.start()
-        runner.eventually(lambda: len(self.ledger.producers_acknowledged()) == len(self.threads) - 1 and self.commits,
-                          "every client has started", 60)
+        eventually(lambda: len(self.ledger.producers_acknowledged()) == len(self.threads) - 1 and self.commits,
+                          "every client has started")
 
     def produce(self, producer_number, codec):
         producer = Producer({"bootstrap.servers": self.bootstrap, "enable.idempotence": True, "acks": "all", "compression.type": codec,
@@ -58,8 +59,8 @@ class Load:
             producer.poll(0)
             if number % 4 == 0:
                 time.sleep(0.001)
-        if producer.flush(60):
-            self.faults.append(f"producer {producer_number}: {len(producer)} records were not answered within a minute")
+        if producer.flush(TIMEOUT):
+            self.faults.append(f"producer {producer_number}: {len(producer)} records were not answered")
 
     def on_error(self, error):
         if error.fatal():

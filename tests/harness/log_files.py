@@ -59,3 +59,11 @@ def difference(replicas, end):
             return "; ".join(f"{folder.parents[1].name} has {str(b)[:200] if b else 'no more batches'}"
                              for folder, b in zip(replicas, found))
     return None
+
+
+def java_hash(text):
+    """Returns the absolute value of Java's String.hashCode, which determines a group's partition of __consumer_offsets."""
+    value = 0
+    for c in text:
+        value = (31 * value + ord(c)) & 0xFFFFFFFF
+    return value if value < 1 << 31 else (1 << 32) - value

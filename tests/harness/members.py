@@ -1,16 +1,18 @@
-"""Member: a member of a consumer group in its own process (tests/clients/group_member.py), which a test can kill."""
+"""Member: a member of a consumer group in its own process (tests/programs/clients/group_member.py), which a test can kill."""
 import json
-import pathlib
 import subprocess
 import sys
 import threading
 
-PROGRAM = pathlib.Path(__file__).resolve().parents[1] / "clients" / "group_member.py"
+from tests.harness.node import PROGRAMS
+
+PROGRAM = PROGRAMS / "clients" / "group_member.py"
 
 
 class Member:
-    def __init__(self, world, topic, group, commit="never", stall_seconds=0, **settings):
+    def __init__(self, world, topic, group, commit="never", stall_seconds=0, stop_at=None, **settings):
         options = {"bootstrap": world.bootstrap, "topic": topic, "group": group, "commit": commit, "stall_seconds": stall_seconds,
+                   "stop_at": stop_at,
                    "settings": {name.replace("_", "."): value for name, value in settings.items()}}
         self.events = []
         self.process = subprocess.Popen([sys.executable, str(PROGRAM), json.dumps(options)], stdout=subprocess.PIPE,

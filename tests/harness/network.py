@@ -3,18 +3,25 @@
 Each host is a network namespace of this machine; so is the router. The test and its clients reach every host through the
 router. A cut is silent, as when a cable or a switch fails: nothing tells the nodes that their packets get lost.
 """
+import contextlib
+import ctypes
+import os
 import pathlib
 import signal
-import os
 import subprocess
 
-from harness.runner import Skipped
+import pytest
+
+from tests.harness import ports
+from tests.harness.checks import equal
+
+CLONE_NEWNET = 0x40000000
 
 
 class Network:
     def __init__(self, port, hosts):
         """Makes the hosts 1 to `hosts`. `port` tells this network from those of other tests."""
-        self.name, self.subnet = f"moldau{port}", f"198.18.{port // 100 % 256}"  # RFC 2544: for tests
+        self.name, self.subnet = f"moldau{port}", f"198.18.{port // ports.BLOCK_SIZE % 256}"  # RFC 2544: for tests
         self.namespaces = [f"{self.name}-{n}" for n in range(1, hosts + 1)]
         self.router, self.cuts = f"{self.name}-router", []
         self.close()  # what a killed run left
@@ -22,7 +29,7 @@ class Network:
             self.connect()
         except subprocess.CalledProcessError as error:
             self.close()
-            raise Skipped(f"this machine allows no network namespaces: {error.stderr.strip()}") from None
+            pytest.skip(f"network namespaces need root: {error.stderr.strip()}")
 
     def connect(self):
         ip("netns", "add", self.router)
@@ -78,3 +85,17 @@ class Network:
 
 def ip(*words):
     return subprocess.run(["ip", *words], check=True, capture_output=True, text=True).stdout
+
+
+@contextlib.contextmanager
+def only_loopback():
+    """What this thread starts or opens in the block is on a network that has only loopback. For the suites of others."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    with open("/proc/thread-self/ns/net") as outside:
+        if libc.unshare(CLONE_NEWNET):
+            pytest.skip(f"network namespaces need root: {os.strerror(ctypes.get_errno())}")
+        try:
+            ip("link", "set", "lo", "up")
+            yield
+        finally:
+            equal(libc.setns(outside.fileno(), CLONE_NEWNET), 0, "the result of setns")

@@ -14,21 +14,21 @@ import subprocess
 import time
 import urllib.request
 
-from harness import apache_kafka
+from tests.harness import apache_kafka
+from tests.harness.checks import TIMEOUT
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+BUILD = pathlib.Path(os.environ.get("MOLDAU_BUILD", ROOT / "build" / "release"))
+DATA = ROOT / "tests" / "data"
+PROGRAMS = ROOT / "tests" / "programs"
 API_VERSIONS_V0 = struct.pack(">ihhih", 10, 18, 0, 1, -1)
-
-# The kernel takes the local ports of outgoing connections from here on. One of those blocks a listener, even for a minute
-# after it was closed, so nodes must listen below.
-FIRST_OUTGOING_PORT = int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
 
 # Exit codes of crashes: a ThreadSanitizer report (66), a failed assertion (SIGABRT), or a memory error.
 ENDED_BY_A_FAULT = (66, -signal.SIGABRT, -signal.SIGSEGV, -signal.SIGBUS, -signal.SIGILL)
 
 
 def moldau_binary():
-    return pathlib.Path(os.environ.get("MOLDAU_BINARY", ROOT / "build" / "release" / "moldau"))
+    return pathlib.Path(os.environ.get("MOLDAU_BINARY", BUILD / "moldau"))
 
 
 class NodeFailed(Exception):
@@ -40,8 +40,6 @@ class Node:
 
     def __init__(self, target, folder, port, properties=None, shards=None, environment=None, jvm=apache_kafka.SMALL_JVM,
                  version=apache_kafka.VERSION, program=None):
-        if port + 10 > FIRST_OUTGOING_PORT:
-            raise ValueError(f"port {port}: choose one below {FIRST_OUTGOING_PORT - 10}, which no outgoing connection can occupy")
         self.target = target  # "moldau" or "kafka"
         self.program = program or moldau_binary()
         self.version = version  # of Apache Kafka
@@ -50,7 +48,7 @@ class Node:
         self.shards = shards
         self.jvm = jvm
         self.environment = environment or {}
-        self.process = None
+        self.process, self.frozen = None, False
         self.folder.mkdir(parents=True, exist_ok=True)
         self.properties = {
             "process.roles": "broker,controller", "node.id": "1",
@@ -96,7 +94,7 @@ class Node:
         """Prepares an empty directory for Apache Kafka. Moldau does this itself."""
         apache_kafka.format_directory(self.properties_file, version=self.version)
 
-    def start(self, seconds=120):
+    def start(self, seconds=TIMEOUT):
         """Starts the node on its existing data and waits until it answers. Returns the time this took in seconds."""
         started = self.launch()
         self.wait_for_answer(started, seconds)
@@ -114,7 +112,7 @@ class Node:
                                             env={**os.environ, **self.environment}, start_new_session=True)
         return started
 
-    def wait_for_answer(self, started, seconds=120):
+    def wait_for_answer(self, started, seconds=TIMEOUT):
         """Waits until the node answers, at most `seconds` after `started`."""
         while not self.answers():
             if self.process.poll() is not None:
@@ -136,7 +134,7 @@ class Node:
         except OSError:
             return False
 
-    def stop(self, seconds=60):
+    def stop(self, seconds=TIMEOUT):
         """Stops the node with SIGTERM. Its exit code must be 0 (Apache Kafka: 143)."""
         code = self.end(signal.SIGTERM, seconds)
         if code not in (0, 143 if self.target == "kafka" else 0, -15 if self.target == "kafka" else 0):
@@ -144,14 +142,14 @@ class Node:
 
     def kill(self):
         """Kills the node. Fails if it had already crashed by itself."""
-        code = self.end(signal.SIGKILL, 30)
+        code = self.end(signal.SIGKILL, TIMEOUT)
         if code in ENDED_BY_A_FAULT:
             raise NodeFailed(f"{self.target} had crashed with code {code} before it was killed; its output:\n{self.said(100)}")
 
     def end(self, sig, seconds):
         if self.process is None:
             return 0
-        process, self.process = self.process, None
+        process, self.process, self.frozen = self.process, None, False
         process.send_signal(sig)
         try:
             return process.wait(seconds)
@@ -172,8 +170,23 @@ class Node:
         return "\n".join(text[-lines:])
 
     def http(self, path):
-        with urllib.request.urlopen(f"http://{self.host}:{self.port + 2}{path}", timeout=5) as answer:
+        with urllib.request.urlopen(f"http://{self.host}:{self.port + 2}{path}", timeout=TIMEOUT) as answer:
             return answer.read().decode()
+
+    def metric(self, name, **labels):
+        """Returns the sum of the samples of a metric that have these labels; 0 if there are none."""
+        samples = re.findall(rf"^{name}(\{{.*\}})? (\S+)$", self.http("/metrics"), re.M)
+        return sum(float(value) for found, value in samples if all(f'{k}="{v}"' in found for k, v in labels.items()))
+
+    def freeze(self):
+        """Stops the process, and waits until all its threads have stopped."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        self.frozen = True
+
+    def thaw(self):
+        self.process.send_signal(signal.SIGCONT)
+        self.frozen = False
 
     def __enter__(self):
         return self

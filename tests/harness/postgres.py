@@ -5,7 +5,7 @@ import shutil
 import signal
 import subprocess
 
-from harness.runner import eventually
+from tests.harness.checks import TIMEOUT, eventually
 
 
 class Postgres:
@@ -35,7 +35,7 @@ class Postgres:
 
     def __exit__(self, *unused):
         self.process.send_signal(signal.SIGQUIT)  # at once, without a checkpoint
-        self.process.wait(30)
+        self.process.wait(TIMEOUT)
 
     def psql(self, statement):
         return subprocess.run(["psql", "-qtA", "-h", "127.0.0.1", "-p", str(self.port), "-U", "me", "-c", statement,

@@ -3,6 +3,8 @@ import gzip
 import socket
 import struct
 
+from tests.harness.checks import TIMEOUT
+
 PRODUCE, METADATA, API_VERSIONS = 0, 3, 18
 
 
@@ -32,7 +34,7 @@ def request(api, version, body=b"", correlation=1, client="by-hand"):
 
 
 class Connection:
-    def __init__(self, port, timeout=10):
+    def __init__(self, port, timeout=TIMEOUT):
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
 
     def send(self, data):
@@ -110,7 +112,7 @@ def gzipped(records):
 
 def produce_frame(topic, partition, records, acks=-1, version=8, transactional_id=None):
     data = struct.pack(">i", -1) if records is None else struct.pack(">i", len(records)) + records
-    body = string(transactional_id) + struct.pack(">hi", acks, 10000) + struct.pack(">i", 1) + string(topic)
+    body = string(transactional_id) + struct.pack(">hi", acks, TIMEOUT * 1000) + struct.pack(">i", 1) + string(topic)
     return request(PRODUCE, version, body + struct.pack(">ii", 1, partition) + data)
 
 

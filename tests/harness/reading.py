@@ -3,16 +3,18 @@ import time
 
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 
+from tests.harness.checks import TIMEOUT
+
 
 def read(node, topic, partitions, positions):
     """Reads from `positions` to the current high watermarks. Returns partition -> (start, high watermark, [(offset, (producer, number))])."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "reader", "enable.auto.commit": False, "log_level": 0,
                          "auto.offset.reset": "error"})
-    ends = {p: asked(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=20)[1]) for p in range(partitions)}
+    ends = {p: asked(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]) for p in range(partitions)}
     wanted = {p for p in range(partitions) if ends[p] > positions[p]}
     got = {p: (positions[p], ends[p], []) for p in range(partitions)}
     consumer.assign([TopicPartition(topic, p, positions[p]) for p in wanted])
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + TIMEOUT
     while wanted and time.monotonic() < deadline:
         for message in consumer.consume(1000, timeout=0.2):
             if message.error():
@@ -25,11 +27,11 @@ def read(node, topic, partitions, positions):
                 wanted.discard(message.partition())
     consumer.close()
     if wanted:
-        raise AssertionError(f"partitions {sorted(wanted)} could not be read to their ends within a minute")
+        raise AssertionError(f"partitions {sorted(wanted)} could not be read to their ends")
     return got
 
 
-def asked(question, seconds=20):
+def asked(question, seconds=TIMEOUT):
     """Calls `question` until it succeeds. A node that has just started may need a moment to lead its partitions and groups again."""
     deadline = time.monotonic() + seconds
     while True:
@@ -55,7 +57,7 @@ def offset_faults(node, topic, group, partitions, before, load):
     """Returns the faults in the group's offsets. Each must lie between the commit that was acknowledged `before` and the last attempted one."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, "log_level": 0})
     told = {t.partition: t.offset
-            for t in asked(lambda: consumer.committed([TopicPartition(topic, p) for p in range(partitions)], timeout=20))}
+            for t in asked(lambda: consumer.committed([TopicPartition(topic, p) for p in range(partitions)], timeout=TIMEOUT))}
     consumer.close()
     return [f"partition {p}: the group's offset is {told[p]}, acknowledged was {offset}" for p, offset in before.items()
             if not offset <= told[p] <= load.attempted[p]]

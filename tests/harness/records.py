@@ -5,7 +5,9 @@ import time
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from crash.reading import asked
+
+from tests.harness.checks import TIMEOUT
+from tests.harness.reading import asked
 
 QUICK = {"log_level": 0, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100}
 
@@ -13,14 +15,14 @@ QUICK = {"log_level": 0, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms":
 def create_topics(node, *names, partitions=3, replicas=1, config=None):
     admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
     for created in admin.create_topics([NewTopic(name, partitions, replicas, config=config or {}) for name in names]).values():
-        created.result(20)
+        created.result(TIMEOUT)
 
 
 def write(node, topic, values):
     producer = Producer({"bootstrap.servers": node.bootstrap, **QUICK})
     for value in values:
         producer.produce(topic, value)
-    left = producer.flush(30)
+    left = producer.flush(TIMEOUT)
     assert not left, f"{left} records were not answered"
 
 
@@ -32,7 +34,7 @@ class Input:
         self.count, self.errors, self.stopping = 0, [], threading.Event()
         self.producer = Producer({"bootstrap.servers": node.bootstrap, "enable.idempotence": True, "linger.ms": 5,
                                   "message.timeout.ms": 0, "retry.backoff.ms": 20, "retry.backoff.max.ms": 100, **QUICK})
-        self.thread = threading.Thread(target=self.write)
+        self.thread = threading.Thread(target=self.write, daemon=True)
         self.thread.start()
 
     def write(self):
@@ -52,7 +54,7 @@ class Input:
         """Ends the input once all of it is acknowledged. Returns how many numbers there were."""
         self.stopping.set()
         self.thread.join()
-        left = self.producer.flush(60)
+        left = self.producer.flush(TIMEOUT)
         assert not left and not self.errors, f"{left} records were not answered, {len(self.errors)} failed: {self.errors[:3]}"
         return self.count
 
@@ -68,9 +70,9 @@ def committed(node, topic):
     """Returns the committed records of a topic as (key, value), those of each partition in their order."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", "enable.auto.commit": False,
                          "auto.offset.reset": "error", "enable.partition.eof": True, **QUICK})
-    left = set(consumer.list_topics(topic, timeout=30).topics[topic].partitions)
+    left = set(consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions)
     consumer.assign([TopicPartition(topic, p, 0) for p in left])
-    records, deadline = [], time.monotonic() + 60
+    records, deadline = [], time.monotonic() + TIMEOUT
     while left:
         assert time.monotonic() < deadline, f"{topic} could not be read to its end"
         for message in consumer.consume(10_000, timeout=0.2):
@@ -87,7 +89,7 @@ def committed(node, topic):
 def committed_size(node, topic):
     """Returns the sum of the offsets up to which the partitions of a topic are committed."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", **QUICK})
-    partitions = consumer.list_topics(topic, timeout=30).topics[topic].partitions
-    size = sum(asked(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=30)[1]) for p in partitions)
+    partitions = consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions
+    size = sum(asked(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]) for p in partitions)
     consumer.close()
     return size

@@ -4,6 +4,8 @@ import json
 import socket
 import struct
 
+from tests.harness.checks import TIMEOUT
+
 LIST_OFFSETS, METADATA, FIND_COORDINATOR, CREATE_TOPICS, INIT_PRODUCER_ID, END_TXN = 2, 3, 10, 19, 22, 26
 
 Partition = collections.namedtuple("Partition", "leader epoch replicas isr offline")
@@ -17,7 +19,7 @@ def array(elements):
     return struct.pack(">i", len(elements)) + b"".join(elements)
 
 
-def ask(port, api, version, body, timeout=10, host="127.0.0.1"):
+def ask(port, api, version, body, timeout=TIMEOUT, host="127.0.0.1"):
     """Returns the response behind its correlation id. Raises an OSError if none comes in time."""
     frame = struct.pack(">hhih", api, version, 0, -1) + body
     with socket.create_connection((host, port), timeout=timeout) as connection:
@@ -74,9 +76,9 @@ class Metadata:
         return index, Partition(leader, epoch, *(self.array(lambda: self.number("i")) for _ in range(3)))
 
 
-def metadata_of(port, host="127.0.0.1"):
+def metadata_of(port, host="127.0.0.1", timeout=TIMEOUT):
     """Returns the Metadata of the broker at this port, with all topics."""
-    return Metadata(ask(port, METADATA, 8, struct.pack(">i???", -1, False, False, False), timeout=5, host=host))
+    return Metadata(ask(port, METADATA, 8, struct.pack(">i???", -1, False, False, False), timeout=timeout, host=host))
 
 
 def create_topic(port, name, partitions=1, replication_factor=1, configs=None, replicas=(), host="127.0.0.1"):
@@ -87,7 +89,7 @@ def create_topic(port, name, partitions=1, replication_factor=1, configs=None, r
                    for partition, brokers in enumerate(replicas)]
     topic = string(name) + struct.pack(">ih", *numbers) + array(assignments)
     topic += array([string(key) + string(value) for key, value in (configs or {}).items()])
-    answer = ask(port, CREATE_TOPICS, 4, array([topic]) + struct.pack(">i?", 5000, False), host=host)
+    answer = ask(port, CREATE_TOPICS, 4, array([topic]) + struct.pack(">i?", TIMEOUT * 500, False), host=host)
     at = 4 + 4 + len(string(name))  # behind the throttle time, the number of topics, and the name
     code, size = struct.unpack_from(">hh", answer, at)
     return code, answer[at + 4:at + 4 + max(size, 0)].decode()
@@ -117,7 +119,7 @@ def error_of_commit(port, transactional_id, producer):
     """Commits as a client does that leaves it to the leaders to add partitions (EndTxn version 5)."""
     no_tags, name = b"\0", transactional_id.encode()
     body = no_tags + bytes([len(name) + 1]) + name + struct.pack(">qh?", *producer, True) + no_tags
-    return struct.unpack_from(">h", ask(port, END_TXN, 5, body, timeout=30), 5)[0]
+    return struct.unpack_from(">h", ask(port, END_TXN, 5, body), 5)[0]
 
 
 def decoded(tools, port, api, version, body):

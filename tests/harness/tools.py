@@ -1,14 +1,14 @@
-"""Apache Kafka's command-line tools and our Java clients, run one after another in one JVM (see clients/java/ToolServer.java)."""
+"""Apache Kafka's command-line tools and our Java clients, run one after another in one JVM (see programs/clients/java/ToolServer.java)."""
 import json
 import pathlib
 import select
 import subprocess
 
-from harness import apache_kafka
+from tests.harness import apache_kafka
+from tests.harness.checks import TIMEOUT
 
 CLASSES = pathlib.Path(__file__).resolve().parents[2] / "build" / "clients" / "java"
 
-LONGEST_RUN_SECONDS = 120
 JVM = ("-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 
 
@@ -24,15 +24,15 @@ class Answer:
 
 
 class Tools:
-    def __init__(self, version=apache_kafka.VERSION, jvm=()):
-        self.version, self.jvm = version, (*JVM, *jvm)
+    def __init__(self, version=apache_kafka.VERSION, jvm=(), environment=None):
+        self.version, self.jvm, self.environment = version, (*JVM, *jvm), environment
         self.process = None
 
     def start(self):
         if self.process is None or self.process.poll() is not None:
             command = apache_kafka.java("ToolServer", jvm=self.jvm, level="ERROR", classpath=[CLASSES], version=self.version)
             self.process = subprocess.Popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                            stderr=subprocess.DEVNULL)
+                                            stderr=subprocess.DEVNULL, env=self.environment)
 
     def run(self, main, *args, stdin=""):
         self.start()
@@ -40,7 +40,7 @@ class Tools:
         try:
             self.process.stdin.write(json.dumps({"main": main_class, "args": [str(a) for a in args], "stdin": stdin}) + "\n")
             self.process.stdin.flush()
-            ready, _, _ = select.select([self.process.stdout], [], [], LONGEST_RUN_SECONDS)
+            ready, _, _ = select.select([self.process.stdout], [], [], 2 * TIMEOUT)
             line = self.process.stdout.readline() if ready else ""
         except BrokenPipeError:
             line = ""

@@ -1,23 +1,21 @@
 """Traffic: clients in Java and with librdkafka that use a topic while a test disturbs the cluster.
 
-tests/clients/README.md describes the clients and what they report.
+tests/programs/clients/README.md describes the clients and what they report.
 """
 import bisect
-import contextlib
 import json
-import pathlib
 import subprocess
 import sys
 import time
 
-from cluster import history
-from harness import apache_kafka
-from harness.cluster import settle
-from harness.log_files import batches, difference
-from harness.runner import check, eventually
-from harness.tools import CLASSES
+from tests.harness import apache_kafka, history
+from tests.harness.checks import TIMEOUT, check, eventually, settle
+from tests.harness.clients import Librdkafka, Record
+from tests.harness.log_files import batches, difference
+from tests.harness.node import PROGRAMS
+from tests.harness.tools import CLASSES
 
-LIBRDKAFKA_PROGRAM = pathlib.Path(__file__).resolve().parents[1] / "clients" / "traffic.py"
+LIBRDKAFKA_PROGRAM = PROGRAMS / "clients" / "traffic.py"
 JVM = ("-Xmx256m", *apache_kafka.SMALL_JVM[1:])
 
 JAVA = ({"kind": "producer", "name": "java"}, {"kind": "transactions", "name": "transactions"},
@@ -67,32 +65,29 @@ class Program:
 class Traffic:
     def __init__(self, cluster, topic, java=JAVA, librdkafka=LIBRDKAFKA, pause_ms=10):
         """Starts the clients, and waits until each has written or read a record. The topic must exist and be empty."""
-        self.cluster, self.topic, self.excused = cluster, topic, []
-        options = {"bootstrap": cluster.bootstrap, "topic": topic, "partitions": len(cluster.look().topics[topic]),
-                   "pause_ms": pause_ms}
-        in_java = apache_kafka.java("Traffic", jvm=JVM, level="ERROR", classpath=[CLASSES], version=cluster.tools.version)
-        in_python = [sys.executable, str(LIBRDKAFKA_PROGRAM)]
+        self.cluster, self.topic, self.partitions = cluster, topic, len(cluster.look().topics[topic])
+        options = {"bootstrap": cluster.bootstrap, "topic": topic, "partitions": self.partitions, "pause_ms": pause_ms}
+        commands = {"librdkafka": ([sys.executable, str(LIBRDKAFKA_PROGRAM)], librdkafka)}
+        if java:
+            commands["java"] = (apache_kafka.java("Traffic", jvm=JVM, level="ERROR", classpath=[CLASSES],
+                                                  version=cluster.tools.version), java)
         self.programs = [Program(command, {**options, "clients": clients}, cluster.folder / f"{topic}-{name}.txt")
-                         for name, command, clients in (("java", in_java, java), ("librdkafka", in_python, librdkafka))]
+                         for name, (command, clients) in commands.items()]
         names = set().union(*(p.names for p in self.programs))
-        try:
-            settle(lambda: names - {e.client for e in self.events()}, 60)
-        except BaseException:
-            self.__exit__()  # or they would use the next cluster
-            raise
+        settle(lambda: names - {e.client for e in self.events()})
 
     def events(self):
         for program in self.programs:
             program.update()
         return [e for program in self.programs for e in program.events]
 
-    @contextlib.contextmanager
-    def excusing_replaced_producers(self):
-        """Meanwhile it is no fault if a transactional producer gets a fatal error and is replaced. Its records are
-        checked as always."""
-        since = time.monotonic() * 1000
-        yield
-        self.excused.append((since, time.monotonic() * 1000))
+    def await_writes(self):
+        """Waits until every partition has acknowledged a record from now on, and then another: the first may have been
+        written before."""
+        partitions = set(range(self.partitions))
+        for _ in range(2):
+            since = time.monotonic() * 1000
+            settle(lambda: partitions - {e.details[0] for e in history.of_kind(self.events(), "acknowledged") if e.time > since})
 
     def finish(self):
         """Ends the writers, waits until the readers have everything, and fails unless the topic holds what the clients
@@ -100,12 +95,12 @@ class Traffic:
         self.cluster.make_whole()
         for program in self.programs:
             program.go_on()
-        eventually(lambda: self.events() and all(p.has_written for p in self.programs), "all records are answered", 120)
+        eventually(lambda: self.events() and all(p.has_written for p in self.programs), "all records are answered")
         log = read(self.cluster, self.topic)
-        settle(lambda: self.unread(log), 60)
+        settle(lambda: self.unread(log))
         for program in self.programs:
             program.go_on()
-            program.process.wait(60)
+            program.process.wait(TIMEOUT)
         self.check(log)
         return log
 
@@ -120,7 +115,7 @@ class Traffic:
 
     def check(self, log):
         events = self.events()
-        faults = [*history.faults_of_clients(events, self.excused), *history.faults_of_readers(events, log),
+        faults = [*history.faults_of_clients(events), *history.faults_of_readers(events, log),
                   *history.faults_of_writers(events, log, writers(self.cluster, self.topic)),
                   *history.faults_of_members(events, log)]
         check(not faults, f"{len(faults)} faults:\n" + "\n".join(faults[:10]))
@@ -157,9 +152,18 @@ def read(cluster, topic):
                 raise AssertionError(f"reading {topic} failed: {message.error()}")
         return left
 
-    settle(more, 60)
+    settle(more)
     consumer.close()
     return log
+
+
+def produce(brokers, topic, count, partitions=1, **settings):
+    records = [Record(b"key %d" % n, b"x" * (n % 3000), partition=n % partitions) for n in range(count)]
+    Librdkafka().produce(brokers, topic, records, **settings)
+
+
+def records_of(log):
+    return {partition: [record for _, record in records] for partition, records in log.items()}
 
 
 def folders(cluster, topic, partition):
@@ -183,13 +187,13 @@ def writers(cluster, topic):
 def high_watermarks(cluster, topic):
     from confluent_kafka import Consumer, TopicPartition
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "none", "log_level": 0})
-    ends = {p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=20)[1]
+    ends = {p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]
             for p in cluster.look().topics[topic]}
     consumer.close()
     return ends
 
 
-def check_replicas(cluster, topic, seconds=30):
+def check_replicas(cluster, topic):
     """Fails unless all replicas of each partition soon are equal below the high watermark, byte for byte."""
     ends = high_watermarks(cluster, topic)
 
@@ -197,4 +201,4 @@ def check_replicas(cluster, topic, seconds=30):
         found = {f"{topic}-{p}": difference(folders(cluster, topic, p), end) for p, end in ends.items()}
         return {partition: text for partition, text in found.items() if text}
 
-    settle(different, seconds)
+    settle(different)

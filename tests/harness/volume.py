@@ -1,30 +1,30 @@
 """Volume: a small file system that a test can fill, empty and break. It is ext4 on a loop device, or tmpfs.
 
-The test has its own mount namespace (see enter_namespace), so its mounts always end with it.
+The test has its own mount namespace so that its mounts always end with it.
 """
+import ctypes
+import functools
 import os
 import pathlib
 import shutil
 import subprocess
-import sys
 
-MARK = "MOLDAU_DISK_NAMESPACE"
+import pytest
+
+CLONE_NEWNS = 0x20000
 
 
-def enter_namespace():
-    """Restarts the process in its own mount namespace. Returns the reason if that is impossible."""
-    if os.environ.get(MARK):
-        return None
-    if os.geteuid() != 0:
-        return "mounting needs root"
-    if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode:
-        return "this machine allows no mount namespace"
-    os.environ[MARK] = "1"
-    os.execvp("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable, *sys.argv])
+@functools.cache
+def enter_mount_namespace():
+    """Gives this thread, and all that it starts from now on, mounts of their own."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS):
+        pytest.skip(f"mounting needs root: {os.strerror(ctypes.get_errno())}")
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
 
 
 class Volume:
     def __init__(self, folder, name, size_mb):
+        enter_mount_namespace()
         self.path = pathlib.Path(folder) / name
         self.path.mkdir(parents=True)
         self.kind = None
@@ -38,7 +38,7 @@ class Volume:
         elif not subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size_mb}m", "moldau-test", self.path], capture_output=True).returncode:
             self.kind = "tmpfs"
         else:
-            raise SystemExit("disk: 0 passed, 0 failed (skipped: neither a loop device nor a tmpfs can be mounted)")
+            pytest.skip("neither a loop device nor a tmpfs can be mounted")
 
     @property
     def ballast(self):

@@ -1,61 +1,76 @@
-"""What the suites have in common: their options, a folder for their nodes, Kafka's tools, and the end of a run.
-
-A suite declares its cases with runner.case and ends with main().
-"""
-import argparse
+"""World: all that one case owns. tests/conftest.py makes one for each case."""
+import contextlib
 import functools
-import importlib
-import os
-import pathlib
-import shutil
-import sys
-import tempfile
 
-from harness import runner
+from tests.harness import clients, ports, requests
+from tests.harness.checks import equal, eventually
+from tests.harness.cluster import Cluster
+from tests.harness.node import Node
+from tests.harness.transcript import Transcript
+
+FIRST_NODE_PORT = 100  # in the block of ports
 
 
-class World:
-    """What each case is given. A suite adds its own methods in a subclass."""
+class World(contextlib.ExitStack):
+    """A folder, a block of ports, and the nodes that were made here. At its end it kills them, and fails if one had crashed.
 
-    def __init__(self, given, folder):
-        self.given = given  # the options
-        self.port, self.shards = given.port, given.shards
-        self.folder = folder  # everything that the suite's nodes leave is below it
+    The 100 ports from `port` on are for a cluster, or for the case's other servers.
+    """
+
+    def __init__(self, folder, options, tools, shards=None, program=None):
+        super().__init__()
+        self.folder, self.options, self.tools, self.shards, self.program = folder, options, tools, shards, program
+        self.target = options.target
+        self.port = self.enter_context(ports.reserved_block())
+        self.node_ports = iter(range(self.port + FIRST_NODE_PORT, self.port + ports.BLOCK_SIZE, 10))
+
+    def new_node(self, properties=None, *, target=None, folder=None, **settings):
+        """Returns a node that is not started, with ten ports. `settings` are properties with `_` in place of `.`."""
+        port = next(self.node_ports)
+        properties = {**(properties or {}), **{name.replace("_", "."): str(value) for name, value in settings.items()}}
+        return self.enter_context(Node(target or self.target, folder or self.folder / f"node-{port}", port, properties,
+                                       self.shards, program=self.program))
+
+    def start_node(self, properties=None, **settings):
+        node = self.new_node(properties, **settings)
+        node.start()
+        return node
+
+    def new_cluster(self, **options):
+        """Returns a Cluster that is not started. A case has at most one."""
+        cluster = Cluster(self.folder, self.port, self.tools, **{"guest": self.target, "shards": self.shards, **options})
+        self.callback(cluster.close)
+        self.callback(cluster.check_nodes)
+        return cluster
+
+    # ---- for cases with a single node
 
     @functools.cached_property
-    def tools(self):
-        from harness.tools import Tools
-        return Tools()
+    def node(self):
+        """Starts when it is first used. A case that needs other properties assigns a node before that."""
+        return self.start_node()
 
-    def close(self):
-        if "tools" in self.__dict__:
-            self.tools.close()
+    @property
+    def bootstrap(self):
+        return self.node.bootstrap
 
+    @functools.cached_property
+    def clients(self):
+        return clients.every_client(self.tools)
 
-def main(name, world, description, port, modules=(), shards=None, options=None):
-    """Runs the suite's cases, of its file and of `modules`, in a new `world`, and ends the process.
+    def client(self, name):
+        return next(client for client in self.clients if client.name == name)
 
-    `options` maps further options to the arguments of add_argument."""
-    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--port", type=int, default=port)
-    parser.add_argument("--shards", type=int, default=shards)
-    parser.add_argument("--keep", action="store_true", help="keep the nodes' folders")
-    for option, arguments in (options or {}).items():
-        parser.add_argument(option, **arguments)
-    parser.add_argument("patterns", nargs="*")
-    given = parser.parse_args()
-    runner.use_client_environment()
-    for module in modules:
-        importlib.import_module(f"{name}.{module}")
-    folder = pathlib.Path(tempfile.mkdtemp(prefix=f"moldau-{name}-"))
-    here = world(given, folder)
-    try:
-        code = runner.run(name, here, given.patterns)
-    finally:
-        here.close()
-        if given.keep:
-            print(f"the nodes' folders are in {folder}")
-        else:
-            shutil.rmtree(folder, ignore_errors=True)
-    sys.stdout.flush()
-    os._exit(code)  # clients of a node that is gone do not end by themselves
+    def tool(self, name, *args, stdin=""):
+        """Runs one of Kafka's tools against the node."""
+        return self.tools.run(name, "--bootstrap-server", self.bootstrap, *args, stdin=stdin)
+
+    def create(self, topic, partitions=1, **configs):
+        """Creates a topic, and waits until the node serves it. `configs` have `_` in place of `.`."""
+        port, configs = self.node.port, {name.replace("_", "."): str(value) for name, value in configs.items()}
+        equal(requests.create_topic(port, topic, partitions, configs=configs), (0, ""), f"the error of creating {topic}")
+        eventually(lambda: not any(requests.error_of_list_offsets(port, topic, p, -1) for p in range(partitions)),
+                   f"the node serves {topic}")
+
+    def transcript(self, name):
+        return Transcript(self, name)

@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Runs one member of a consumer group (librdkafka) in its own process, which tests can kill. Takes its options as a JSON argument.
 
-    {"bootstrap", "topic", "group", "settings": {...}, "commit": "after" | "before" | "never", "stall_seconds": 0}
+    {"bootstrap", "topic", "group", "settings": {...}, "commit": "after" | "before" | "never", "stall_seconds": 0,
+     "stop_at": null}
 
 A record counts as processed when its line is printed; `commit` chooses whether its offset is committed after or before that.
+At the offset `stop_at` the member hangs between these two steps.
 Prints events as JSON lines: {"assigned": [...]}, {"revoked": [...]}, {"record": [partition, offset]}, {"committed": [partition, offset]},
-{"error": name}.
+{"stopped": offset}, {"error": name}.
 """
 import json
+import signal
 import sys
 import time
 
@@ -24,8 +27,13 @@ def commit(consumer, message):
     say(committed=[message.partition(), message.offset()])
 
 
+def process(_, message):
+    say(record=[message.partition(), message.offset()])
+
+
 def main():
     options = json.loads(sys.argv[1])
+    steps = {"after": (process, commit), "before": (commit, process), "never": (process,)}[options.get("commit", "never")]
     consumer = Consumer({"bootstrap.servers": options["bootstrap"], "group.id": options["group"], "auto.offset.reset": "earliest",
                          "enable.auto.commit": False, "session.timeout.ms": 6000, "heartbeat.interval.ms": 500,
                          **options.get("settings", {})})
@@ -44,11 +52,11 @@ def main():
                 return
             continue
         try:
-            if options.get("commit") == "before":
-                commit(consumer, message)
-            say(record=[message.partition(), message.offset()])
-            if options.get("commit", "never") == "after":
-                commit(consumer, message)
+            for step in steps:
+                step(consumer, message)
+                if message.offset() == options.get("stop_at"):
+                    say(stopped=message.offset())
+                    signal.pause()
         except KafkaException as error:
             say(error=error.args[0].name())
         time.sleep(options.get("stall_seconds", 0))

@@ -10,9 +10,10 @@ import time
 
 from confluent_kafka import Consumer, Producer
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "examples" / "pitfalls"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "examples" / "pitfalls"))
 from kafka_topic import create_topic  # noqa: E402
 
+random.seed(1)
 bootstrap = sys.argv[1]
 create_topic(bootstrap, "visits", partitions=6)
 producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 10})  # as most programs leave it, not idempotent

@@ -42,7 +42,7 @@ class Client:
         producer = Producer({"enable.idempotence": True, "acks": "all", "linger.ms": 5, "message.timeout.ms": 0,
                              "request.timeout.ms": 5000, "retry.backoff.ms": 50, "retry.backoff.max.ms": 200,
                              **self.settings})
-        numbers = [0] * self.partitions
+        numbers, chance = [0] * self.partitions, random.Random(self.name)
 
         def delivered(partition, number):
             def note(error, message):
@@ -53,10 +53,10 @@ class Client:
             return note
 
         while self.writing.is_set():
-            partition = random.randrange(self.partitions)
+            partition = chance.randrange(self.partitions)
             number = numbers[partition]
             numbers[partition] += 1
-            value = f"{self.name}:{number}:" + "x" * random.randrange(200)
+            value = f"{self.name}:{number}:" + "x" * chance.randrange(200)
             producer.produce(self.topic, value, partition=partition, on_delivery=delivered(partition, number))
             producer.poll(self.pause_seconds)
         while producer.flush(10):

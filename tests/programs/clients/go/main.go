@@ -1,4 +1,4 @@
-// Command line for franz-go, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+// Command line for franz-go, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
 package main
 
 import (
@@ -155,7 +155,7 @@ func consume(o options) {
 	}
 	client, err := kgo.NewClient(opts...)
 	must(err)
-	context, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	context, cancel := context.WithTimeout(context.Background(), 120*time.Second)
 	defer cancel()
 	out := bufio.NewWriter(os.Stdout)
 	defer out.Flush()

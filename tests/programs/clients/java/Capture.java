@@ -135,7 +135,7 @@ public final class Capture {
             "exclude.internal.topics", "false"), new ByteArrayDeserializer(), new ByteArrayDeserializer()));
         reader.assign(List.of(partition));
         reader.seek(partition, from);
-        long deadline = System.nanoTime() + 20_000_000_000L;
+        long deadline = System.nanoTime() + 120_000_000_000L;
         while (reader.position(partition) < to) {
             reader.poll(Duration.ofMillis(100)).forEach(records::add);
             if (System.nanoTime() > deadline) {

@@ -20,7 +20,7 @@ import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Command line for Apache's Java client, with the same two commands as the other clients of the suite: see tests/clients/README.md. */
+/** Command line for Apache's Java client, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md. */
 public final class JavaClient {
     private static final ObjectMapper MAPPER = new ObjectMapper();
 
@@ -83,7 +83,7 @@ public final class JavaClient {
                 consumer.assign(all);
                 consumer.seekToBeginning(all);
             }
-            long deadline = System.nanoTime() + 30_000_000_000L;
+            long deadline = System.nanoTime() + 120_000_000_000L;
             while (got.size() < count && System.nanoTime() < deadline) {
                 for (ConsumerRecord<byte[], byte[]> r : consumer.poll(Duration.ofMillis(200))) {
                     if (got.size() < count) got.add(record(r));

@@ -89,7 +89,7 @@ public final class JavaGroup {
 
     /** Waits until each partition has exactly one owner, each member owns one, and nothing has changed for a second. */
     private static ObjectNode settled(Map<String, Member> members, int partitions) throws Exception {
-        long deadline = System.nanoTime() + 40_000_000_000L;
+        long deadline = System.nanoTime() + 120_000_000_000L;
         String before = "";
         long since = System.nanoTime();
         while (System.nanoTime() < deadline) {

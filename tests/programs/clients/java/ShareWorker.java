@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Scanner;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
@@ -12,9 +13,17 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 /**
  * A member of a share group. The first word of each value says what it does with the record: `accept`, `reject`,
  * `release` (always), `retry` (release once, then accept), `hold` (works on it until it is killed), `crash` (the first member
- * that gets it dies). Prints each delivery as `NUMBER VALUE`, and ends after `idle_ms` without any.
+ * that gets it dies). Prints each delivery as `NUMBER VALUE`, and ends after a time without any: a second
+ * once its input has ended, and two minutes before that.
  */
 public final class ShareWorker {
+    private static volatile long maxIdleMs = 120_000;
+
+    private static void awaitEndOfInput() {
+        new Scanner(System.in).forEachRemaining(unused -> {});
+        maxIdleMs = 1000;
+    }
+
     public static void main(String[] args) throws Exception {
         JsonNode options = new ObjectMapper().readTree(args[0]);
         Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", options.get("bootstrap").asText(),
@@ -22,12 +31,12 @@ public final class ShareWorker {
         options.path("settings").fields().forEachRemaining(e -> settings.put(e.getKey(), e.getValue().asText()));
         try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(options.get("topic").asText()));
-            System.out.println("subscribed");
+            Thread input = new Thread(ShareWorker::awaitEndOfInput);
+            input.setDaemon(true);
+            input.start();
             long idleSince = System.nanoTime();
-            boolean isFirst = true;
-            while (System.nanoTime() - idleSince < (isFirst ? 20_000 : options.get("idle_ms").asLong()) * 1_000_000) {
+            while (System.nanoTime() - idleSince < maxIdleMs * 1_000_000) {
                 for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(200))) {
-                    isFirst = false;
                     idleSince = System.nanoTime();
                     int delivery = record.deliveryCount().orElse((short) 0);
                     System.out.println(delivery + " " + record.value());

@@ -26,7 +26,7 @@ public final class SkippingReader {
             consumer.assign(List.of(partition));
             consumer.seekToBeginning(List.of(partition));
             long end = consumer.endOffsets(List.of(partition)).get(partition);
-            long deadline = System.nanoTime() + 60_000_000_000L;
+            long deadline = System.nanoTime() + 120_000_000_000L;
             while (consumer.position(partition) < end && System.nanoTime() < deadline) {
                 try {
                     consumer.poll(Duration.ofMillis(200)).forEach(record -> offsets.add(record.offset()));

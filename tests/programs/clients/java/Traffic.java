@@ -29,7 +29,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
  * Java clients that write to a topic and read it, each in a thread, while a test disturbs the cluster.
- * tests/clients/README.md describes the options, the commands on standard input, and the lines that report what the
+ * tests/programs/clients/README.md describes the options, the commands on standard input, and the lines that report what the
  * clients see.
  */
 public final class Traffic {

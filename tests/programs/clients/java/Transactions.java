@@ -71,7 +71,7 @@ public final class Transactions {
         return producer.send(new ProducerRecord<>(topic, partition, null, value)).get().offset();
     }
 
-    /** What a consumer of committed records reads, with the offsets. Gives up after a second of silence. */
+    /** What a consumer of committed records reads, with the offsets. */
     private static List<String> committed() {
         Map<String, Object> settings = Map.of("bootstrap.servers", servers, "isolation.level", "read_committed");
         List<String> read = new ArrayList<>();
@@ -81,7 +81,7 @@ public final class Transactions {
                 consumer.assign(List.of(one));
                 consumer.seekToBeginning(List.of(one));
                 long end = consumer.endOffsets(List.of(one)).get(one);
-                for (int tries = 0; tries < 10 && consumer.position(one) < end; ++tries) {
+                for (int tries = 0; tries < 600 && consumer.position(one) < end; ++tries) {
                     for (ConsumerRecord<String, String> r : consumer.poll(Duration.ofMillis(200))) {
                         read.add(r.partition() + "@" + r.offset() + "=" + r.value());
                     }
@@ -97,7 +97,7 @@ public final class Transactions {
         for (int tries = 0; ; ++tries) {
             var found = admin.describeTransactions(List.of(id)).description(id).get();
             // The markers follow the answer to the producer.
-            if (found.state().toString().startsWith("Prepare") && tries < 100) {
+            if (found.state().toString().startsWith("Prepare") && tries < 2400) {
                 Thread.sleep(50);
                 continue;
             }

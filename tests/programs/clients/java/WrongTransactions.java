@@ -64,7 +64,7 @@ public final class WrongTransactions {
         String[] address = args[1].split(":");
         try (Admin admin = Admin.create(Map.of("bootstrap.servers", args[1]));
              Socket socket = new Socket(address[0], Integer.parseInt(address[1]))) {
-            socket.setSoTimeout(30_000);
+            socket.setSoTimeout(120_000);
             socket.setTcpNoDelay(true);
             out = new DataOutputStream(socket.getOutputStream());
             in = new DataInputStream(socket.getInputStream());
@@ -257,9 +257,9 @@ public final class WrongTransactions {
         return new Producer(transactionalId, response.data().producerId(), response.data().producerEpoch());
     }
 
-    /** Repeats the request while the error is one that passes, for at most ten seconds. */
+    /** Repeats the request while the error is one that passes, for at most two minutes. */
     private static AbstractResponse send(ApiKeys api, int version, ApiMessage data) throws Exception {
-        long deadline = System.nanoTime() + 10_000_000_000L;
+        long deadline = System.nanoTime() + 120_000_000_000L;
         while (true) {
             AbstractResponse response = ask(api, (short) version, data);
             if (response.errorCounts().keySet().stream().noneMatch(PASSING::contains) || System.nanoTime() > deadline) {

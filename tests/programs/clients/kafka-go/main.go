@@ -1,4 +1,4 @@
-// Command line for kafka-go, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+// Command line for kafka-go, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
 // All settings are kafka-go's defaults.
 package main
 

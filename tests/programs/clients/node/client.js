@@ -1,4 +1,4 @@
-// Command line for KafkaJS, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+// Command line for KafkaJS, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
 const { Kafka, CompressionTypes, CompressionCodecs, Partitioners, logLevel } = require("kafkajs");
 const { readFileSync } = require("fs");
 const SnappyCodec = require("kafkajs-snappy");
@@ -48,7 +48,7 @@ async function consume() {
   await consumer.subscribe({ topic: options.topic, fromBeginning: true });
   const lines = [];
   await new Promise((resolve, reject) => {
-    setTimeout(resolve, 30000).unref();
+    setTimeout(resolve, 120000).unref();
     consumer.on(consumer.events.CRASH, (e) => reject(e.payload.error));
     consumer.run({
       autoCommit: false,

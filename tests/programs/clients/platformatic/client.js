@@ -1,4 +1,4 @@
-// Command line for @platformatic/kafka, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+// Command line for @platformatic/kafka, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
 // All settings are the client's defaults.
 import { Consumer, Producer } from "@platformatic/kafka";
 import { text } from "node:stream/consumers";

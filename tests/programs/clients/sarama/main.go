@@ -1,4 +1,4 @@
-// Command line for sarama, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+// Command line for sarama, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
 // All settings are sarama's defaults.
 package main
 

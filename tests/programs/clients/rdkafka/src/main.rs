@@ -1,4 +1,4 @@
-//! Command line for rdkafka, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+//! Command line for rdkafka, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
 //! All settings are rdkafka's defaults.
 use base64::{engine::general_purpose::STANDARD, Engine};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};

@@ -1,4 +1,4 @@
-//! Command line for rskafka, with the same two commands as the other clients of the suite: see tests/clients/README.md.
+//! Command line for rskafka, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
 //! rskafka has neither groups nor a partitioner: this writes to partition 0 and reads it.
 use base64::{engine::general_purpose::STANDARD, Engine};
 use rskafka::client::{

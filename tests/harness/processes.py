@@ -1,0 +1,22 @@
+"""Finds the processes that a case has started, also those whose parent has ended, by a variable in their environment."""
+import contextlib
+import os
+import pathlib
+import signal
+import uuid
+
+VARIABLE = "MOLDAU_TEST_CASE"
+
+
+@contextlib.contextmanager
+def killed_afterwards():
+    """Kills all processes that were started in the block and still run at its end."""
+    os.environ[VARIABLE] = mark = uuid.uuid4().hex
+    try:
+        yield
+    finally:
+        del os.environ[VARIABLE]
+        for environment in pathlib.Path("/proc").glob("[0-9]*/environ"):
+            with contextlib.suppress(OSError):
+                if f"{VARIABLE}={mark}".encode() in environment.read_bytes():
+                    os.kill(int(environment.parent.name), signal.SIGKILL)
