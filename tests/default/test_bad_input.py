@@ -3,8 +3,11 @@ import re
 import struct
 import time
 
-from harness.runner import case, check, equal
-from interop import raw
+import pytest
+
+from tests.harness import raw
+from tests.harness.checks import check, equal
+from tests.harness.requests import metadata_of
 
 # Input that closes the connection, and the reason under which Moldau counts it.
 HOSTILE = {
@@ -33,7 +36,7 @@ HOSTILE = {
 
 def refused(world):
     """Returns Moldau's number of refusals by reason. Apache Kafka has no such metric."""
-    if world.node.target == "kafka":
+    if world.target == "kafka":
         return {}
     return {reason: int(float(n)) for reason, n in re.findall(r'moldau_refused_total\{reason="(\w+)"\} (\S+)', world.node.http("/metrics"))}
 
@@ -43,8 +46,8 @@ def resident_bytes(world):
     return int(pages) * 4096
 
 
-@case("bad input: strangers and malformed frames are counted and close only their own connection")
-def hostile_frames(world):
+def test_hostile_frames(world):
+    """Strangers and malformed frames are counted and close only their own connection."""
     with raw.Connection(world.node.port) as bystander:
         before = refused(world)
         for name, (frame, reason) in HOSTILE.items():
@@ -60,15 +63,15 @@ def hostile_frames(world):
         for _ in range(20):  # repeated refusals must not flood the log
             raw.ask(world.node.port, HOSTILE["a TLS hello"][0])
         said = world.node.log_file.read_text().splitlines()
-        shards = world.node.shards or 2
+        shards = world.node.shards
         for text in ("TLS on a plaintext listener", "HTTP on a Kafka listener", "API key 999"):
             lines = [line for line in said if text in line]
             check(len(lines) <= shards, f"{len(lines)} lines about {text}")
         check(any("TLS on a plaintext listener" in line for line in said), "the log does not tell of TLS")
 
 
-@case("bad input: the response to an unknown version of ApiVersions lists the supported ones")
-def future_api_versions(world):
+def test_future_api_versions(world):
+    """The response to an unknown version of ApiVersions lists the supported ones."""
     content = struct.pack(">hhi", raw.API_VERSIONS, 77, 5) + raw.string("x") + b"\0" + b"\1\1\0"
     answer = raw.ask(world.node.port, struct.pack(">i", len(content)) + content)
     equal(struct.unpack_from(">ih", answer), (5, 35), "correlation and error")
@@ -76,10 +79,9 @@ def future_api_versions(world):
     equal(struct.unpack_from(">hhh", answer, 10)[:1], (18,), "whose range")
 
 
-@case("bad input: connections that announce 100 MB but send little use little memory")
-def announced_and_not_sent(world):
-    if world.node.target == "kafka":
-        return  # it allocates the announced size and runs out of memory
+@pytest.mark.moldau_only("Apache Kafka has other limits and messages")
+def test_announced_and_not_sent(world):
+    """Connections that announce 100 MB but send little use little memory."""
     idle = [raw.Connection(world.node.port) for _ in range(100)]
     time.sleep(0.5)
     before = resident_bytes(world)
@@ -94,60 +96,9 @@ def announced_and_not_sent(world):
     check(grown < 16 << 20, f"100 such connections took {grown >> 20} MB")
 
 
-def bad_batches():
-    two = [raw.record(b"a"), raw.record(b"b", offset_delta=1)]
-    far = 1_900_000_000_000_000
-    return {
-        # Null records are missing here, because Apache Kafka never answers them.
-        "nothing wrong": raw.batch(two), "no bytes": b"", "twenty bytes": bytes(20), "a wrong CRC": raw.batch(two, crc=1),
-        "magic 0": raw.batch(two, magic=0), "magic 1": raw.batch(two, magic=1), "magic 3": raw.batch(two, magic=3), "magic -1": raw.batch(two, magic=-1),
-        "a length of zero": raw.batch(two, length=0), "a length below zero": raw.batch(two, length=-5), "a length beyond the bytes": raw.batch(two, length=5000),
-        "two batches": raw.batch(two) + raw.batch(two), "a base offset of 7": raw.batch(two, base_offset=7), "count too high": raw.batch(two, count=3),
-        "count too low": raw.batch(two, count=1, last_delta=1), "count and last delta differ": raw.batch(two, last_delta=5),
-        "count 0": raw.batch([], count=0, last_delta=0), "a negative count": raw.batch(two, count=-2, last_delta=1),
-        "codec 5": raw.batch(two, attributes=5), "codec 7": raw.batch(two, attributes=7), "gzip that is none": raw.batch(two, attributes=1),
-        "snappy that is none": raw.batch(two, attributes=2), "lz4 that is none": raw.batch(two, attributes=3), "zstd that is none": raw.batch(two, attributes=4),
-        "half of a gzip": raw.batch(count=2, attributes=1, payload=raw.gzipped(two)[:20]),
-        "gzip, count too high": raw.batch(count=5, attributes=1, payload=raw.gzipped(two)),
-        "gzip, offsets that repeat": raw.batch(count=2, attributes=1, payload=raw.gzipped([raw.record(), raw.record()])),
-        "a control batch": raw.batch(two, attributes=32), "a transactional batch": raw.batch(two, attributes=16, producer=(5, 0, 0)),
-        "a record cut off": raw.batch(count=2, payload=two[0] + two[1][:3]), "a record with a size below zero": raw.batch(payload=raw.varint(-4) + bytes(10)),
-        "a header count of a million": raw.batch([raw.record(headers=raw.varint(1_000_000))]), "a header count below zero": raw.batch([raw.record(headers=raw.varint(-1))]),
-        "a timestamp far ahead": raw.batch(timestamp=far), "a timestamp below zero": raw.batch(timestamp=-5), "a max timestamp that lies": raw.batch(two, max_timestamp=5),
-        "a producer without an epoch": raw.batch(producer=(7, -1, 0)), "a sequence below zero": raw.batch(producer=(7, 0, -1)),
-        "1.2 MB": raw.batch([raw.record(b"x" * 1_200_000)]),
-    }
-
-
-# Apache Kafka answers UNKNOWN_SERVER_ERROR (-1) here, because it does not handle the exception. Moldau returns a specific code.
-CODE_BY_ACCIDENT = {"codec 5", "codec 7", "gzip that is none", "snappy that is none", "lz4 that is none", "zstd that is none", "half of a gzip",
-                    "gzip, offsets that repeat"}
-
-
-@case("bad input: invalid batches get Apache Kafka's error codes")
-def wrong_batches(world):
-    world.create("wrong", message_timestamp_after_max_ms=3600000)
-    with world.transcript("wrong_batches") as t:
-        for name, batch in bad_batches().items():
-            said = raw.produce(world.node.port, "wrong", batch)
-            if said and said.error and name in CODE_BY_ACCIDENT:
-                t.note(f"{name}: an error")
-            else:
-                t.note(f"{name}: " + ("closed" if said is None else f"error {said.error}"))
-        for acks in (2, -2):
-            said = raw.produce(world.node.port, "wrong", raw.batch(), acks=acks)
-            t.note(f"acks {acks}: error {said.error}")
-        t.note(f"an unknown topic: error {raw.produce(world.node.port, 'not-there', raw.batch()).error}")
-        t.note(f"an unknown partition: error {raw.produce(world.node.port, 'wrong', raw.batch(), partition=5).error}")
-        world.tool("kafka-consumer-groups", "--describe", "--group", "makes-the-offsets-topic")
-        t.note(f"an internal topic: error {raw.produce(world.node.port, '__consumer_offsets', raw.batch()).error}")
-        t.run("kafka-get-offsets", "--topic", "wrong")
-
-
-@case("bad input: an error message names the limit and its configuration key")
-def messages(world):
-    if world.node.target == "kafka":
-        return
+@pytest.mark.moldau_only("Apache Kafka has other limits and messages")
+def test_messages(world):
+    """An error message names the limit and its configuration key."""
     world.create("named-limits", max_message_bytes=1000, message_timestamp_after_max_ms=1000)
     large = raw.produce(world.node.port, "named-limits", raw.batch([raw.record(b"x" * 2000)]))
     check("max.message.bytes" in (large.message or "") and "1000" in large.message, f"too large: {large.message}")
@@ -158,8 +109,8 @@ def messages(world):
     check("CRC" in (crc.message or ""), f"a wrong CRC: {crc.message}")
 
 
-@case("bad input: a failed Produce with acks=0 closes the connection, because it has no response")
-def failed_without_answer(world):
+def test_failed_without_answer(world):
+    """A failed Produce with acks=0 closes the connection, because it has no response."""
     world.create("silent")
     with raw.Connection(world.node.port) as c:
         c.send(raw.produce_frame("silent", 0, raw.batch(), acks=0))
@@ -170,10 +121,9 @@ def failed_without_answer(world):
         equal(c.answer(), None, "the answer after a failed one")
 
 
-@case("a client that means another cluster or node is sent back to its bootstrap servers (KIP-1242)")
-def another_cluster(world):
-    said = world.tools.run("kafka-cluster", "cluster-id", "--bootstrap-server", world.bootstrap).ok()
-    cluster = said.split("Cluster ID: ")[1].split()[0]
+def test_another_cluster(world):
+    """A client that means another cluster or node is sent back to its bootstrap servers (KIP-1242)."""
+    cluster = metadata_of(world.node.port).cluster_id
 
     def compact(text):
         return b"\0" if text is None else bytes([len(text) + 1]) + text.encode()

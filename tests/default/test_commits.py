@@ -1,57 +1,37 @@
 """Kills consumers before or after their commit. The order of processing and commit decides whether records are lost or repeated."""
-import random
 
-from harness.clients import Record
-from harness.runner import case, check, equal, eventually
-from interop.members import Member
+from tests.harness.checks import equal, eventually
+from tests.harness.clients import Record
+from tests.harness.members import Member
 
-RECORDS = 300
-
-
-def killed_again_and_again(world, topic, commit):
-    """Runs and kills five members one after another; the last one reads to the end. Returns (offsets read, offsets committed) of each."""
-    world.create(topic, 1)
-    world.client("librdkafka").produce(world.bootstrap, topic, [Record(None, str(i).encode()) for i in range(RECORDS)])
-    chance = random.Random(7)
-    lives, committed = [], -1
-    for life in range(5):
-        with Member(world, topic, topic, commit=commit, stall_seconds=0.002, group_instance_id="only", session_timeout_ms=30000) as member:
-            if life < 4:
-                wanted = chance.randrange(20, 60)
-                eventually(lambda: len(member.records()) >= wanted, f"life {life} reads {wanted}")
-            else:
-                eventually(lambda: committed == RECORDS - 1 or (RECORDS - 1) in [o for _, o in member.said("committed")], "the end is reached")
-            member.kill()
-            lives.append(([o for _, o in member.records()], [o for _, o in member.said("committed")]))
-            committed = max([committed, *lives[-1][1]])
-    return lives
+RECORDS = 100
+STOPS = (7, 30, 31, 64)  # offsets
 
 
-@case("commits: a kill between processing and commit repeats a record but loses none")
-def commit_after(world):
-    lives = killed_again_and_again(world, "commit-after", "after")
-    read = [o for records, _ in lives for o in records]
-    equal(sorted(set(read)), list(range(RECORDS)), "the records that were read at least once")
-    for (records, commits), (following, _) in zip(lives, lives[1:]):
-        # The last commit may have succeeded although the member did not see the response.
-        check(following[0] in (commits[-1] + 1, records[-1] + 1), f"a life ended at record {records[-1]}, commit {commits[-1]}, and the next "
-              f"began at {following[0]}")
+def read_through_kills(world, commit):
+    """Kills a member at each of STOPS, between processing and commit; a last one reads to the end. Returns all offsets read."""
+    world.create("orders")
+    world.client("librdkafka").produce(world.bootstrap, "orders", [Record(None, str(i).encode()) for i in range(RECORDS)])
+    read = []
+    for stop in (*STOPS, None):
+        with Member(world, "orders", "billing", commit=commit, stop_at=stop, group_instance_id="only") as member:
+            eventually(lambda: member.said("stopped") or (0, RECORDS - 1) in member.records(), f"the member gets to offset {stop}")
+        read += [offset for _, offset in member.records()]
+    return read
 
 
-@case("commits: a kill between commit and processing loses a record but repeats none")
-def commit_before(world):
-    lives = killed_again_and_again(world, "commit-before", "before")
-    read = [o for records, _ in lives for o in records]
-    equal(len(read), len(set(read)), "records read (repeated ones)")
-    missing = set(range(RECORDS)) - set(read)
-    check(len(missing) <= 4, f"{len(missing)} lost in four kills: {sorted(missing)}")
-    ends = {records[-1] for records, _ in lives}
-    for lost in missing:
-        check(lost - 1 in ends, f"{lost} was lost though no member was killed there")
+def test_commit_after(world):
+    """A kill between processing and commit repeats a record but loses none."""
+    equal(read_through_kills(world, "after"), sorted([*range(RECORDS), *STOPS]), "the offsets read")
 
 
-@case("commits: without a commit, the group starts from the beginning each time")
-def never_committed(world):
+def test_commit_before(world):
+    """A kill between commit and processing loses a record but repeats none."""
+    equal(read_through_kills(world, "before"), [n for n in range(RECORDS) if n not in STOPS], "the offsets read")
+
+
+def test_never_committed(world):
+    """Without a commit, the group starts from the beginning each time."""
     world.create("commit-never", 1)
     world.client("librdkafka").produce(world.bootstrap, "commit-never", [Record(None, b"x")] * 5)
     for _ in range(2):

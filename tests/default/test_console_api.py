@@ -2,15 +2,17 @@
 import time
 import urllib.parse
 
-from harness.clients import Record
-from harness.console import ask, ok
-from harness.runner import case, check, equal
+import pytest
+
+from tests.harness.checks import check, equal
+from tests.harness.clients import Record
+from tests.harness.console import ask, ok
+
+pytestmark = pytest.mark.moldau_only("Apache Kafka has no HTTP port")
 
 
-@case("page: records are written, found by key, value and header, and followed")
-def records(world):
-    if world.node.target == "kafka":
-        return
+def test_records(world):
+    """Records are written, found by key, value and header, and followed."""
     ok(ask(world, "topics", "POST", {"topic": "seen", "partitions": 2, "settings": {"retention.ms": "3600000"}}))
     world.client("librdkafka").produce(world.bootstrap, "seen", [Record(b"key %d" % n, b"value %d" % n, partition=n % 2) for n in range(3000)])
     written = ok(ask(world, "topics/seen/records", "POST", {"key": "mine", "value": "a\nb", "headers": [{"name": "trace", "value": "17"}]}))
@@ -44,10 +46,8 @@ def records(world):
     equal(len(ok(ask(world, f"topics/seen/records?next=0:{cut['offset']}&whole=1"))["records"][0]["value"]), 500_000, "all of it")
 
 
-@case("page: a group's lag is shown, and its offsets are moved after a look")
-def groups(world):
-    if world.node.target == "kafka":
-        return
+def test_groups(world):
+    """A group's lag is shown, and its offsets are moved after a look."""
     world.create("moved", 1)
     client = world.client("librdkafka")
     client.produce(world.bootstrap, "moved", [Record(None, b"v", partition=0)] * 10)
@@ -64,10 +64,8 @@ def groups(world):
         equal(ok(ask(world, "groups/movers"))["partitions"][0]["committed"], committed, f"the offset after a {'look' if dry_run else 'move'}")
 
 
-@case("page: bad questions get an error, and other web pages nothing")
-def bad_questions(world):
-    if world.node.target == "kafka":
-        return
+def test_bad_questions(world):
+    """Bad questions get an error, and other web pages nothing."""
     for path, method, body, status in (("topics/missing", "GET", None, 404), ("nothing", "GET", None, 400), ("topics/missing/records", "GET", None, 404),
                                        ("topics", "POST", {"topic": "a b"}, 409), ("topics", "POST", {}, 400), ("groups/x", "POST", {"to": "nowhere"}, 400)):
         answer = ask(world, path, method, body)

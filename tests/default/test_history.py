@@ -1,11 +1,7 @@
-#!/usr/bin/env python3
 """Tests that each kind of fault is found in what clients report, and none in a valid history."""
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from cluster import history  # noqa: E402
+from tests.harness import history
 
 LOG = {0: [(0, ("a", 0)), (1, ("b", 0)), (2, ("a", 1)), (3, ("a", 3))]}
 WRITTEN = ["1 a acknowledged 0 0 0", "2 b acknowledged 0 0 1", "3 a acknowledged 0 1 2", "4 a aborted 0 2",
@@ -33,10 +29,9 @@ class HistoryTest(unittest.TestCase):
         self.assertEqual(history.faults_of_readers(events(READ), LOG), [])
         self.assertEqual(history.faults_of_members(events(PROCESSED), LOG), [])
 
-    def test_only_a_replaced_producer_is_excused_and_only_in_its_period(self):
-        self.assertEqual(history.faults_of_clients(events(["5 a replaced fenced"]), [(4, 6)]), [])
-        self.one(history.faults_of_clients(events(["7 a replaced fenced"]), [(4, 6)]), "a failed: fenced")
-        self.one(history.faults_of_clients(events(["5 a failed fenced"]), [(4, 6)]), "a failed: fenced")
+    def test_a_failed_client_and_a_replaced_producer_are_found(self):
+        for kind in ("failed", "replaced"):
+            self.one(history.faults_of_clients(events([f"5 a {kind} fenced"])), "a failed: fenced")
 
     def test_a_lost_record_is_found(self):
         self.one(written([*WRITTEN, "6 b acknowledged 0 1 4"]), "it is at no offset")
@@ -78,7 +73,3 @@ class HistoryTest(unittest.TestCase):
 
     def test_a_lost_client_is_found(self):
         self.one(history.faults_of_clients(events(["1 a failed some reason"])), "a failed: some reason")
-
-
-if __name__ == "__main__":
-    unittest.main()

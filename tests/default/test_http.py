@@ -1,12 +1,20 @@
 """The HTTP port: health, readiness, and correct metrics in Prometheus's format."""
 import re
+import struct
+import subprocess
 import time
 import urllib.error
 import urllib.request
 
-from harness.clients import Record
-from harness.runner import case, check, equal, eventually
-from interop import raw
+import pytest
+from confluent_kafka import Consumer, TopicPartition
+
+from tests.harness import raw
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.clients import Record
+from tests.harness.node import moldau_binary
+
+pytestmark = pytest.mark.moldau_only("Apache Kafka has no HTTP port")
 
 LINE = re.compile(r'^([a-zA-Z_:][\w:]*)(?:\{((?:[a-zA-Z_]\w*="(?:[^"\\\n]|\\.)*",?)*)\})? (-?[\d.e+-]+|[+-]Inf|NaN)$')
 LABEL = re.compile(r'([a-zA-Z_]\w*)="((?:[^"\\]|\\.)*)"')
@@ -45,27 +53,22 @@ def of(values, name, **labels):
     return found[0]
 
 
-@case("http: /health, /ready, and errors for everything else")
-def paths(world):
-    if world.node.target == "kafka":
-        return
+def test_paths(world):
+    """/health, /ready, and errors for everything else."""
     equal((world.node.http("/health"), world.node.http("/ready")), ("ok\n", "ready\n"), "health and readiness")
     said = world.node.log_file.read_text()
     check(said.index("metrics on http:") < said.index(": ready"), "the port was not open while the node started")
     for method, path, wanted in (("GET", "/nothing", 404), ("POST", "/metrics", 405), ("GET", "/" + "x" * 10_000, 431)):
         request = urllib.request.Request(f"http://127.0.0.1:{world.node.port + 2}{path}", method=method)
         try:
-            status = urllib.request.urlopen(request, timeout=5).status
+            status = urllib.request.urlopen(request, timeout=TIMEOUT).status
         except urllib.error.HTTPError as error:
             status = error.code
         equal(status, wanted, f"{method} {path[:20]}")
 
 
-@case("http: metrics count requests, bytes, records, sizes, groups and their lag")
-def metrics(world):
-    if world.node.target == "kafka":
-        return
-    from confluent_kafka import Consumer, TopicPartition
+def test_metrics(world):
+    """Metrics count requests, bytes, records, sizes, groups and their lag."""
     world.create("measured-here", 2)
     before = scrape(world)
     an_hour_ago = int(time.time() * 1000) - 3600_000
@@ -90,7 +93,7 @@ def metrics(world):
     group = {"group": "measured-group", "topic": "measured-here"}
     equal(of(after, "moldau_group_lag_records", partition="1", **group), 31, "lag in records")
     lag = of(after, "moldau_group_lag_seconds", partition="1", **group)
-    check(3590 < lag < 3700, f"lag in seconds: {lag}")
+    check(3590 < lag < time.time() - an_hour_ago / 1000 + 1, f"lag in seconds: {lag}")
     equal(of(after, "moldau_group_lag_seconds", partition="0", **group), 0, "lag in seconds where there is nothing to read")
     equal(of(after, "kafka_consumergroup_lag", consumergroup="measured-group", topic="measured-here", partition="1"), 31, "as kafka_exporter calls it")
     equal(of(after, "kafka_consumergroup_lag_sum", consumergroup="measured-group", topic="measured-here"), 31, "its sum")
@@ -100,18 +103,15 @@ def metrics(world):
     equal(of(after, "kafka_server_brokertopicmetrics_messagesin_total", topic="measured-here"), 51, "records, as JMX calls them")
     check(of(after, "moldau_connections") >= 0 and of(after, "process_resident_memory_bytes") > 1e6, "connections and memory")
     check(any(name == "moldau_refused_total" for name, _ in after), "refused input")
-    world.tool("kafka-topics", "--delete", "--topic", "measured-here").ok()
+    subprocess.run([moldau_binary(), "topic", "delete", "measured-here", "--yes", "-b", world.bootstrap], check=True)
     eventually(lambda: not any(("topic", "measured-here") in labels for _, labels in scrape(world)), "the topic's series are gone")
 
 
-@case("http: bytes that a waiting fetch reads but does not send are not counted")
-def waiting_fetch(world):
-    if world.node.target == "kafka":
-        return
-    import struct
+def test_waiting_fetch(world):
+    """Bytes that a waiting fetch reads but does not send are not counted."""
     world.create("patient")
     at = {"topic": "patient", "partition": "0"}
-    body = struct.pack(">iiiib", -1, 5000, 600, 1 << 20, 0) + struct.pack(">i", 1) + raw.string("patient") + struct.pack(">iiqi", 1, 0, 0, 1 << 20)
+    body = struct.pack(">iiiib", -1, TIMEOUT * 1000, 600, 1 << 20, 0) + struct.pack(">i", 1) + raw.string("patient") + struct.pack(">iiqi", 1, 0, 0, 1 << 20)
     with raw.Connection(world.node.port) as c:
         c.send(raw.request(1, 4, body))
         for _ in range(8):

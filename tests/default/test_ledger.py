@@ -1,11 +1,7 @@
-#!/usr/bin/env python3
 """Tests that the ledger finds each kind of fault, and none in a valid history."""
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from crash.ledger import Ledger  # noqa: E402
+from tests.harness.ledger import Ledger
 
 
 def history(count=5):
@@ -62,7 +58,3 @@ class LedgerTest(unittest.TestCase):
     def test_two_records_acknowledged_with_the_same_offset_are_found(self):
         ledger, _ = history()
         self.assertIn("was acknowledged for both", ledger.acknowledge(0, 0, 5, 4))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,0 +1,13 @@
+import pytest
+
+from tests.harness.tools import Tools
+
+
+class NoTools(Tools):
+    def start(self):
+        pytest.fail("the default suite needs no JVM: move this case to tests/clients")
+
+
+@pytest.fixture
+def tools():
+    return NoTools()

@@ -1,0 +1,71 @@
+"""tests/report, on the reports of real runs of pytest and CTest in which something goes wrong."""
+import subprocess
+import sys
+
+import pytest
+
+from tests.harness.node import ROOT
+
+PLANTED = """
+import pytest
+
+def test_passes(world):
+    world.node
+
+def test_fails(world):
+    assert world.node.port == 0, "planted failure"
+
+def test_node_crashes(world):
+    world.node.process.send_signal(6)
+    world.node.process.wait()
+
+def test_skips():
+    pytest.skip("no reason")
+
+@pytest.mark.campaign("too long")
+def test_long():
+    pass
+"""
+
+
+def report(*files):
+    done = subprocess.run([ROOT / "tests" / "report", *files], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return done.returncode, done.stdout
+
+
+def test_pytest(tmp_path):
+    """A failure, a crashed node and an unexpected skip fail the run. Logs, configuration and seed stay."""
+    (tmp_path / "test_planted.py").write_text(PLANTED)
+    results = tmp_path / "results"
+    subprocess.run([sys.executable, "-m", "pytest", "-c", ROOT / "tests" / "pytest.ini", "--rootdir", tmp_path, "-p", "tests.conftest", "--seed=7",
+                    f"--junitxml={results}/default.pytest.xml", tmp_path], cwd=ROOT)
+    code, said = report(results / "default.pytest.xml")
+    assert code == 1
+    for text in ("planted failure", ": ready", "had crashed with code -6", "unexpected skip: no reason", "(seed 7)",
+                 "skipped tests/test_planted.py::test_long: expected (campaign): too long", "default: 1 passed, 3 failed, 1 skipped"):
+        assert text in said
+    assert said.endswith("  ./dev test tests/test_planted.py::test_skips --seed=7\n")
+    kept = results / "test_planted"
+    assert sorted(path.name for path in kept.iterdir()) == ["test_fails", "test_node_crashes", "test_skips"]
+    assert {"node.log", "server.properties", "failure.txt"} <= {path.name for path in (kept / "test_fails").rglob("*")}
+
+
+def test_ctest(tmp_path):
+    (tmp_path / "CTestTestfile.cmake").write_text("""
+        add_test(passes true)
+        add_test(fails sh -c "echo seed 17; exit 1")
+        add_test(skips sh -c "exit 77")
+        set_tests_properties(skips PROPERTIES SKIP_RETURN_CODE 77)
+        add_test(is.missing /no/such/program)""")
+    subprocess.run(["ctest", "--test-dir", tmp_path, "--output-junit", tmp_path / "faults.release.xml"])
+    code, said = report(tmp_path / "faults.release.xml")
+    assert code == 1
+    assert "seed 17" in said and "faults: 1 passed, 3 failed, 0 skipped" in said and "./dev test faults -R '^fails$'" in said
+    assert "seed 17" in (tmp_path / "faults" / "fails" / "failure.txt").read_text()
+
+
+@pytest.mark.parametrize("content", [None, "<testsuites", "<testsuites/>"], ids=["missing", "cut", "empty"])
+def test_no_verdict_is_a_failure(tmp_path, content):
+    if content:
+        (tmp_path / "default.pytest.xml").write_text(content)
+    assert report(tmp_path / "default.pytest.xml")[0] == 1
