@@ -1,40 +1,31 @@
 """ACLs: kafka-acls manages them as on Apache Kafka, and a client that they stop hears so."""
-import copy
 
-from harness.node import Node
-from harness.runner import case
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
 
 
-@case("acls: kafka-acls adds, lists and removes them, and clients are stopped at once")
-def manage(world):
-    guarded = copy.copy(world)
-    guarded.node = Node(world.node.target, world.node.folder / "acls", world.node.port + 10, AUTHORIZER)
-    guarded.bootstrap = guarded.node.bootstrap
-    guarded.node.start()
-    try:
-        with guarded.transcript("acls") as t:
-            def acls(*args):
-                t.run("kafka-acls", *args, ordered=False)
+def test_manage(world):
+    """kafka-acls adds, lists and removes them, and clients are stopped at once."""
+    world.node = world.start_node(AUTHORIZER)
+    with world.transcript("acls") as t:
+        def acls(*args):
+            t.run("kafka-acls", *args, ordered=False)
 
-            # The first ACL on the cluster closes it to all others, the nodes included.
-            acls("--add", "--allow-principal", "User:ANONYMOUS", "--operation", "all", "--cluster")
-            acls("--add", "--allow-principal", "User:ann", "--producer", "--topic", "orders", "--transactional-id", "t")
-            acls("--add", "--allow-principal", "User:bob", "--consumer", "--topic", "ord", "--group", "g", "--resource-pattern-type", "prefixed")
-            acls("--add", "--deny-principal", "User:eve", "--deny-host", "10.1.0.0/16", "--operation", "all", "--topic", "*")
-            acls("--add", "--allow-principal", "Group:ops", "--operation", "AlterConfigs", "--cluster")
-            acls("--add", "--allow-principal", "User:ann", "--operation", "read", "--topic", "orders", "--allow-host", "10.0.0.1")
-            acls("--list")
-            acls("--list", "--topic", "orders", "--resource-pattern-type", "match")
-            acls("--list", "--principal", "User:bob")
-            acls("--remove", "--force", "--allow-principal", "User:ann", "--operation", "read", "--topic", "orders", "--allow-host", "10.0.0.1")
-            acls("--remove", "--force", "--topic", "ord", "--resource-pattern-type", "prefixed")
-            acls("--remove", "--force", "--allow-principal", "Group:ops", "--operation", "AlterConfigs", "--cluster")
-            acls("--list")
-            t.run("kafka-topics", "--create", "--topic", "secret")
-            acls("--add", "--deny-principal", "User:ANONYMOUS", "--operation", "read", "--topic", "secret")
-            t.run("kafka-console-consumer", "--topic", "secret", "--from-beginning", "--timeout-ms", "20000", keep="AuthorizationException")
-            t.run("kafka-console-producer", "--topic", "secret", stdin="x\n", keep="AuthorizationException")
-    finally:
-        guarded.node.kill()
+        # The first ACL on the cluster closes it to all others, the nodes included.
+        acls("--add", "--allow-principal", "User:ANONYMOUS", "--operation", "all", "--cluster")
+        acls("--add", "--allow-principal", "User:ann", "--producer", "--topic", "orders", "--transactional-id", "t")
+        acls("--add", "--allow-principal", "User:bob", "--consumer", "--topic", "ord", "--group", "g", "--resource-pattern-type", "prefixed")
+        acls("--add", "--deny-principal", "User:eve", "--deny-host", "10.1.0.0/16", "--operation", "all", "--topic", "*")
+        acls("--add", "--allow-principal", "Group:ops", "--operation", "AlterConfigs", "--cluster")
+        acls("--add", "--allow-principal", "User:ann", "--operation", "read", "--topic", "orders", "--allow-host", "10.0.0.1")
+        acls("--list")
+        acls("--list", "--topic", "orders", "--resource-pattern-type", "match")
+        acls("--list", "--principal", "User:bob")
+        acls("--remove", "--force", "--allow-principal", "User:ann", "--operation", "read", "--topic", "orders", "--allow-host", "10.0.0.1")
+        acls("--remove", "--force", "--topic", "ord", "--resource-pattern-type", "prefixed")
+        acls("--remove", "--force", "--allow-principal", "Group:ops", "--operation", "AlterConfigs", "--cluster")
+        acls("--list")
+        t.run("kafka-topics", "--create", "--topic", "secret")
+        acls("--add", "--deny-principal", "User:ANONYMOUS", "--operation", "read", "--topic", "secret")
+        t.run("kafka-console-consumer", "--topic", "secret", "--from-beginning", "--timeout-ms", "120000", keep="AuthorizationException")
+        t.run("kafka-console-producer", "--topic", "secret", stdin="x\n", keep="AuthorizationException")

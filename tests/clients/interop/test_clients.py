@@ -1,6 +1,10 @@
 """Each client reads what each other client has written, in every codec."""
-from harness.clients import EVERY_CODEC, Record
-from harness.runner import case, check, equal
+import time
+
+from confluent_kafka import Consumer, TopicPartition
+
+from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.clients import EVERY_CODEC, Record
 
 ODD_RECORDS = [
     Record(b"key", b"value"), Record(None, b"no key"), Record(b"no value", None), Record(b"", b"empty key"), Record(b"empty value", b""),
@@ -13,8 +17,8 @@ def contents(records):
     return sorted((r.content() for r in records), key=repr)
 
 
-@case("clients: each client reads what each other client has written in each codec")
-def every_pair(world):
+def test_every_pair(world):
+    """Each client reads what each other client has written in each codec."""
     topics = {}
     for codec in EVERY_CODEC:
         for writer in world.clients:
@@ -38,8 +42,8 @@ def every_pair(world):
             equal([r.offset for r in got], list(range(len(ODD_RECORDS))), f"{writer.name} wrote in {codec}, {reader.name} read: offsets")
 
 
-@case("clients: acks 0, 1 and all, for every client")
-def acknowledgements(world):
+def test_acknowledgements(world):
+    """acks 0, 1 and all, for every client."""
     for client in world.clients:
         topic = f"acks-{client.name}"
         world.create(topic)
@@ -49,8 +53,8 @@ def acknowledgements(world):
         equal(sorted(r.value for r in got), sorted(f"{a}-{i}".encode() for a in ("0", "1", "all") for i in range(10)), client.name)
 
 
-@case("clients: each client continues at the group offset that the previous one committed")
-def groups_of_each_client(world):
+def test_groups_of_each_client(world):
+    """Each client continues at the group offset that the previous one committed."""
     world.create("handover", 1)
     total = 10 * len(world.clients)
     world.client("librdkafka").produce(world.bootstrap, "handover", [Record(None, str(i).encode()) for i in range(total + 5)])
@@ -63,16 +67,14 @@ def groups_of_each_client(world):
 
 
 def committed(world, group, topic):
-    from confluent_kafka import Consumer, TopicPartition
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": group})
-    offset = consumer.committed([TopicPartition(topic, 0)], timeout=10)[0].offset
+    offset = consumer.committed([TopicPartition(topic, 0)], timeout=TIMEOUT)[0].offset
     consumer.close()
     return offset
 
 
-@case("clients: a record keeps its timestamp, except with LogAppendTime")
-def timestamps(world):
-    import time
+def test_timestamps(world):
+    """A record keeps its timestamp, except with LogAppendTime."""
     now = int(time.time() * 1000)
     world.create("create-time")
     world.create("append-time", message_timestamp_type="LogAppendTime")
@@ -82,4 +84,4 @@ def timestamps(world):
     for r in world.client("librdkafka").consume(world.bootstrap, "create-time", len(world.clients)):
         equal(r.timestamp, now - 60_000, f"the timestamp of {r.key}")
     for r in world.client("librdkafka").consume(world.bootstrap, "append-time", len(world.clients)):
-        check(now <= r.timestamp <= now + 60_000, f"the append time of {r.key} is {r.timestamp - now} ms from the start")
+        check(now <= r.timestamp <= time.time() * 1000, f"the append time of {r.key} is {r.timestamp - now} ms from the start")

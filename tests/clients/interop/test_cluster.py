@@ -1,9 +1,12 @@
 """The node's description of itself: API versions, features, quorum, cluster id, groups."""
 import re
 
-from harness.log_files import faults_in_files
-from harness.runner import case, equal
-from interop.world import GOLDEN
+from confluent_kafka import Consumer, TopicPartition
+
+from tests.harness.checks import equal
+from tests.harness.clients import Record
+from tests.harness.log_files import faults_in_files
+from tests.harness.transcript import GOLDEN
 
 
 def api_ranges(text):
@@ -11,18 +14,18 @@ def api_ranges(text):
     return dict(re.findall(r"^\s*(\w+)\(\d+\): (?!UNSUPPORTED)([\d a-z]+?) \[usable", text, re.M))
 
 
-@case("cluster: the node offers the same APIs and versions as Apache Kafka")
-def api_versions(world):
+def test_api_versions(world):
+    """The node offers the same APIs and versions as Apache Kafka."""
     mine = api_ranges(world.tool("kafka-broker-api-versions").ok())
     path = GOLDEN / "api_versions.txt"
-    if world.record:
+    if world.options.record:
         path.write_text("".join(f"{name} {versions}\n" for name, versions in sorted(mine.items())))
     kafka = dict(line.split(" ", 1) for line in path.read_text().splitlines())
     equal(mine, kafka, "the APIs and their versions, from which clients guess the release")
 
 
-@case("cluster: Kafka's tools show quorum, features and cluster id as for Apache Kafka")
-def about_itself(world):
+def test_about_itself(world):
+    """Kafka's tools show quorum, features and cluster id as for Apache Kafka."""
     with world.transcript("cluster") as t:
         for what in ("cluster-id", "list-endpoints"):
             t.run("kafka-cluster", what, "--bootstrap-server", world.bootstrap, bootstrap=False)
@@ -36,9 +39,8 @@ def about_itself(world):
         t.note(f"metadata.version {level[1]}")
 
 
-@case("cluster: kafka-groups lists a group as for Apache Kafka")
-def groups_listed(world):
-    from confluent_kafka import Consumer, TopicPartition
+def test_groups_listed(world):
+    """kafka-groups lists a group as for Apache Kafka."""
     world.create("listed")
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "listed-group"})
     consumer.commit(offsets=[TopicPartition("listed", 0, 0)], asynchronous=False)
@@ -48,10 +50,8 @@ def groups_listed(world):
         t.run("kafka-groups", "--list", "--group-type", "classic", keep="GROUP|listed-group")
 
 
-@case("restart: a clean restart keeps topics, records, settings and group offsets")
-def restart(world):
-    from harness.clients import Record
-    from confluent_kafka import Consumer, TopicPartition
+def test_restart(world):
+    """A clean restart keeps topics, records, settings and group offsets."""
     world.create("kept", 2, retention_ms=86400000)
     client = world.client("librdkafka")
     client.produce(world.bootstrap, "kept", [Record(b"k%d" % i, b"v", partition=i % 2) for i in range(100)], codec="zstd", idempotent=True)

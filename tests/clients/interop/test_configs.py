@@ -1,9 +1,8 @@
 """kafka-configs on topics and brokers."""
-from harness.runner import case
 
 
-@case("configs: a topic's settings are described, altered and reset as in Apache Kafka")
-def topic_configs(world):
+def test_topic_configs(world):
+    """A topic's settings are described, altered and reset as in Apache Kafka."""
     with world.transcript("configs_topic") as t:
         of = ("--entity-type", "topics", "--entity-name", "settings")
         t.run("kafka-topics", "--create", "--topic", "settings", "--config", "retention.ms=3600000")
@@ -17,8 +16,8 @@ def topic_configs(world):
         t.run("kafka-configs", "--describe", "--entity-type", "topics", "--entity-name", "missing")
 
 
-@case("configs: invalid settings are refused with Apache Kafka's messages")
-def refused_configs(world):
+def test_refused_configs(world):
+    """Invalid settings are refused with Apache Kafka's messages."""
     with world.transcript("configs_refused") as t:
         of = ("--entity-type", "topics", "--entity-name", "refused")
         t.run("kafka-topics", "--create", "--topic", "refused")
@@ -31,8 +30,8 @@ def refused_configs(world):
         t.run("kafka-configs", "--describe", *of)
 
 
-@case("configs: a broker's settings and the cluster-wide defaults behave as in Apache Kafka")
-def broker_configs(world):
+def test_broker_configs(world):
+    """A broker's settings and the cluster-wide defaults behave as in Apache Kafka."""
     with world.transcript("configs_broker") as t:
         one = ("--entity-type", "brokers", "--entity-name", "1")
         every = ("--entity-type", "brokers", "--entity-default")
@@ -52,8 +51,8 @@ def broker_configs(world):
         t.run("kafka-configs", "--describe", *one, ordered=False)
 
 
-@case("configs: settings of groups and client metrics are described, altered and reset as in Apache Kafka")
-def group_and_client_configs(world):
+def test_group_and_client_configs(world):
+    """Settings of groups and client metrics are described, altered and reset as in Apache Kafka."""
     with world.transcript("configs_groups") as t:
         of = ("--entity-type", "groups", "--entity-name", "configured")
         t.run("kafka-configs", "--describe", *of)

@@ -2,8 +2,10 @@
 import re
 import threading
 
-from harness.clients import Record
-from harness.runner import case, equal, eventually
+from confluent_kafka import Consumer
+
+from tests.harness.checks import TIMEOUT, equal, eventually
+from tests.harness.clients import Record
 
 PARTITIONS = 4
 
@@ -12,7 +14,6 @@ class Member:
     """A librdkafka consumer that polls in a thread of its own."""
 
     def __init__(self, world, group, topic, name, protocol="consumer"):
-        from confluent_kafka import Consumer
         config = {"bootstrap.servers": world.bootstrap, "group.id": group, "client.id": name, "group.protocol": protocol,
                   "auto.offset.reset": "earliest", "log_level": 0}
         if protocol == "classic":
@@ -34,7 +35,7 @@ class Member:
 
     def leave(self):
         self.ends.set()
-        self.thread.join(30)
+        self.thread.join(TIMEOUT)
 
 
 def fill(world, topic):
@@ -49,8 +50,8 @@ def share_all(*members):
     return sorted(partition for each in owned for partition in each) == list(range(PARTITIONS)) and all(owned)
 
 
-@case("consumer groups: members of the new protocol share a topic, and Kafka's tools show them")
-def two_members(world):
+def test_two_members(world):
+    """Members of the new protocol share a topic, and Kafka's tools show them."""
     values = fill(world, "shared")
     members = [Member(world, "new-group", "shared", "one")]
     eventually(lambda: share_all(*members), "the first member owns every partition")
@@ -74,8 +75,8 @@ def two_members(world):
     equal(sorted(sum((member.values for member in members), [])), sorted(values), "what the members read together")
 
 
-@case("consumer groups: a group changes to the new protocol and back while it works")
-def migration(world):
+def test_migration(world):
+    """A group changes to the new protocol and back while it works."""
     values = fill(world, "migrating")
     old = Member(world, "migrating-group", "migrating", "old", protocol="classic")
     eventually(lambda: share_all(old), "the classic member owns every partition")

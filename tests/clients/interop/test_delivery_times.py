@@ -2,9 +2,14 @@
 import subprocess
 import time
 
-from harness.clients import Record
-from harness.node import moldau_binary
-from harness.runner import case, check, equal
+import pytest
+from confluent_kafka import Consumer, Producer
+
+from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.clients import Record
+from tests.harness.node import moldau_binary
+
+pytestmark = pytest.mark.moldau_only("Apache Kafka has no delivery times")
 
 
 def delayed(value, **times):
@@ -18,56 +23,53 @@ def create(world, topic, **settings):
     world.tool("kafka-configs", "--alter", "--entity-type", "topics", "--entity-name", topic, "--add-config", "moldau.delivery.delay.ms=0").ok()
 
 
-@case("delivery times: every client reads past records that wait, and gets them when they are due")
-def every_client(world):
+def test_every_client(world):
+    """Every client reads past records that wait, and gets them when they are due."""
     create(world, "timed")
     far = [delayed(b"far" + bytes(10_000), deliver_after=600_000) for _ in range(400)]  # more than a client fetches at once
     begin = time.time()
     writer = world.client("librdkafka")
-    writer.produce(world.bootstrap, "timed", [*far, delayed(b"soon", deliver_after=1500), delayed(b"expired", expire_after=0), delayed(b"now"), *far])
+    writer.produce(world.bootstrap, "timed", [*far, delayed(b"expired", expire_after=0), delayed(b"now"), delayed(b"soon", deliver_after=1500), *far])
     for client in world.clients:
         got = client.consume(world.bootstrap, "timed", 2, group=f"timed-{client.name}")
         equal([record.value for record in got], [b"now", b"soon"], client.name)
         check(time.time() - begin >= 1.5, f"{client.name} got a record {time.time() - begin:.2f} s after it was written")
         soon = dict(got[1].headers)
-        equal(soon["moldau.delayed.offset"], b"400", f"{client.name}: where it was written")
+        equal(soon["moldau.delayed.offset"], b"402", f"{client.name}: where it was written")
 
 
-@case("delivery times: a time that cannot be kept is refused, and the error names the limit")
-def refused(world):
-    from confluent_kafka import Producer
+def test_refused(world):
+    """A time that cannot be kept is refused, and the error names the limit."""
     create(world, "out-of-reach", retention_ms=60_000)
     for header, value in (("moldau.deliver.after", "70000"), ("moldau.deliver.after", "-5"), ("moldau.expire.at", "tomorrow")):
         errors = []
         producer = Producer({"bootstrap.servers": world.bootstrap})
         producer.produce("out-of-reach", b"value", headers=[(header, value.encode())], on_delivery=lambda error, _: errors.append(error))
-        producer.flush(10)
+        producer.flush(TIMEOUT)
         check(errors and errors[0] is not None and errors[0].name() == "INVALID_RECORD", f"{header}={value}: {errors}")
     done = subprocess.run([moldau_binary(), "produce", "out-of-reach", "-b", world.bootstrap, "--header", "moldau.deliver.after=70000"], input="value\n",
-                          capture_output=True, text=True, timeout=60)
+                          capture_output=True, text=True, timeout=TIMEOUT)
     check(done.returncode != 0 and "retention.ms=60000" in done.stderr, f"the command says: {done.stderr}")
 
 
-@case("delivery times: a record of a transaction waits from its commit on, and never comes after an abort")
-def transactions(world):
-    from confluent_kafka import Producer
+def test_transactions(world):
+    """A record of a transaction waits from its commit on, and never comes after an abort."""
     create(world, "transacted")
     producer = Producer({"bootstrap.servers": world.bootstrap, "transactional.id": "delays"})
-    producer.init_transactions(20)
+    producer.init_transactions(TIMEOUT)
     for value, ends in ((b"aborted", producer.abort_transaction), (b"committed", producer.commit_transaction)):
         producer.begin_transaction()
         producer.produce("transacted", value, headers=[("moldau.deliver.after", b"0")])
-        producer.flush(10)
+        producer.flush(TIMEOUT)
         time.sleep(0.3)  # it is due before its transaction ends
-        ends(20)
+        ends(TIMEOUT)
     world.client("librdkafka").produce(world.bootstrap, "transacted", [delayed(b"last", deliver_after=500)])
     got = world.client("librdkafka").consume(world.bootstrap, "transacted", 2)
     equal([record.value for record in got], [b"committed", b"last"], "what came")
 
 
-@case("delivery times: urgent records overtake the backlog")
-def priorities(world):
-    from confluent_kafka import Consumer
+def test_priorities(world):
+    """Urgent records overtake the backlog."""
     world.create("lanes")
     world.tool("kafka-configs", "--alter", "--entity-type", "topics", "--entity-name", "lanes", "--add-config",
                "moldau.delivery.delay.ms=0,moldau.delivery.priorities=3").ok()
@@ -85,7 +87,7 @@ def priorities(world):
     got = []
 
     def read(count):
-        end = time.time() + 20
+        end = time.time() + TIMEOUT
         while len(got) < count and time.time() < end:
             got.extend(m.value().decode() for m in consumer.consume(min(100, count - len(got)), 0.05) if not m.error())
 

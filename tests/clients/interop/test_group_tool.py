@@ -1,8 +1,9 @@
 """kafka-consumer-groups on a group without members: every way to reset offsets, and deleting."""
 import datetime
 
-from harness.clients import Record
-from harness.runner import case
+from confluent_kafka import Consumer, TopicPartition
+
+from tests.harness.clients import Record
 
 START = 1_700_000_000_000
 
@@ -11,9 +12,8 @@ def iso(milliseconds):
     return datetime.datetime.fromtimestamp(milliseconds / 1000, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.") + f"{milliseconds % 1000:03}Z"
 
 
-@case("group tool: offsets are listed, reset in every way and deleted as in Apache Kafka")
-def group_tool(world):
-    from confluent_kafka import Consumer, TopicPartition
+def test_group_tool(world):
+    """Offsets are listed, reset in every way and deleted as in Apache Kafka."""
     world.create("tool", 2, retention_ms=-1)
     world.client("librdkafka").produce(world.bootstrap, "tool",
                                        [Record(None, b"x", partition=i % 2, timestamp=START + i * 1000) for i in range(40)])

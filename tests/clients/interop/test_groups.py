@@ -3,9 +3,14 @@ import contextlib
 import json
 import time
 
-from harness.clients import Record
-from harness.runner import case, equal, eventually
-from interop.members import Member
+import pytest
+from confluent_kafka import Consumer, TopicPartition
+
+from tests.harness.checks import TIMEOUT, equal, eventually
+from tests.harness.clients import Record
+from tests.harness.members import Member
+
+pytestmark = pytest.mark.parametrize("shards", [1, 4])
 
 
 def write(world, topic, count, partitions):
@@ -22,8 +27,8 @@ def settled(members, partitions):
     return sorted(owned) == list(range(partitions))
 
 
-@case("groups: three consumers on three partitions, and a fourth takes over when one dies")
-def fourth_takes_over(world):
+def test_fourth_takes_over(world):
+    """Three consumers on three partitions, and a fourth takes over when one dies."""
     world.create("three", 3)
     write(world, "three", 30, 3)
     with contextlib.ExitStack() as stack:
@@ -33,20 +38,19 @@ def fourth_takes_over(world):
         spare = stack.enter_context(Member(world, "three", "three-group", commit="after"))
         everyone = [*members, spare]
         eventually(lambda: spare.said("assigned") and settled(everyone, 3), "the fourth joined")
-        time.sleep(1)
         victim = next(m for m in everyone if m.owned())
         idle = next(m for m in everyone if not m.owned())
         victim.kill()
         survivors = [m for m in everyone if m is not victim]
-        eventually(lambda: settled(survivors, 3) and idle.owned(), "the idle one took over", 30)
+        eventually(lambda: settled(survivors, 3) and idle.owned(), "the idle one took over")
         write(world, "three", 30, 3)
         eventually(lambda: len(set().union(*(m.records() for m in everyone))) == 60, "all 60 records were read")
         again = [r for i, m in enumerate(everyone) for r in m.records() if any(r in o.records() for o in everyone[:i])]
         equal(again, [], "records that two members read though they were committed")
 
 
-@case("groups: cooperative members (Java) keep all partitions that need not move")
-def cooperative_java(world):
+def test_cooperative_java(world):
+    """Cooperative members (Java) keep all partitions that need not move."""
     cooperative = {"partition.assignment.strategy": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"}
     steps = scripted(world, "coop-java", 6, cooperative)
     equal(steps[0]["owned"], {"a": [0, 1, 2, 3, 4, 5]}, "a alone")
@@ -55,8 +59,8 @@ def cooperative_java(world):
     equal(sum(len(t) for t in steps[3]["taken"].values()), 0, f"partitions that the others lost when b left: {steps[3]}")
 
 
-@case("groups: eager members (Java: range, round robin, sticky) share all partitions after each change")
-def eager_java(world):
+def test_eager_java(world):
+    """Eager members (Java: range, round robin, sticky) share all partitions after each change."""
     for assignor in ("Range", "RoundRobin", "Sticky"):
         strategy = {"partition.assignment.strategy": f"org.apache.kafka.clients.consumer.{assignor}Assignor"}
         steps = scripted(world, f"eager-{assignor.lower()}", 4, strategy, [{"join": "a"}, {"join": "b"}, {"leave": "a"}])
@@ -70,8 +74,8 @@ def scripted(world, topic, partitions, settings, steps=({"join": "a"}, {"join": 
     return [json.loads(line) for line in world.tools.run("JavaGroup", json.dumps(options)).ok().splitlines()]
 
 
-@case("groups: cooperative members (librdkafka) keep all partitions that need not move")
-def cooperative_librdkafka(world):
+def test_cooperative_librdkafka(world):
+    """Cooperative members (librdkafka) keep all partitions that need not move."""
     world.create("coop-rd", 6)
     settings = {"partition.assignment.strategy": "cooperative-sticky"}
     with contextlib.ExitStack() as stack:
@@ -84,24 +88,24 @@ def cooperative_librdkafka(world):
         equal(sorted(taken), second.owned(), "the second member owns the revoked partitions")
 
 
-@case("groups: a static member that returns in time gets its partitions back without a rebalance")
-def static_member(world):
+def test_static_member(world):
+    """A static member that returns in time gets its partitions back without a rebalance."""
     world.create("static", 4)
     with contextlib.ExitStack() as stack:
-        one = stack.enter_context(Member(world, "static", "static", group_instance_id="one", session_timeout_ms=20000))
+        one = stack.enter_context(Member(world, "static", "static", group_instance_id="one", session_timeout_ms=TIMEOUT * 1000))
         eventually(lambda: settled([one], 4), "the first owns all")
-        two = stack.enter_context(Member(world, "static", "static", group_instance_id="two", session_timeout_ms=20000))
+        two = stack.enter_context(Member(world, "static", "static", group_instance_id="two", session_timeout_ms=TIMEOUT * 1000))
         eventually(lambda: settled([one, two], 4) and len(two.owned()) == 2, "two share")
         owned, events = two.owned(), len(one.events)
         two.kill()
-        back = stack.enter_context(Member(world, "static", "static", group_instance_id="two", session_timeout_ms=20000))
-        eventually(lambda: back.owned() == owned, "the member owns its old partitions", 10)
+        back = stack.enter_context(Member(world, "static", "static", group_instance_id="two", session_timeout_ms=TIMEOUT * 1000))
+        eventually(lambda: back.owned() == owned, "the member owns its old partitions")
         time.sleep(1)
         equal(one.events[events:], [], "events of the other member")
 
 
-@case("groups: a second member with the same static id fences the first")
-def static_fencing(world):
+def test_static_fencing(world):
+    """A second member with the same static id fences the first."""
     world.create("fenced", 2)
     with contextlib.ExitStack() as stack:
         first = stack.enter_context(Member(world, "fenced", "fenced", group_instance_id="same"))
@@ -111,8 +115,8 @@ def static_fencing(world):
         eventually(lambda: "_FATAL" in first.said("error") or first.process.poll() is not None, f"the first is fenced: {first.events}")
 
 
-@case("groups: a member that stalls longer than max.poll.interval.ms loses its partitions to the others")
-def stalled_member(world):
+def test_stalled_member(world):
+    """A member that stalls longer than max.poll.interval.ms loses its partitions to the others."""
     world.create("stall", 2)
     write(world, "stall", 4, 2)
     with contextlib.ExitStack() as stack:
@@ -120,13 +124,12 @@ def stalled_member(world):
         slow = stack.enter_context(Member(world, "stall", "stall", stall_seconds=300, max_poll_interval_ms=6000))
         eventually(lambda: slow.records(), "the slow one reads")
         quick = stack.enter_context(Member(world, "stall", "stall", commit="after"))
-        eventually(lambda: quick.owned() == [0, 1], "the quick one owns both", 40)
+        eventually(lambda: quick.owned() == [0, 1], "the quick one owns both")
         eventually(lambda: len(quick.records()) == 4, "the quick one read all")
 
 
-@case("groups: fifty groups keep separate offsets")
-def fifty_groups(world):
-    from confluent_kafka import Consumer, TopicPartition
+def test_fifty_groups(world):
+    """Fifty groups keep separate offsets."""
     world.create("fifty", 2)
     write(world, "fifty", 200, 2)
     for i in range(50):
@@ -138,8 +141,8 @@ def fifty_groups(world):
         t.run("kafka-consumer-groups", "--list", ordered=False, keep="^fifty-")
 
 
-@case("groups: records of new partitions are read after the topic grows")
-def topic_grows(world):
+def test_topic_grows(world):
+    """Records of new partitions are read after the topic grows."""
     world.create("grows", 1)
     write(world, "grows", 5, 1)
     with Member(world, "grows", "grows", topic_metadata_refresh_interval_ms=1000) as member:
@@ -149,8 +152,8 @@ def topic_grows(world):
         eventually(lambda: len(set(member.records())) == 14, "those on the new partitions are read too")
 
 
-@case("groups: kafka-consumer-groups shows members, state and lag of an active group as for Apache Kafka")
-def described_alive(world):
+def test_described_alive(world):
+    """kafka-consumer-groups shows members, state and lag of an active group as for Apache Kafka."""
     world.create("alive", 2)
     write(world, "alive", 10, 2)
     with Member(world, "alive", "alive", commit="after", client_id="watched") as member:

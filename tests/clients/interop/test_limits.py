@@ -1,8 +1,10 @@
 """Records at and beyond the limits."""
+import time
+
 from confluent_kafka import KafkaException, Producer
 
-from harness.clients import Record
-from harness.runner import case, check, equal
+from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.clients import Record
 
 BATCH_OVERHEAD = 61
 
@@ -10,9 +12,9 @@ BATCH_OVERHEAD = 61
 def send_one(world, topic, value, **settings):
     """Produces one record without a limit in the client. Returns the name of the error, or None."""
     said = []
-    producer = Producer({"bootstrap.servers": world.bootstrap, "message.max.bytes": 100_000_000, "message.timeout.ms": 15000, **settings})
+    producer = Producer({"bootstrap.servers": world.bootstrap, "message.max.bytes": 100_000_000, **settings})
     producer.produce(topic, value=value, on_delivery=lambda error, message: said.append(error.name() if error else None))
-    producer.flush(20)
+    producer.flush(TIMEOUT)
     return said[0] if said else "no answer"
 
 
@@ -32,8 +34,8 @@ def largest_value(limit):
         value -= 1
 
 
-@case("limits: a batch of max.message.bytes is accepted and one byte more is refused; the compressed size counts")
-def exactly_at_the_limit(world):
+def test_exactly_at_the_limit(world):
+    """A batch of max.message.bytes is accepted and one byte more is refused; the compressed size counts."""
     world.create("limit", max_message_bytes=100_000)
     size = largest_value(100_000)
     equal(send_one(world, "limit", b"v" * size), None, f"a value of {size} bytes")
@@ -43,8 +45,8 @@ def exactly_at_the_limit(world):
     equal([len(r.value) for r in got], [size, 10_000_000], "the sizes that were read")
 
 
-@case("limits: the default of max.message.bytes holds, and a record over fetch.max.bytes is still delivered")
-def default_limit(world):
+def test_default_limit(world):
+    """The default of max.message.bytes holds, and a record over fetch.max.bytes is still delivered."""
     world.create("default-limit")
     size = largest_value(1048588)
     equal(send_one(world, "default-limit", b"v" * size), None, f"a value of {size} bytes")
@@ -57,8 +59,8 @@ def default_limit(world):
         equal([len(r.value) for r in got], [6_000_000] * 4, f"the sizes that {client.name} read")
 
 
-@case("limits: 10,000 small records in one batch, and 1,000 headers on one record")
-def many_small(world):
+def test_many_small(world):
+    """10,000 small records in one batch, and 1,000 headers on one record."""
     world.create("many")
     client = world.client("librdkafka")
     client.produce(world.bootstrap, "many", [Record(None, b"%d" % i) for i in range(10_000)], codec="lz4")
@@ -68,36 +70,35 @@ def many_small(world):
     equal(got[10_000].headers, [(f"h{i}", b"%d" % i) for i in range(1000)], "the headers")
 
 
-@case("limits: a timestamp too far ahead is refused")
-def timestamp_too_far(world):
-    import time
+def test_timestamp_too_far(world):
+    """A timestamp too far ahead is refused."""
     world.create("ahead", message_timestamp_after_max_ms=60_000)
     said = []
-    producer = Producer({"bootstrap.servers": world.bootstrap, "message.timeout.ms": 10000})
+    producer = Producer({"bootstrap.servers": world.bootstrap})
     for ahead in (10, 3600):
         producer.produce("ahead", b"v", timestamp=int(time.time() * 1000) + ahead * 1000,
                          on_delivery=lambda error, message: said.append(error.name() if error else None))
-        producer.flush(15)
+        producer.flush(TIMEOUT)
     equal(said, [None, "INVALID_TIMESTAMP"], "ten seconds and an hour ahead")
 
 
-@case("limits: a compacted topic refuses a record without a key")
-def compacted_needs_keys(world):
+def test_compacted_needs_keys(world):
+    """A compacted topic refuses a record without a key."""
     world.create("compacted", cleanup_policy="compact")
     equal(send_one(world, "compacted", b"v"), "INVALID_RECORD", "a record without a key")
     world.client("java").produce(world.bootstrap, "compacted", [Record(b"k", b"v")])
 
 
-@case("limits: a topic name of 249 characters works")
-def longest_name(world):
+def test_longest_name(world):
+    """A topic name of 249 characters works."""
     topic = "n" * 249
     world.create(topic)
     world.client("librdkafka").produce(world.bootstrap, topic, [Record(b"k", b"v")])
     check(len(world.client("java").consume(world.bootstrap, topic, 1)) == 1, "the record is missing")
 
 
-@case("limits: an unknown partition is refused")
-def unknown_partition(world):
+def test_unknown_partition(world):
+    """An unknown partition is refused."""
     world.create("two", 2)
     try:
         world.client("librdkafka").produce(world.bootstrap, "two", [Record(b"k", b"v", partition=9)])

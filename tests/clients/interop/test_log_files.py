@@ -2,15 +2,18 @@
 import json
 import re
 
-from harness.clients import Record
-from harness.runner import case, check, equal
+from confluent_kafka import Consumer, TopicPartition
+
+from tests.harness.checks import check, equal
+from tests.harness.clients import Record
+from tests.harness.log_files import java_hash
 
 START = 1_700_000_000_000
 NAME = "00000000000000000000"
 
 
-@case("log files: kafka-dump-log reads an active segment like one of Apache Kafka")
-def dump_log(world):
+def test_dump_log(world):
+    """kafka-dump-log reads an active segment like one of Apache Kafka."""
     world.create("dumped", 1, retention_ms=-1, index_interval_bytes=100)
     client = world.client("librdkafka")
     for i, codec in enumerate(("none", "gzip", "snappy", "lz4", "zstd")):
@@ -26,9 +29,8 @@ def dump_log(world):
         t.note(said)
 
 
-@case("log files: kafka-dump-log decodes __consumer_offsets and the metadata log")
-def decoded_logs(world):
-    from confluent_kafka import Consumer, TopicPartition
+def test_decoded_logs(world):
+    """kafka-dump-log decodes __consumer_offsets and the metadata log."""
     world.create("decoded", 1)
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "decoded-group"})
     consumer.commit(offsets=[TopicPartition("decoded", 0, 42, metadata="note")], asynchronous=False)
@@ -47,16 +49,8 @@ def decoded_logs(world):
     check("decoded" in [t["data"]["name"] for t in topics], "the topic's record is not in the metadata log")
 
 
-def java_hash(text):
-    """Returns the absolute value of Java's String.hashCode, which determines a group's partition of __consumer_offsets."""
-    value = 0
-    for c in text:
-        value = (31 * value + ord(c)) & 0xFFFFFFFF
-    return value if value < 1 << 31 else (1 << 32) - value
-
-
-@case("log files: kafka-log-dirs shows each partition with its size")
-def log_dirs(world):
+def test_log_dirs(world):
+    """kafka-log-dirs shows each partition with its size."""
     world.create("measured", 2)
     world.client("librdkafka").produce(world.bootstrap, "measured", [Record(None, b"x" * 1000, partition=1) for _ in range(5)])
     said = world.tool("kafka-log-dirs", "--describe", "--topic-list", "measured").ok()

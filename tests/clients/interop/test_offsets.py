@@ -2,17 +2,18 @@
 import json
 import tempfile
 
-from harness.clients import Record
-from harness.runner import case, equal
+from confluent_kafka import Consumer, TopicPartition
+from kafka import KafkaConsumer
+from kafka import TopicPartition as PythonPartition
+
+from tests.harness.checks import TIMEOUT, equal
+from tests.harness.clients import Record
 
 START = 1_700_000_000_000
 
 
-@case("offsets: seeking by time finds the first record at or after it, for librdkafka, Java and kafka-python")
-def by_time(world):
-    from confluent_kafka import Consumer, TopicPartition
-    from kafka import KafkaConsumer
-    from kafka import TopicPartition as PythonPartition
+def test_by_time(world):
+    """Seeking by time finds the first record at or after it, for librdkafka, Java and kafka-python."""
     world.create("by-time", 1, segment_bytes=1048576, message_timestamp_before_max_ms=9223372036854775807, retention_ms=-1)
     records = [Record(None, b"x" * 5000, timestamp=START + i * 1000) for i in range(600)]
     world.client("librdkafka").produce(world.bootstrap, "by-time", records)
@@ -20,7 +21,7 @@ def by_time(world):
     python = KafkaConsumer(bootstrap_servers=world.bootstrap)
     for at, wanted in ((0, 0), (START, 0), (START + 1, 1), (START + 123_000, 123), (START + 122_500, 123), (START + 599_000, 599),
                        (START + 599_001, None)):
-        seen = consumer.offsets_for_times([TopicPartition("by-time", 0, at)], timeout=10)[0].offset
+        seen = consumer.offsets_for_times([TopicPartition("by-time", 0, at)], timeout=TIMEOUT)[0].offset
         equal(None if seen < 0 else seen, wanted, f"librdkafka: the offset at {at - START} ms")
         told = python.offsets_for_times({PythonPartition("by-time", 0): at})[PythonPartition("by-time", 0)]
         equal(told.offset if told else None, wanted, f"kafka-python: the offset at {at - START} ms")
@@ -30,8 +31,8 @@ def by_time(world):
     python.close()
 
 
-@case("offsets: kafka-get-offsets returns earliest, latest and all other kinds as for Apache Kafka")
-def get_offsets(world):
+def test_get_offsets(world):
+    """kafka-get-offsets returns earliest, latest and all other kinds as for Apache Kafka."""
     world.create("named-offsets", 3)
     world.client("librdkafka").produce(world.bootstrap, "named-offsets",
                                        [Record(None, b"x", partition=i % 2, timestamp=START + (i * 7) % 10) for i in range(10)])
@@ -44,8 +45,8 @@ def get_offsets(world):
         t.run("kafka-get-offsets", "--topic", "named-offsets", "--partitions", "9")
 
 
-@case("offsets: kafka-delete-records moves the log start offset, and fails, as with Apache Kafka")
-def delete_records(world):
+def test_delete_records(world):
+    """kafka-delete-records moves the log start offset, and fails, as with Apache Kafka."""
     world.create("shortened", 2)
     world.client("librdkafka").produce(world.bootstrap, "shortened", [Record(None, b"x", partition=i % 2) for i in range(20)])
     with tempfile.NamedTemporaryFile("w", suffix=".json") as file, world.transcript("delete_records") as t:

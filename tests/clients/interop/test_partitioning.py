@@ -1,10 +1,11 @@
 """All clients write a key to the same partition."""
-from harness.clients import Record
-from harness.runner import case, check, equal
+
+from tests.harness.checks import check, equal
+from tests.harness.clients import Record
 
 
-@case("partitioning: the same key goes to the same partition for every client")
-def same_key_same_partition(world):
+def test_same_key_same_partition(world):
+    """The same key goes to the same partition for every client."""
     keys = [f"key-{i}".encode() for i in range(60)] + [b"", bytes(range(200)), "\u017dofie".encode()]
     places = {}
     for client in world.clients:
@@ -22,8 +23,8 @@ def same_key_same_partition(world):
     check(len(set(places["java"].values())) == 7, "63 keys do not reach all 7 partitions")
 
 
-@case("partitioning: records of one key keep their order, for every client")
-def order_of_one_key(world):
+def test_order_of_one_key(world):
+    """Records of one key keep their order, for every client."""
     for client in world.clients:
         topic = f"order-{client.name}"
         world.create(topic, 3)

@@ -1,11 +1,11 @@
 """Kafka's performance tools complete, and report the requested number of records."""
 import re
 
-from harness.runner import case, check, equal
+from tests.harness.checks import check, equal
 
 
-@case("performance: kafka-producer-perf-test and kafka-consumer-perf-test")
-def perf_tools(world):
+def test_perf_tools(world):
+    """kafka-producer-perf-test and kafka-consumer-perf-test."""
     world.create("perf", 3)
     for acks, codec in (("1", "none"), ("all", "lz4")):
         said = world.tools.run("kafka-producer-perf-test", "--topic", "perf", "--num-records", "100000", "--record-size", "100",

@@ -1,10 +1,11 @@
 """Idempotent producers."""
-from harness.clients import Record
-from harness.runner import case, equal
+
+from tests.harness.checks import equal
+from tests.harness.clients import Record
 
 
-@case("producers: idempotent producers of every client write each record once and in order")
-def idempotent(world):
+def test_idempotent(world):
+    """Idempotent producers of every client write each record once and in order."""
     for client in world.clients:
         topic = f"idempotent-{client.name}"
         world.create(topic, 2)
@@ -14,8 +15,8 @@ def idempotent(world):
             equal([int(r.value) for r in got if r.partition == partition], list(range(partition, 2000, 2)), f"{client.name}: partition {partition}")
 
 
-@case("producers: kafka-transactions describes the producers of a partition as for Apache Kafka")
-def described(world):
+def test_described(world):
+    """kafka-transactions describes the producers of a partition as for Apache Kafka."""
     world.create("described")
     world.client("java").produce(world.bootstrap, "described", [Record(b"k", b"v")] * 3, idempotent=True)
     answer = world.tool("kafka-transactions", "describe-producers", "--topic", "described", "--partition", "0").ok()
@@ -25,8 +26,8 @@ def described(world):
           {"ProducerEpoch": "0", "LatestCoordinatorEpoch": "-1", "LastSequence": "2", "CurrentTransactionStartOffset": "None"}, "the producer")
 
 
-@case("producers: min.insync.replicas above the number of replicas stops no producer, and kafka-topics shows it as for Apache Kafka")
-def min_insync_above_replicas(world):
+def test_min_insync_above_replicas(world):
+    """min.insync.replicas above the number of replicas stops no producer, and kafka-topics shows it as for Apache Kafka."""
     world.create("templated", min_insync_replicas=2)
     for name in ("java", "librdkafka"):
         world.client(name).produce(world.bootstrap, "templated", [Record(b"k", b"v")], acks="all")
@@ -36,8 +37,8 @@ def min_insync_above_replicas(world):
             t.run("kafka-topics", "--describe", "--topic", "templated", which)
 
 
-@case("producers: each producer gets its own producer id")
-def own_ids(world):
+def test_own_ids(world):
+    """Each producer gets its own producer id."""
     world.create("own-ids")
     for name in ("java", "librdkafka", "kafka-python", "java"):
         world.client(name).produce(world.bootstrap, "own-ids", [Record(b"k", b"v")], idempotent=True)

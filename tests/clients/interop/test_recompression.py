@@ -2,8 +2,8 @@
 import re
 import time
 
-from harness.clients import EVERY_CODEC, Record
-from harness.runner import case, check, equal
+from tests.harness.checks import check, equal
+from tests.harness.clients import EVERY_CODEC, Record
 
 # Odd small records, and enough data that the node recompresses the batch on another thread.
 RECORDS = [Record(b"key", b"value", [("header", b"1"), ("none", None)], 0), Record(None, b"", [], 0), Record(b"", None, [], 0),
@@ -22,8 +22,8 @@ def codecs_in_log(world, topic):
     return set(re.findall(r"compresscodec: (\w+)", said))
 
 
-@case("recompression: batches in any codec are stored in the topic's codec, and every client can read them")
-def every_codec_pair(world):
+def test_every_codec_pair(world):
+    """Batches in any codec are stored in the topic's codec, and every client can read them."""
     writer = world.client("librdkafka")
     for kept, levels in KEPT.items():
         topic = f"kept-{kept}"
@@ -40,8 +40,8 @@ def every_codec_pair(world):
         equal(codecs_in_log(world, topic), {"none" if kept == "uncompressed" else kept}, f"codecs in the log of {topic}")
 
 
-@case("recompression: with LogAppendTime every record has the time of the append")
-def append_time(world):
+def test_append_time(world):
+    """With LogAppendTime every record has the time of the append."""
     for kept in ("producer", "lz4", "uncompressed"):
         topic = f"appended-{kept}"
         world.create(topic, 1, compression_type=kept, message_timestamp_type="LogAppendTime")

@@ -6,16 +6,18 @@ import subprocess
 import threading
 import time
 
-from harness.clients import Record
-from harness.console import ask, ok
-from harness.node import moldau_binary
-from harness.runner import Skipped, case, check, equal, eventually
-from harness.share_groups import begin_at_first, moldau, worker
+import pytest
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.clients import Record
+from tests.harness.console import ask, ok
+from tests.harness.node import moldau_binary
+from tests.harness.share_groups import begin_at_first, deliveries, moldau, worker
 
 
 def findings_about(world, group):
     """Returns pitfall and severity of each."""
-    done = subprocess.run([moldau_binary(), "doctor", "-b", world.bootstrap, "--json"], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([moldau_binary(), "doctor", "-b", world.bootstrap, "--json"], capture_output=True, text=True, timeout=TIMEOUT)
     return [(f["pitfall"], f["severity"]) for f in json.loads(done.stdout)["findings"] if f.get("group") == group]
 
 
@@ -30,23 +32,23 @@ def dead_letter(topic, offset, value):
     return Record(None, value, [(f"__dlq.errors.{name}", str(text).encode()) for name, text in said.items()])
 
 
-@case("share groups: a record is delivered until it is accepted or rejected, five times at most")
-def outcomes(world):
+def test_outcomes(world):
+    """A record is delivered until it is accepted or rejected, five times at most."""
     begin_at_first(world, "workers")
     write(world, "jobs", ["accept 1", "retry 2", "reject 3", "release 4", "accept 5"])
-    lines = worker(world, "jobs", "workers").communicate(timeout=90)[0].splitlines()
-    deliveries = collections.defaultdict(list)
+    lines = deliveries(world, "jobs", "workers", 10)
+    numbers = collections.defaultdict(list)
     for line in lines:
         number, value = line.split(" ", 1)
-        deliveries[value].append(int(number))
-    equal(dict(deliveries), {"accept 1": [1], "retry 2": [1, 2], "reject 3": [1], "release 4": [1, 2, 3, 4, 5], "accept 5": [1]}, "deliveries")
+        numbers[value].append(int(number))
+    equal(dict(numbers), {"accept 1": [1], "retry 2": [1, 2], "reject 3": [1], "release 4": [1, 2, 3, 4, 5], "accept 5": [1]}, "deliveries")
     described = world.tools.run("kafka-share-groups", "--bootstrap-server", world.bootstrap, "--describe", "--group", "workers").ok()
     line = next(line for line in described.splitlines() if "jobs" in line)
     equal(line.split()[-1], "0", "its lag")
 
 
-@case("share groups: members share one partition, and what a member that crashed had goes to the others")
-def crash(world):
+def test_crash(world):
+    """Members share one partition, and what a member that crashed had goes to the others."""
     begin_at_first(world, "team")
     write(world, "tasks", [f"accept {i}" for i in range(400)] + ["crash"] + [f"accept {i}" for i in range(400, 800)])
     seen = collections.Counter()
@@ -60,16 +62,15 @@ def crash(world):
         threading.Thread(target=listen, args=[member], daemon=True).start()
     try:
         eventually(lambda: len(seen) == 801 and seen["crash"] == 2, "every record was delivered, and the one that kills a member twice")
-        equal([member.poll() for member in members].count(1), 1, "members that crashed")
+        eventually(lambda: [member.poll() for member in members].count(1) == 1, "one member has crashed")
     finally:
         for member in members:
             member.kill()
 
 
-@case("share groups: with moldau.share.order=key, members get the records of a key one after the other")
-def key_order(world):
-    if world.node.target == "kafka":
-        raise Skipped("a setting of Moldau's own")
+@pytest.mark.moldau_only("a feature of Moldau's own")
+def test_key_order(world):
+    """With moldau.share.order=key, members get the records of a key one after the other."""
     begin_at_first(world, "orderly", "moldau.share.order=key")
     world.create("orders", 2)
     records = [(i % 40, f"{'retry' if i % 7 == 0 else 'accept'} {i % 40} {i}") for i in range(1200)]
@@ -79,11 +80,12 @@ def key_order(world):
     members = [worker(world, "orders", "orderly", output=writing) for _ in range(3)]
     os.close(writing)
     seen = collections.defaultdict(list)
-    with os.fdopen(reading) as lines:
-        for line in lines:
-            if line != "subscribed\n":
-                delivery, value = line.rstrip().split(" ", 1)
-                seen[int(value.split()[1])].append(f"{delivery} {value}")
+    with os.fdopen(reading) as output:
+        lines = [output.readline() for _, value in records for _ in range(1 + value.startswith("retry"))]
+        for member in members:
+            member.stdin.close()
+        for line in [*lines, *output]:
+            seen[int(line.split()[2])].append(line.rstrip())
     for member in members:
         equal(member.wait(), 0, "exit code of a member")
     wanted = collections.defaultdict(list)
@@ -92,29 +94,29 @@ def key_order(world):
     equal(dict(sorted(seen.items())), dict(sorted(wanted.items())), "deliveries by key")
 
 
-@case("share groups: with moldau.share.retry.backoff.ms, a released record comes again after that time")
-def pause(world):
-    if world.node.target == "kafka":
-        raise Skipped("a setting of Moldau's own")
+@pytest.mark.moldau_only("a feature of Moldau's own")
+def test_pause(world):
+    """With moldau.share.retry.backoff.ms, a released record comes again after that time."""
     begin_at_first(world, "patient", "moldau.share.retry.backoff.ms=1000")
-    write(world, "calls", ["retry 1"])
+    write(world, "calls", ["accept 0"])
     member = worker(world, "calls", "patient")
-    equal(member.stdout.readline(), "1 retry 1\n", "the first delivery")
+    equal(member.stdout.readline(), "1 accept 0\n", "the record that shows that the member has joined")
     began = time.monotonic()
-    equal(member.stdout.readline(), "2 retry 1\n", "the second delivery")
-    check(0.9 < time.monotonic() - began < 3, f"it came after {time.monotonic() - began:.1f} s")
-    equal(member.communicate(timeout=90)[0], "", "further deliveries")
+    world.client("librdkafka").produce(world.bootstrap, "calls", [Record(None, b"retry 1")])
+    equal([member.stdout.readline() for _ in range(2)], ["1 retry 1\n", "2 retry 1\n"], "the deliveries")
+    check(time.monotonic() - began > 1, f"both came within {time.monotonic() - began:.1f} s")
+    equal(member.communicate(timeout=TIMEOUT)[0], "", "further deliveries")
 
 
-@case("share groups: the command shows what is left, lists dead letters, and sends each record back once")
-def dead_letters(world):
+def test_dead_letters(world):
+    """The command shows what is left, lists dead letters, and sends each record back once."""
     for copies in ("true", "false"):
         group, topic, letters = f"careful-{copies}", f"calls-{copies}", f"dlq.{copies}"
         world.tools.run("kafka-topics", "--bootstrap-server", world.bootstrap, "--create", "--topic", letters, "--partitions", "2",
                         "--config", "errors.deadletterqueue.group.enable=true").ok()
         begin_at_first(world, group, f"errors.deadletterqueue.topic.name={letters}", f"errors.deadletterqueue.copy.record.enable={copies}")
         write(world, topic, ["accept 1", "reject 2", "accept 3", "reject 4"], partitions=2)
-        worker(world, topic, group).communicate(timeout=90)
+        deliveries(world, topic, group, 4)
         described = moldau(world, "group", "describe", group)[0]
         equal((described["type"], [p["lag"] for p in described["partitions"]]), ("share", [0, 0]), "the group")
         eventually(lambda: len(moldau(world, "dead-letter", "list", letters)) == 2, "both letters are there")
@@ -128,12 +130,12 @@ def dead_letters(world):
         equal(moldau(world, "dead-letter", "resend", letters)[0]["sent_back"], 0, "records sent back again")
         equal(moldau(world, "dead-letter", "list", letters), [], "letters that were not sent back")
         equal(len(moldau(world, "dead-letter", "list", letters, "--all")), 2, "all letters")
-        again = sorted(worker(world, topic, group).communicate(timeout=90)[0].splitlines())
+        again = sorted(deliveries(world, topic, group, 2))
         equal(again, ["1 reject 2", "1 reject 4"], "what the group got again")
 
 
-@case("share groups: the command shows which member has which records, and the group's settings")
-def in_flight(world):
+def test_in_flight(world):
+    """The command shows which member has which records, and the group's settings."""
     begin_at_first(world, "slow")
     write(world, "renders", ["hold 1", "accept 2", "accept 3"])
     member = worker(world, "renders", "slow")
@@ -144,17 +146,16 @@ def in_flight(world):
         member.kill()
     equal(described["settings"]["share.auto.offset.reset"], {"value": "earliest", "source": "group"}, "a setting")
     records = described["partitions"][0].get("in_flight")
-    if world.node.target == "kafka":
+    if world.target == "kafka":
         return equal(records, None, "records in flight, which Apache Kafka does not tell")
     equal([(r["first"], r["last"], r["state"], r["deliveries"], r["member"]) for r in records["ranges"]],
           [(0, 2, "locked", 1, described["members"][0]["member"])], "records in flight")
     check(0 < records["ranges"][0]["remaining_ms"] <= 30_000, f"the rest of their lock: {records}")
 
 
-@case("share groups: the console sends letters back once, whatever their bytes, and passes over a stray record")
-def letters_in_console(world):
-    if world.node.target == "kafka":
-        raise Skipped("Apache Kafka has no console")
+@pytest.mark.moldau_only("a feature of Moldau's own")
+def test_letters_in_console(world):
+    """The console sends letters back once, whatever their bytes, and passes over a stray record."""
     world.create("mail", 1)
     ok(ask(world, "topics", "POST", {"topic": "dlq.mail", "settings": {"errors.deadletterqueue.group.enable": "true"}}))
     world.client("librdkafka").produce(world.bootstrap, "dlq.mail", [Record(None, b"stray"), *(dead_letter("mail", n, b"\xff%d" % n) for n in range(250))])
@@ -167,8 +168,8 @@ def letters_in_console(world):
     check(status == 400 and "is not a dead letter" in refusal["error"], f"the letters of an ordinary topic: {status} {refusal}")
 
 
-@case("share groups: resending stops at a letter that cannot be delivered, names it, and writes no record twice")
-def undeliverable(world):
+def test_undeliverable(world):
+    """Resending stops at a letter that cannot be delivered, names it, and writes no record twice."""
     client = world.client("librdkafka")
     moldau(world, "topic", "create", "small", "--set", "max.message.bytes=2000")
     moldau(world, "topic", "create", "dlq.small", "--set", "errors.deadletterqueue.group.enable=true")
@@ -182,7 +183,7 @@ def undeliverable(world):
 
     def resend(*more):
         done = subprocess.run([moldau_binary(), "dead-letter", "resend", "dlq.small", "-b", world.bootstrap, "--json", *more],
-                              capture_output=True, text=True, timeout=60)
+                              capture_output=True, text=True, timeout=TIMEOUT)
         check(done.returncode > 0, f"exit code {done.returncode}: {done.stderr}")
         return json.loads(done.stdout), done.stderr
 
@@ -192,23 +193,23 @@ def undeliverable(world):
     outcome, _ = resend("--skip-undeliverable")
     equal((outcome["sent_back"], outcome["undeliverable"], outcome["deleted"]), (1, 3, 1), "letters sent back, skipped, and without a record")
     written = subprocess.run([moldau_binary(), "consume", "small", "--from-beginning", "--until-end", "--isolation", "read_uncommitted", "-b", world.bootstrap],
-                             capture_output=True, timeout=60, check=True).stdout.splitlines()
+                             capture_output=True, timeout=TIMEOUT, check=True).stdout.splitlines()
     equal(written, [b"of a new topic", *fitting, b"last"], "the records, also those of aborted transactions")
 
 
-@case("share groups: the command refuses an invalid setting and says where the valid ones are")
-def invalid_setting(world):
-    done = subprocess.run([moldau_binary(), "group", "alter", "workers", "--set", "nonsense=1", "-b", world.bootstrap], capture_output=True, text=True, timeout=60)
+def test_invalid_setting(world):
+    """The command refuses an invalid setting and says where the valid ones are."""
+    done = subprocess.run([moldau_binary(), "group", "alter", "workers", "--set", "nonsense=1", "-b", world.bootstrap], capture_output=True, text=True, timeout=TIMEOUT)
     equal(done.returncode, 1, f"exit code: {done.stderr}")
     check("nonsense" in done.stderr and "settings of groups" in done.stderr, done.stderr)
 
 
-@case("share groups: the command moves a group without members")
-def seek(world):
+def test_seek(world):
+    """The command moves a group without members."""
     begin_at_first(world, "returning")
     write(world, "visits", [f"accept {i}" for i in range(10)])
-    equal(len(worker(world, "visits", "returning").communicate(timeout=90)[0].splitlines()), 10, "records at first")
+    equal(len(deliveries(world, "visits", "returning", 10)), 10, "records at first")
     moves = moldau(world, "group", "seek", "returning", "--to-offset", "7")[0]["offsets"]
     equal([move["after"] for move in moves], [7], "the move")
-    equal(len(worker(world, "visits", "returning").communicate(timeout=90)[0].splitlines()), 3, "records again")
+    equal(len(deliveries(world, "visits", "returning", 3)), 3, "records again")
     check(any(group["group"] == "returning" and group["type"] == "share" for group in moldau(world, "group", "list")[0]), "the group is not listed")

@@ -2,7 +2,7 @@
 import json
 import time
 
-from harness.runner import case, check, eventually
+from tests.harness.checks import TIMEOUT, check, eventually
 
 FIND_COORDINATOR, HEARTBEAT = 10, 88
 EMPTY = dict.fromkeys(("instanceId", "rackId", "topology", "activeTasks", "standbyTasks", "warmupTasks", "processId", "userEndpoint",
@@ -54,7 +54,7 @@ class Thread:
 def settle(*threads):
     """Waits until all of them have what they are to have."""
     calm = 0
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + TIMEOUT
     while calm < 3:
         check(time.monotonic() < deadline, "the group does not settle")
         answers = [thread.beat() for thread in threads]
@@ -63,8 +63,8 @@ def settle(*threads):
         time.sleep(0.4)
 
 
-@case("streams groups: tasks move from member to member, and the tools show them, as with Apache Kafka")
-def story(world):
+def test_story(world):
+    """Tasks move from member to member, and the tools show them, as with Apache Kafka."""
     world.create("lines-to-count", 3)
     with world.transcript("streams_groups") as t:
         first, second = Thread(world, "one"), Thread(world, "two")

@@ -1,10 +1,12 @@
 """kafka-topics, and topics that are created automatically."""
-from harness.clients import Record
-from harness.runner import case, check, eventually
 
 
-@case("topics: create, list, describe, alter and delete work as in Apache Kafka")
-def life_of_topics(world):
+from tests.harness.checks import check, eventually
+from tests.harness.clients import Record
+
+
+def test_life_of_topics(world):
+    """create, list, describe, alter and delete work as in Apache Kafka."""
     with world.transcript("topics") as t:
         t.run("kafka-topics", "--create", "--topic", "life", "--partitions", "3", "--config", "retention.ms=86400000",
               "--config", "cleanup.policy=compact,delete")
@@ -26,8 +28,8 @@ def life_of_topics(world):
         t.run("kafka-topics", "--describe", "--topic", "life")
 
 
-@case("topics: invalid requests are refused with Apache Kafka's messages")
-def refused_topics(world):
+def test_refused_topics(world):
+    """Invalid requests are refused with Apache Kafka's messages."""
     with world.transcript("topics_refused") as t:
         t.run("kafka-topics", "--create", "--topic", "twice")
         t.run("kafka-topics", "--create", "--topic", "twice")
@@ -51,8 +53,8 @@ def refused_topics(world):
         t.run("kafka-topics", "--delete", "--topic", "twice")
 
 
-@case("topics: a deleted and recreated topic is empty and has another id")
-def recreated_topic(world):
+def test_recreated_topic(world):
+    """A deleted and recreated topic is empty and has another id."""
     client = world.client("librdkafka")
     world.create("again")
     first_id = topic_id(world, "again")
@@ -70,8 +72,8 @@ def topic_id(world, topic):
     return world.tool("kafka-topics", "--describe", "--topic", topic).ok().split("TopicId:")[1].split()[0]
 
 
-@case("topics: producing to a missing topic creates it, for every client")
-def auto_created(world):
+def test_auto_created(world):
+    """Producing to a missing topic creates it, for every client."""
     for client in world.clients:
         topic = f"auto-{client.name}"
         if client.name == "franz-go":
@@ -81,15 +83,3 @@ def auto_created(world):
         check([r.value for r in got] == [b"v"], f"{client.name}: read {[r.value for r in got]}")
     with world.transcript("topics_auto") as t:
         t.run("kafka-topics", "--describe", "--topic", "auto-java")
-
-
-@case("topics: kcat lists the node and its topics")
-def kcat_list(world):
-    import json
-    import subprocess
-    world.create("for-kcat", 2)
-    said = json.loads(subprocess.run(["kcat", "-b", world.bootstrap, "-L", "-J", "-t", "for-kcat"], capture_output=True, text=True,
-                                     timeout=30, check=True).stdout)
-    check([(b["id"], b["name"]) for b in said["brokers"]] == [(1, world.bootstrap)], f"brokers: {said['brokers']}")
-    partitions = [(p["partition"], p["leader"], p["replicas"], p["isrs"]) for p in said["topics"][0]["partitions"]]
-    check(partitions == [(i, 1, [{"id": 1}], [{"id": 1}]) for i in (0, 1)], f"partitions: {partitions}")

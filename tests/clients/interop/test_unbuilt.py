@@ -1,9 +1,11 @@
 """Questions about security, quotas, transactions and newer groups, which every console asks: a node without them says so as Apache Kafka does."""
-from harness.runner import case, check
+from kafka import KafkaAdminClient
+
+from tests.harness.checks import check
 
 
-@case("unbuilt: ACLs, users, quotas, tokens, transactions and elections are described as by an Apache Kafka that has none")
-def nothing_to_describe(world):
+def test_nothing_to_describe(world):
+    """ACLs, users, quotas, tokens, transactions and elections are described as by an Apache Kafka that has none."""
     with world.transcript("unbuilt") as t:
         t.run("kafka-topics", "--create", "--topic", "elected")
         t.run("kafka-acls", "--list")
@@ -18,9 +20,8 @@ def nothing_to_describe(world):
         t.run("kafka-topics", "--delete", "--topic", "elected")
 
 
-@case("unbuilt: kafka-python takes the node for the newest release that it knows")
-def guessed_version(world):
-    from kafka import KafkaAdminClient
+def test_guessed_version(world):
+    """kafka-python takes the node for the newest release that it knows."""
     admin = KafkaAdminClient(bootstrap_servers=world.bootstrap)
     version = admin._manager.broker_version if hasattr(admin, "_manager") else admin._client.config["api_version"]
     admin.close()

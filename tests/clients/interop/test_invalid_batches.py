@@ -1,0 +1,52 @@
+"""Batches that no client sends get Apache Kafka's error codes."""
+from tests.harness import raw
+
+
+def bad_batches():
+    two = [raw.record(b"a"), raw.record(b"b", offset_delta=1)]
+    far = 1_900_000_000_000_000
+    return {
+        # Null records are missing here, because Apache Kafka never answers them.
+        "nothing wrong": raw.batch(two), "no bytes": b"", "twenty bytes": bytes(20), "a wrong CRC": raw.batch(two, crc=1),
+        "magic 0": raw.batch(two, magic=0), "magic 1": raw.batch(two, magic=1), "magic 3": raw.batch(two, magic=3), "magic -1": raw.batch(two, magic=-1),
+        "a length of zero": raw.batch(two, length=0), "a length below zero": raw.batch(two, length=-5), "a length beyond the bytes": raw.batch(two, length=5000),
+        "two batches": raw.batch(two) + raw.batch(two), "a base offset of 7": raw.batch(two, base_offset=7), "count too high": raw.batch(two, count=3),
+        "count too low": raw.batch(two, count=1, last_delta=1), "count and last delta differ": raw.batch(two, last_delta=5),
+        "count 0": raw.batch([], count=0, last_delta=0), "a negative count": raw.batch(two, count=-2, last_delta=1),
+        "codec 5": raw.batch(two, attributes=5), "codec 7": raw.batch(two, attributes=7), "gzip that is none": raw.batch(two, attributes=1),
+        "snappy that is none": raw.batch(two, attributes=2), "lz4 that is none": raw.batch(two, attributes=3), "zstd that is none": raw.batch(two, attributes=4),
+        "half of a gzip": raw.batch(count=2, attributes=1, payload=raw.gzipped(two)[:20]),
+        "gzip, count too high": raw.batch(count=5, attributes=1, payload=raw.gzipped(two)),
+        "gzip, offsets that repeat": raw.batch(count=2, attributes=1, payload=raw.gzipped([raw.record(), raw.record()])),
+        "a control batch": raw.batch(two, attributes=32), "a transactional batch": raw.batch(two, attributes=16, producer=(5, 0, 0)),
+        "a record cut off": raw.batch(count=2, payload=two[0] + two[1][:3]), "a record with a size below zero": raw.batch(payload=raw.varint(-4) + bytes(10)),
+        "a header count of a million": raw.batch([raw.record(headers=raw.varint(1_000_000))]), "a header count below zero": raw.batch([raw.record(headers=raw.varint(-1))]),
+        "a timestamp far ahead": raw.batch(timestamp=far), "a timestamp below zero": raw.batch(timestamp=-5), "a max timestamp that lies": raw.batch(two, max_timestamp=5),
+        "a producer without an epoch": raw.batch(producer=(7, -1, 0)), "a sequence below zero": raw.batch(producer=(7, 0, -1)),
+        "1.2 MB": raw.batch([raw.record(b"x" * 1_200_000)]),
+    }
+
+
+# Apache Kafka answers UNKNOWN_SERVER_ERROR (-1) here, because it does not handle the exception. Moldau returns a specific code.
+CODE_BY_ACCIDENT = {"codec 5", "codec 7", "gzip that is none", "snappy that is none", "lz4 that is none", "zstd that is none", "half of a gzip",
+                    "gzip, offsets that repeat"}
+
+
+def test_wrong_batches(world):
+    """Invalid batches get Apache Kafka's error codes."""
+    world.create("wrong", message_timestamp_after_max_ms=3600000)
+    with world.transcript("wrong_batches") as t:
+        for name, batch in bad_batches().items():
+            said = raw.produce(world.node.port, "wrong", batch)
+            if said and said.error and name in CODE_BY_ACCIDENT:
+                t.note(f"{name}: an error")
+            else:
+                t.note(f"{name}: " + ("closed" if said is None else f"error {said.error}"))
+        for acks in (2, -2):
+            said = raw.produce(world.node.port, "wrong", raw.batch(), acks=acks)
+            t.note(f"acks {acks}: error {said.error}")
+        t.note(f"an unknown topic: error {raw.produce(world.node.port, 'not-there', raw.batch()).error}")
+        t.note(f"an unknown partition: error {raw.produce(world.node.port, 'wrong', raw.batch(), partition=5).error}")
+        world.tool("kafka-consumer-groups", "--describe", "--group", "makes-the-offsets-topic")
+        t.note(f"an internal topic: error {raw.produce(world.node.port, '__consumer_offsets', raw.batch()).error}")
+        t.run("kafka-get-offsets", "--topic", "wrong")
