@@ -1,29 +1,24 @@
-#!/usr/bin/env python3
-"""Uses the console in Chromium, as a person does. Ends with `page: N passed, N failed`."""
+"""Uses the console in Chromium, as a person does."""
+import contextlib
 import functools
-import pathlib
 import subprocess
-import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests"))
-from harness import suite  # noqa: E402
-from harness.clients import Record, every_client  # noqa: E402
-from harness.node import Node  # noqa: E402
-from harness.requests import create_topic  # noqa: E402
-from harness.runner import case, check, equal  # noqa: E402
+import pytest
 
-AXE = "4.14.1"
+from tests.harness.browser import Browser
+from tests.harness.checks import check, equal
+from tests.harness.clients import Librdkafka, Record
+from tests.harness.node import ROOT
+from tests.harness.requests import create_topic
+from tests.harness.share_groups import begin_at_first, worker
+from tests.harness.world import World
 
 
-class World(suite.World):
+class BrowserWorld(World):
     @functools.cached_property
     def node(self):
-        node = Node("moldau", self.folder / "node", self.port, shards=self.shards)
-        node.start()
-        client = every_client(self.tools)[0]
-        node.tools = client
+        node, client = self.start_node(), Librdkafka()
         client.produce(node.bootstrap, "orders", [Record(b"key %d" % n, b'{"order": %d}' % n) for n in range(200)])
         client.consume(node.bootstrap, "orders", 200, group="billing")
         client.produce(node.bootstrap, "orders", [Record(b"late", b"unread")] * 3)
@@ -31,27 +26,27 @@ class World(suite.World):
 
     @functools.cached_property
     def browser(self):
-        from page.browser import Browser
-        return Browser()
+        return self.enter_context(contextlib.closing(Browser()))
 
     def open(self, view):
         self.browser.go(f"http://127.0.0.1:{self.node.port + 2}/#/{view}")
         self.browser.wait("document.querySelector('h1')", "the page has a heading")
 
-    def close(self):
-        for part in ("browser", "node"):
-            if part in self.__dict__:
-                (self.browser.close if part == "browser" else self.node.kill)()
-        super().close()
+
+@pytest.fixture
+def world_class():
+    return BrowserWorld
+
+
+@pytest.fixture(autouse=True)
+def no_script_fails(world):
+    yield
+    equal(world.browser.problems, [], "errors of the page's scripts")
 
 
 def expect_accessible(world, *views):
     """Checks each view in light and dark, and leaves the last one open."""
-    script = ROOT / "build" / "page" / f"axe-core-{AXE}.js"
-    if not script.exists():
-        script.parent.mkdir(parents=True, exist_ok=True)
-        packed = subprocess.run(["npm", "pack", "--silent", f"axe-core@{AXE}"], cwd=script.parent, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
-        script.write_bytes(subprocess.run(["tar", "-xzOf", packed, "package/axe.min.js"], cwd=script.parent, stdout=subprocess.PIPE, check=True).stdout)
+    script = ROOT / "build" / "clients" / "axe.js"
     browser = world.browser
     for scheme in ("light", "dark"):
         browser.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
@@ -63,8 +58,8 @@ def expect_accessible(world, *views):
             equal(found, [], f"violations in #/{view}, {scheme}")
 
 
-@case("page: it shows topics, finds a record, and shows all of it")
-def look(world):
+def test_look(world):
+    """It shows topics, finds a record, and shows all of it."""
     world.open("topics")
     browser = world.browser
     browser.wait("document.querySelector('tbody a')?.textContent === 'orders'", "the topic is listed")
@@ -79,12 +74,12 @@ def look(world):
     check('"order": 17' in browser.text(), "the value is not shown")
 
 
-@case("page: a record that is written while it follows the topic appears on top")
-def write(world):
+def test_write(world):
+    """A record that is written while it follows the topic appears on top."""
     world.open("topics/orders")
     browser = world.browser
     browser.wait("document.querySelector('.records tbody tr')", "the newest records")
-    world.node.tools.produce(world.node.bootstrap, "orders", [Record(None, b"in between")])
+    Librdkafka().produce(world.node.bootstrap, "orders", [Record(None, b"in between")])
     browser.press("Follow")
     browser.wait("document.querySelector('.records')?.innerText.includes('in between')", "a record of before it began to follow")
     browser.press("Write a record")
@@ -100,8 +95,8 @@ def write(world):
     browser.wait("document.querySelector('.records tbody tr')?.innerText.includes('fresh')", "the record appears")
 
 
-@case("page: a group's offsets are moved after a look at where they would go")
-def move(world):
+def test_move(world):
+    """A group's offsets are moved after a look at where they would go."""
     world.open("groups/billing")
     browser = world.browser
     browser.press("Move offsets")
@@ -111,19 +106,18 @@ def move(world):
                  "the group is at the beginning")
 
 
-@case("page: it shows what a share group has in flight, changes its settings, and sends its dead letters back")
-def queue(world):
-    from harness.share_groups import begin_at_first, worker
+def test_queue(world):
+    """It shows what a share group has in flight, changes its settings, and sends its dead letters back."""
     browser, node = world.browser, world.node
     create_topic(node.port, "jobs")
     create_topic(node.port, "dlq.jobs", configs={"errors.deadletterqueue.group.enable": "true"})
     begin_at_first(node, "workers", "errors.deadletterqueue.topic.name=dlq.jobs", "errors.deadletterqueue.copy.record.enable=true")
-    node.tools.produce(node.bootstrap, "jobs", [Record(None, b"reject 1", partition=0)])
-    member = worker(node, "jobs", "workers", idle_ms=60_000)
+    Librdkafka().produce(node.bootstrap, "jobs", [Record(None, b"reject 1", partition=0)])
+    member = worker(node, "jobs", "workers")
     try:
         world.open("topics/dlq.jobs")
-        browser.wait("document.querySelector('.letters tbody')?.innerText.includes('reject 1')", "the letter is listed", seconds=30)
-        node.tools.produce(node.bootstrap, "jobs", [Record(None, b"hold 2", partition=0)])
+        browser.wait("document.querySelector('.letters tbody')?.innerText.includes('reject 1')", "the letter is listed")
+        Librdkafka().produce(node.bootstrap, "jobs", [Record(None, b"hold 2", partition=0)])
         world.open("groups/workers")
         browser.wait("/jobs-0@1\\s+1\\s+locked, \\d+ s left/.test(document.querySelector('.in-flight')?.innerText)", "the locked record is listed")
         expect_accessible(world, "groups/workers", "topics/dlq.jobs")
@@ -147,9 +141,9 @@ def queue(world):
     browser.wait("/moldau.share.order\\s+key\\s+group/.test(document.body.innerText)", "a setting that was not listed is shown")
 
 
-@case("page: it shows a record of 50 MB next to small ones")
-def huge(world):
-    client, node = world.node.tools, world.node
+def test_huge(world):
+    """It shows a record of 50 MB next to small ones."""
+    client, node = Librdkafka(), world.node
     create_topic(node.port, "huge", configs={"max.message.bytes": "60000000"})
     client.produce(node.bootstrap, "huge", [Record(b"before", b"small")])
     subprocess.run([node.program, "produce", "huge", "-b", node.bootstrap], input=b"x" * 50_000_000, check=True)
@@ -160,8 +154,8 @@ def huge(world):
     browser.wait("document.querySelector('.details')?.innerText.includes('50 MB')", "the record opens")
 
 
-@case("page: the address of a search shows the same records to somebody else")
-def address(world):
+def test_address(world):
+    """The address of a search shows the same records to somebody else."""
     world.open("topics/orders")
     browser = world.browser
     browser.wait("document.querySelector('.records tbody tr')", "the newest records")
@@ -176,8 +170,8 @@ def address(world):
     browser.wait("document.querySelector('.records .details')?.previousSibling.cells[2].textContent === '3'", "the record with this offset, opened")
 
 
-@case("page: it copies a command that reaches this node")
-def copy(world):
+def test_copy(world):
+    """It copies a command that reaches this node."""
     world.open("groups/billing")
     browser = world.browser
     browser.run("delete Navigator.prototype.clipboard; addEventListener('copy', () => window.copied = String(getSelection()))")  # as on plain http
@@ -188,8 +182,8 @@ def copy(world):
     equal(browser.run("return window.copied"), f"moldau group describe billing -b 127.0.0.1:{world.node.port}", "what is copied")
 
 
-@case("page: it says that no record fits a filter")
-def nothing_fits(world):
+def test_nothing_fits(world):
+    """It says that no record fits a filter."""
     world.open("topics/orders")
     browser = world.browser
     browser.wait("document.querySelector('.records tbody tr')", "the newest records")
@@ -199,8 +193,8 @@ def nothing_fits(world):
     browser.wait("document.querySelector('main').innerText.includes('No record')", "the page says so")
 
 
-@case("page: it says that a topic was deleted while it was watched, and shows it again when it is back")
-def deleted(world):
+def test_deleted(world):
+    """It says that a topic was deleted while it was watched, and shows it again when it is back."""
     create_topic(world.node.port, "brief")
     world.open("topics/brief")
     browser = world.browser
@@ -208,14 +202,14 @@ def deleted(world):
     subprocess.run([world.node.program, "topic", "delete", "brief", "--yes", "-b", world.node.bootstrap], check=True, stdout=subprocess.DEVNULL)
     browser.wait("document.querySelector('[role=alert]')?.textContent.includes('no such topic')", "the page says so")
     create_topic(world.node.port, "brief")
-    world.node.tools.produce(world.node.bootstrap, "brief", [Record(b"key", b"again")])
+    Librdkafka().produce(world.node.bootstrap, "brief", [Record(b"key", b"again")])
     browser.wait("!document.querySelector('[role=alert]') && document.querySelector('.records')?.innerText.includes('again')",
                  "the new topic and its record are shown")
     browser.problems.clear()  # the browser notes answers of 404
 
 
-@case("page: it says that the node is gone, and goes on when it is back")
-def restart(world):
+def test_restart(world):
+    """It says that the node is gone, and goes on when it is back."""
     world.open("topics")
     browser = world.browser
     browser.wait("document.querySelector('tbody a')", "the topics")
@@ -227,12 +221,7 @@ def restart(world):
     browser.problems.clear()  # the browser notes requests without an answer
 
 
-@case("page: every view passes an accessibility check, in light and dark, and no script fails")
-def accessible(world):
+def test_accessible(world):
+    """Every view passes an accessibility check, in light and dark."""
     expect_accessible(world, "", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/groups", "topics/orders/settings",
                       "groups", "groups/billing", "groups/billing/settings", "brokers", "brokers/1")
-    equal(world.browser.problems, [], "errors of the page's scripts")
-
-
-if __name__ == "__main__":
-    suite.main("page", World, __doc__, port=30900)

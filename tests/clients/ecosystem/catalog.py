@@ -3,52 +3,42 @@
 @program declares a row and the case that makes it. What a run saw is kept in results.json, by name; `page()` puts it
 into the page. The clients also make the table of the partitions that they choose for a key.
 """
+import fcntl
+import functools
+import importlib
 import json
 import pathlib
 
-from harness import runner
+import pytest
+
+from tests.harness.node import ROOT
 
 HERE = pathlib.Path(__file__).resolve().parent
 RESULTS = HERE / "results.json"
-PAGE = HERE.parents[1] / "docs" / "compatibility.md"
+PAGE = ROOT / "docs" / "compatibility.md"
 SECTIONS = {"client": "Clients", "processing": "Connectors and stream processing",
             "collector": "Collectors of logs and metrics", "tool": "Consoles, exporters and tools"}
 KEYS = ["user-42", "a", "0", "order-2", ""]  # of the table of partitions
-PROGRAMS = {}
 NOT_TRIED = {}
 
 
-class Program:
-    """A row: `version` is what the case installs, `tried` says in a few words what it does with it."""
-
-    def __init__(self, name, version, kind, tried, light, function):
-        assert kind in SECTIONS
-        self.name, self.version, self.kind, self.tried, self.light = name, version, kind, tried, light
-        self.function = function
-        self.note = ""  # what a user should know; the case may set it
-
-
 def program(name, version, kind, tried, light=False):
-    """Declares a program. `light` ones run in CI. Its case gets the world and returns None, a note for the table, or a
-    list with the partition of each of KEYS, None where it varies."""
-    def declare(function):
-        here = PROGRAMS[name] = Program(name, version, kind, tried, light, function)
+    """Declares a row. `version` is what its case installs, and `tried` says in a few words what it does with it. Only `light`
+    cases run outside a campaign. A case returns None, a note for the table, or a list with the partition of each of KEYS,
+    None where it varies."""
+    assert kind in SECTIONS
 
-        def run(world):
-            if world.given.light and not light:
-                raise runner.Skipped("takes long: it runs in `./dev campaign programs`")
-            row = {"kind": kind, "version": version, "tried": tried, "works": False, "note": here.note}
+    def declare(function):
+        @functools.wraps(function)
+        def case(world):
+            row = {"kind": kind, "version": version, "tried": tried, "works": False, "note": ""}
             try:
-                outcome = function(world) or here.note
-                row |= {"works": True, **({"partitions": outcome} if isinstance(outcome, list) else {"note": outcome})}
-            except runner.Skipped:
-                raise
+                outcome = function(world) or ""
             except Exception:
-                world.seen[name] = row
+                record(world, name, row)
                 raise
-            world.seen[name] = row
-        runner.case(f"{name} {version}: {tried}")(run)
-        return function
+            record(world, name, row | {"works": True, "partitions" if isinstance(outcome, list) else "note": outcome})
+        return case if light else pytest.mark.campaign("installing it takes minutes")(case)
     return declare
 
 
@@ -57,12 +47,15 @@ def not_tried(name, reason):
     NOT_TRIED[name] = reason
 
 
-def keep(seen):
-    """Adds to results.json what a run against Moldau saw."""
-    results = json.loads(RESULTS.read_text()) if RESULTS.exists() else {}
-    results.update(seen)
-    results = {name: results[name] for name in sorted(results, key=str.lower) if name in PROGRAMS}
-    RESULTS.write_text(json.dumps(results, indent=1, ensure_ascii=False) + "\n")
+def record(world, name, row):
+    """With --record, puts a row into results.json and the page."""
+    if not world.options.record or world.target != "moldau":
+        return
+    with open(RESULTS) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        results = json.load(file) | {name: row}
+        RESULTS.write_text(json.dumps(dict(sorted(results.items(), key=lambda row: row[0].lower())), indent=1, ensure_ascii=False) + "\n")
+        PAGE.write_text(page())
 
 
 def tables():
@@ -96,8 +89,10 @@ def partitions_of_keys():
 
 def page():
     """Returns docs/compatibility.md with the tables that results.json gives."""
+    for cases in HERE.glob("test_*.py"):  # they fill NOT_TRIED
+        importlib.import_module(f"{__package__}.{cases.stem}")
     text = PAGE.read_text()
-    tables_by_mark = {"made by tests/programs": tables(), "partitions, made by tests/programs": partitions_of_keys()}
+    tables_by_mark = {"made by tests/clients/ecosystem": tables(), "partitions, made by tests/clients/ecosystem": partitions_of_keys()}
     for mark, made in tables_by_mark.items():
         before, _, rest = text.partition(f"<!-- {mark} -->\n")
         text = f"{before}<!-- {mark} -->\n\n{made}\n\n<!-- end -->{rest.partition('<!-- end -->')[2]}"

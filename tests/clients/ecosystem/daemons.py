@@ -3,6 +3,8 @@ import contextlib
 import signal
 import subprocess
 
+from tests.harness.checks import TIMEOUT
+
 
 @contextlib.contextmanager
 def daemon(folder, *command, stop=signal.SIGTERM):
@@ -20,7 +22,7 @@ def daemon(folder, *command, stop=signal.SIGTERM):
     finally:
         process.send_signal(stop)
         try:
-            process.wait(20)
+            process.wait(TIMEOUT)
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()

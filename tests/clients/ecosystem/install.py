@@ -1,15 +1,15 @@
 """Installs the programs of the suite into build/programs. What is there already stays."""
 import os
-import pathlib
 import shutil
 import subprocess
 import sys
 
-from harness.runner import Skipped
+import pytest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from tests.harness.node import PROGRAMS, ROOT
+
 INSTALLED = ROOT / "build" / "programs"
-CLIENTS = ROOT / "tests" / "clients"
+CLIENTS = PROGRAMS / "clients"
 GO = ROOT / "tools" / "go"
 
 
@@ -46,21 +46,21 @@ def go_program(package, module, version, tags=""):
 
 
 def go_client(name):
-    """Builds the client tests/clients/NAME, and returns its path."""
+    """Builds the client tests/programs/clients/NAME, and returns its path."""
     run([GO, "build", "-o", INSTALLED / f"{name}-client", "."], CLIENTS / name)
     return INSTALLED / f"{name}-client"
 
 
 def rust_client(name):
-    """Builds the client tests/clients/NAME, and returns its path."""
+    """Builds the client tests/programs/clients/NAME, and returns its path."""
     if not shutil.which("cargo"):
-        raise Skipped("needs Rust (https://rustup.rs)")
+        pytest.skip("needs Rust (https://rustup.rs)")
     run(["cargo", "build", "--locked", "--target-dir", INSTALLED / "rust"], CLIENTS / name)
     return INSTALLED / "rust" / "debug" / f"{name}-client"
 
 
 def node_client(name, version):
-    """Installs what the client tests/clients/NAME needs, and returns the path of its program."""
+    """Installs what the client tests/programs/clients/NAME needs, and returns the path of its program."""
     def install(folder):
         shutil.copytree(CLIENTS / name, folder, dirs_exist_ok=True)
         run(["npm", "ci", "--no-audit", "--no-fund"], folder)
@@ -70,7 +70,7 @@ def node_client(name, version):
 def on_path(name, version):
     """Returns the path of a program that has no package which the suite could install."""
     if not shutil.which(name):
-        raise Skipped(f"needs {name} {version} on the PATH")
+        pytest.skip(f"needs {name} {version} on the PATH")
     return shutil.which(name)
 
 
@@ -86,7 +86,7 @@ def unpacked(name, *packages):
 def conda_program(name, version):
     """Installs a program that Debian has only in an old version, and returns its folder of programs."""
     if not shutil.which("micromamba"):
-        raise Skipped("needs micromamba (https://mamba.readthedocs.io)")
+        pytest.skip("needs micromamba (https://mamba.readthedocs.io)")
     create = ["micromamba", "create", "-yq", "--override-channels", "-c", "conda-forge", f"{name}={version}", "-p"]
     return once(f"{name}-{version}", lambda folder: run([*create, folder], folder)) / "bin"
 

@@ -5,14 +5,14 @@ The partitions of the keys make the second table of the page.
 import subprocess
 import sys
 
-from exactly_once.records import create_topics
-from harness import apache_kafka, clients
-from harness.clients import Record
-from harness.node import moldau_binary
-from harness.runner import equal
-from programs import install
-from programs.catalog import KEYS, not_tried, program
-from programs.outside import offsets
+from tests.clients.ecosystem import install
+from tests.clients.ecosystem.catalog import KEYS, not_tried, program
+from tests.clients.ecosystem.outside import offsets
+from tests.harness import apache_kafka, clients
+from tests.harness.checks import TIMEOUT, equal
+from tests.harness.clients import Record
+from tests.harness.node import moldau_binary
+from tests.harness.records import create_topics
 
 TRIED = "writes records with keys, reads them as a member of a group, and commits"
 PARTITIONS = 12
@@ -36,7 +36,7 @@ def round_trip(world, client):
     """Has a client write, read and commit. Returns the partitions of KEYS."""
     batch = [Record(key.encode(), f"{key} {number}".encode()) for number in range(2) for key in KEYS]
     sent = batch * PRODUCERS
-    with world.node() as running:
+    with world.start_node() as running:
         create_topics(running, "orders", partitions=PARTITIONS)
         for _ in range(PRODUCERS):
             client.produce(running.bootstrap, "orders", batch)
@@ -52,71 +52,71 @@ def round_trip(world, client):
 
 
 @program("Java client", apache_kafka.VERSION, "client", TRIED, light=True)
-def java(world):
+def test_java(world):
     places = round_trip(world, clients.Java(world.tools))
-    with world.node() as running:  # the page says that `moldau produce` chooses the same partitions
+    with world.start_node() as running:  # the page says that `moldau produce` chooses the same partitions
         create_topics(running, "orders", partitions=PARTITIONS)
         subprocess.run([moldau_binary(), "produce", "orders", "-K", ":", "--bootstrap-server", running.bootstrap],
-                       input="".join(f"{key}:value\n" for key in KEYS), text=True, check=True, timeout=30)
+                       input="".join(f"{key}:value\n" for key in KEYS), text=True, check=True, timeout=TIMEOUT)
         stored = clients.Librdkafka().consume(running.bootstrap, "orders", len(KEYS))
     equal(places_of_keys(stored), places, "the partitions that `moldau produce` chooses")
     return places
 
 
 @program("librdkafka (confluent-kafka)", "2.16.1", "client", TRIED, light=True)
-def librdkafka(world):
+def test_librdkafka(world):
     return round_trip(world, clients.Librdkafka(partitioner="consistent_random"))
 
 
 @program("kafka-python", "3.0.12", "client", TRIED, light=True)
-def kafka_python(world):
+def test_kafka_python(world):
     return round_trip(world, clients.KafkaPython())
 
 
 @program("franz-go", "1.22.2", "client", TRIED, light=True)
-def franz_go(world):
+def test_franz_go(world):
     return round_trip(world, clients.Program("franz-go", [str(clients.BUILT / "franz-go")]))
 
 
 @program("KafkaJS", "2.2.4", "client", TRIED, light=True)
-def kafkajs(world):
+def test_kafkajs(world):
     return round_trip(world, clients.Program("KafkaJS", ["node", str(clients.NODE_PROGRAM)]))
 
 
 @program("aiokafka", "0.15.0", "client", TRIED)
-def aiokafka(world):
+def test_aiokafka(world):
     packages = install.python_packages("aiokafka==0.15.0")
     command = ["env", f"PYTHONPATH={packages}", sys.executable, str(install.CLIENTS / "aiokafka_client.py")]
     return round_trip(world, clients.Program("aiokafka", command))
 
 
 @program("sarama", "1.62.0", "client", TRIED)
-def sarama(world):
+def test_sarama(world):
     return round_trip(world, clients.Program("sarama", [str(install.go_client("sarama"))]))
 
 
 @program("kafka-go", "0.4.51", "client", TRIED)
-def kafka_go(world):
+def test_kafka_go(world):
     return round_trip(world, clients.Program("kafka-go", [str(install.go_client("kafka-go"))]))
 
 
 @program("@platformatic/kafka", "2.15.0", "client", TRIED)
-def platformatic(world):
+def test_platformatic(world):
     node = install.conda_program("nodejs", "24")  # the client needs 22
     program = install.node_client("platformatic", "2.15.0")
     return round_trip(world, clients.Program("@platformatic/kafka", [str(node / "node"), str(program)]))
 
 
 @program("rdkafka (Rust)", "0.40.0", "client", TRIED)
-def rdkafka(world):
+def test_rdkafka(world):
     return round_trip(world, clients.Program("rdkafka", [str(install.rust_client("rdkafka"))]))
 
 
 @program("rskafka", "0.6.0", "client", "writes records to a partition and reads them")
-def rskafka(world):
+def test_rskafka(world):
     client = clients.Program("rskafka", [str(install.rust_client("rskafka"))])
     sent = [Record(key.encode(), b"value") for key in KEYS]
-    with world.node() as running:
+    with world.start_node() as running:
         create_topics(running, "orders", partitions=PARTITIONS)
         client.produce(running.bootstrap, "orders", sent)
         stored = clients.Librdkafka().consume(running.bootstrap, "orders", len(sent))

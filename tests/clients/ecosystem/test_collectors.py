@@ -6,13 +6,13 @@ import struct
 import time
 import urllib.request
 
-from exactly_once.records import create_topics
-from harness.clients import Librdkafka
-from harness.runner import check, equal, eventually
-from programs import install
-from programs.catalog import not_tried, program
-from programs.daemons import daemon
-from programs.outside import offsets
+from tests.clients.ecosystem import install
+from tests.clients.ecosystem.catalog import not_tried, program
+from tests.clients.ecosystem.daemons import daemon
+from tests.clients.ecosystem.outside import offsets
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.clients import Librdkafka
+from tests.harness.records import create_topics
 
 LINES = [f"apple {number}" for number in range(20)]
 
@@ -34,7 +34,7 @@ def read(node, topic, count):
 
 def log_lines(port):
     """Sends LINES to a collector of logs as syslog does, again until the program takes the first."""
-    deadline = time.monotonic() + 20
+    deadline = time.monotonic() + TIMEOUT
     while True:
         try:
             connection = socket.create_connection(("127.0.0.1", port))
@@ -47,8 +47,8 @@ def log_lines(port):
 
 
 @program("rsyslog", "8.2302", "collector", "writes log lines that it got over TCP", light=True)
-def rsyslog(world):
-    with world.node() as node:
+def test_rsyslog(world):
+    with world.start_node() as node:
         create_topics(node, "logs", partitions=3)
         folder = folder_with(world, "rsyslog.conf", f"""
             module(load="imtcp")
@@ -66,11 +66,11 @@ def rsyslog(world):
 
 
 @program("syslog-ng", "3.38", "collector", "writes log lines that it got over TCP", light=True)
-def syslog_ng(world):
+def test_syslog_ng(world):
     # Debian does not install it beside rsyslog.
     root = install.unpacked("syslog-ng-3.38", "syslog-ng-core", "syslog-ng-mod-rdkafka", "libivykis0", "libjson-c5",
                             "libnet1", "libpcre3", "libwrap0")
-    with world.node() as node:
+    with world.start_node() as node:
         create_topics(node, "logs", partitions=3)
         folder = folder_with(world, "syslog-ng.conf", f"""@version: 3.38
             source shop {{ network(ip("127.0.0.1") port({world.port + 10})); }};
@@ -92,8 +92,8 @@ def syslog_ng(world):
 
 
 @program("collectd", "5.12", "collector", "writes the machine's load", light=True)
-def collectd(world):
-    with world.node() as node:
+def test_collectd(world):
+    with world.start_node() as node:
         create_topics(node, "metrics", partitions=3)
         folder = folder_with(world, "collectd.conf", f"""
             Hostname "shop"
@@ -126,8 +126,8 @@ def netflow(octets):
 
 
 @program("pmacct", "1.7.7", "collector", "writes what it learns from a NetFlow packet", light=True)
-def pmacct(world):
-    with world.node() as node:
+def test_pmacct(world):
+    with world.start_node() as node:
         create_topics(node, "flows", partitions=3)
         folder = folder_with(world, "nfacctd.conf", f"""
             nfacctd_ip: 127.0.0.1
@@ -157,7 +157,7 @@ TELEGRAF_PARTS = "custom,inputs.exec,inputs.kafka_consumer,outputs.file,outputs.
 
 
 @program("Telegraf", TELEGRAF, "collector", "writes metrics, and reads them as a member of a group")
-def telegraf(world):
+def test_telegraf(world):
     module = "github.com/influxdata/telegraf"
     telegraf = install.go_program(f"{module}/cmd/telegraf", module, f"v{TELEGRAF}", TELEGRAF_PARTS)
     agent = """
@@ -166,7 +166,7 @@ def telegraf(world):
         flush_interval = "200ms"
         omit_hostname = true
         """
-    with world.node() as node:
+    with world.start_node() as node:
         create_topics(node, "weather", partitions=3)
         writer = folder_with(world, "writer.conf", f"""{agent}
             [[inputs.exec]]
@@ -249,7 +249,7 @@ def bodies(text):
 
 
 @program("OpenTelemetry collector", OTEL, "collector", "writes log records, and reads them as a member of a group")
-def opentelemetry(world):
+def test_opentelemetry(world):
     collector, port, file = otel_collector(), world.port + 10, world.folder / "logs.json"
     logs = [{"body": {"stringValue": line}} for line in LINES]
     sent = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": logs}]}]}).encode()
@@ -257,12 +257,12 @@ def opentelemetry(world):
     def send():
         request = urllib.request.Request(f"http://127.0.0.1:{port}/v1/logs", sent, {"Content-Type": "application/json"})
         try:
-            with urllib.request.urlopen(request, timeout=10) as answer:
+            with urllib.request.urlopen(request, timeout=TIMEOUT) as answer:
                 return answer.status == 200
         except OSError:
             return False
 
-    with world.node() as node:
+    with world.start_node() as node:
         create_topics(node, "logs", partitions=3)
         folder = folder_with(world, "otel.yaml", OTEL_SETTINGS.format(node=node.bootstrap, port=port, file=file))
         with daemon(folder, collector, "--config", folder / "otel.yaml"):

@@ -3,22 +3,23 @@ import json
 
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
-from exactly_once.records import QUICK, committed, create_topics, write
-from harness.application import JavaApplication
-from harness.connect import FILES, VERSION, Worker
-from harness.node import Node
-from harness.postgres import Postgres
-from harness.runner import equal
-from programs.catalog import program
+
+from tests.clients.ecosystem.catalog import program
+from tests.harness.application import JavaApplication
+from tests.harness.checks import TIMEOUT, equal
+from tests.harness.connect import FILES, VERSION, Worker
+from tests.harness.node import Node
+from tests.harness.postgres import Postgres
+from tests.harness.records import QUICK, committed, create_topics, write
 
 
 @program("Kafka Connect", VERSION, "processing",
          "a distributed worker copies a file into a topic, and the topic into a file")
-def connect(world):
+def test_connect(world):
     lines = [f"line {number}" for number in range(1000)]
     source, sink = world.folder / "source.txt", world.folder / "sink.txt"
     source.write_text("".join(f"{line}\n" for line in lines))
-    with world.node() as node, Worker(world.folder / "connect", node, world.port + 10, FILES) as worker:
+    with world.start_node() as node, Worker(world.folder / "connect", node, world.port + 10, FILES) as worker:
         create_topics(node, "lines", partitions=1)
         worker.start()
         worker.run("source", {"connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
@@ -59,7 +60,7 @@ def read_as_member(node, group, topic, count):
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, "auto.offset.reset": "earliest",
                          **QUICK})
     consumer.subscribe([topic])
-    messages = consumer.consume(count, timeout=30)
+    messages = consumer.consume(count, timeout=TIMEOUT)
     consumer.close()
     return [message.value().decode() for message in messages]
 
@@ -68,22 +69,22 @@ def offset_of(node, group, topic):
     """Returns what a group has committed for partition 0, or a negative number."""
     admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
     asked = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, 0)])
-    return admin.list_consumer_group_offsets([asked])[group].result(20).topic_partitions[0].offset
+    return admin.list_consumer_group_offsets([asked])[group].result(TIMEOUT).topic_partitions[0].offset
 
 
 def setting(node, topic, name):
     admin, resource = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK}), ConfigResource("topic", topic)
-    return admin.describe_configs([resource])[resource].result(20)[name].value
+    return admin.describe_configs([resource])[resource].result(TIMEOUT)[name].value
 
 
 @program("MirrorMaker 2", MIRROR, "processing",
          "mirrors a topic with its settings to Apache Kafka and another one back; a group goes on at the other cluster "
          "where it was")
-def mirror_maker(world):
+def test_mirror_maker(world):
     def orders(name, start, end):
         return [f"{name} {number}" for number in range(start, end)]
 
-    with world.node() as here, Node("kafka", world.folder / "there", world.port + 20) as there, \
+    with world.start_node() as here, Node("kafka", world.folder / "there", world.port + 20) as there, \
             JavaApplication(world.folder / "mirror", "org.apache.kafka.connect.mirror.MirrorMaker",
                             f"org.apache.kafka:connect-mirror:{MIRROR}") as mirror:
         there.start()
@@ -97,7 +98,7 @@ def mirror_maker(world):
         mirror.start(properties)
         for name, _, other in clusters:
             mirror.expect(lambda: offset_of(other, f"group-{name}", f"{name}.orders") == 100,
-                          f"group-{name} has its offset at the other cluster", 120)
+                          f"group-{name} has its offset at the other cluster")
         for name, node, other in clusters:
             write(node, "orders", orders(name, 100, 150))
             equal(read_as_member(other, f"group-{name}", f"{name}.orders", 50), orders(name, 100, 150),
@@ -113,8 +114,8 @@ JSON = {f"{part}.converter{name}": value for part in ("key", "value")
 
 @program("Debezium", DEBEZIUM, "processing",
          "publishes the rows of a PostgreSQL table, and then each change exactly once, although Connect is killed")
-def debezium(world):
-    with world.node() as node, Postgres(world.folder / "postgres", world.port + 11, wal_level="logical") as database, \
+def test_debezium(world):
+    with world.start_node() as node, Postgres(world.folder / "postgres", world.port + 11, wal_level="logical") as database, \
             Worker(world.folder / "debezium", node, world.port + 10,
                    f"io.debezium:debezium-connector-postgres:{DEBEZIUM}",
                    {"exactly.once.source.support": "enabled", **JSON}) as worker:
@@ -136,13 +137,13 @@ def debezium(world):
         worker.expect(lambda: len(list(changes())) >= 2, "the rows are in the topic")
         database.sql("UPDATE fruit SET pieces = 3 WHERE name = 'apple'")
         wanted += [("apple", "u", 3)]
-        worker.expect(lambda: len(list(changes())) >= 3, "the update is in the topic", 30)
+        worker.expect(lambda: len(list(changes())) >= 3, "the update is in the topic")
         worker.kill()
         database.sql("DELETE FROM fruit WHERE name = 'pear'")
         database.sql("INSERT INTO fruit VALUES ('plum', 4)")
         wanted += [("pear", "d", None), ("pear", None, None), ("plum", "c", 4)]
         worker.start()
-        worker.expect(lambda: len(list(changes())) >= len(wanted), "the changes made meanwhile are in the topic", 90)
+        worker.expect(lambda: len(list(changes())) >= len(wanted), "the changes made meanwhile are in the topic")
         equal(list(changes()), wanted, "the changes in the topic")
     return ("set `exactly.once.support=required`: otherwise, a kill soon after the snapshot repeats it, without the "
             "deletes made meanwhile")

@@ -3,12 +3,12 @@ import json
 import re
 import urllib.request
 
-from exactly_once.records import create_topics
-from harness.clients import Librdkafka, Record
-from harness.runner import check, equal, eventually
-from programs import install
-from programs.catalog import program
-from programs.daemons import daemon
+from tests.clients.ecosystem import install
+from tests.clients.ecosystem.catalog import program
+from tests.clients.ecosystem.daemons import daemon
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.clients import Librdkafka, Record
+from tests.harness.records import create_topics
 
 
 def samples(text):
@@ -21,7 +21,7 @@ def samples(text):
 
 def scraped(port):
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as page:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=TIMEOUT) as page:
             return samples(page.read().decode())
     except OSError:
         return {}
@@ -42,9 +42,9 @@ NOT_OFFERED = {"kafka_exporter_build_info", "kafka_broker_info", "kafka_consumer
 
 
 @program("kafka_exporter", "1.9.0", "tool", "shows the lag of a group, and the same as the node's own `/metrics`")
-def kafka_exporter(world):
+def test_kafka_exporter(world):
     exporter, port = install.on_path("kafka_exporter", "1.9.0"), world.port + 10
-    with world.node() as node:
+    with world.start_node() as node:
         lag = lagging_group(node)
         folder = world.folder / "exporter"
         folder.mkdir()
@@ -62,9 +62,9 @@ def kafka_exporter(world):
 
 
 @program("KMinion", "2.3.5", "tool", "shows the lag of a group, and measures the way of its own records")
-def kminion(world):
+def test_kminion(world):
     exporter, port = install.on_path("kminion", "2.3.5"), world.port + 10
-    with world.node() as node:
+    with world.start_node() as node:
         lag = lagging_group(node)
         folder = world.folder / "kminion"
         folder.mkdir()
@@ -104,19 +104,19 @@ address="127.0.0.1:{port}"
 
 
 @program("Burrow", "1.9.5", "tool", "shows the lag of a group, from the topic `__consumer_offsets`")
-def burrow(world):
+def test_burrow(world):
     burrow, port = install.on_path("burrow", "1.9.5"), world.port + 10
     folder = world.folder / "burrow"
     folder.mkdir()
 
     def lag_by_partition():
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{port}/v3/kafka/here/consumer/shop/lag", timeout=10) as page:
+            with urllib.request.urlopen(f"http://127.0.0.1:{port}/v3/kafka/here/consumer/shop/lag", timeout=TIMEOUT) as page:
                 return {str(p["partition"]): p["current_lag"] for p in json.load(page)["status"]["partitions"]}
         except OSError:
             return {}
 
-    with world.node() as node:
+    with world.start_node() as node:
         lag = lagging_group(node)
         (folder / "burrow.toml").write_text(BURROW.format(node=node.bootstrap, port=port))
         with daemon(folder, burrow, "--config-dir", folder):

@@ -2,20 +2,20 @@
 import pathlib
 import shutil
 
-from exactly_once.records import committed, create_topics, write
-from harness.apache_kafka import SMALL_JVM
-from harness.application import Application, JavaApplication
-from harness.runner import equal
-from programs.catalog import program
-from programs.install import once, run
+from tests.clients.ecosystem.catalog import program
+from tests.clients.ecosystem.install import once, run
+from tests.harness.apache_kafka import SMALL_JVM
+from tests.harness.application import Application, JavaApplication
+from tests.harness.checks import equal
+from tests.harness.records import committed, create_topics, write
 
 APPLICATIONS = pathlib.Path(__file__).resolve().parent / "applications"
 
 
 @program("Spring Kafka", "4.2.0", "processing",
          "a listener with retry topics: what fails once succeeds later, what always fails becomes a dead letter")
-def spring_kafka(world):
-    with world.node() as node, JavaApplication(world.folder / "orders", APPLICATIONS / "SpringOrders.java",
+def test_spring_kafka(world):
+    with world.start_node() as node, JavaApplication(world.folder / "orders", APPLICATIONS / "SpringOrders.java",
                                                "org.springframework.boot:spring-boot-starter-kafka:4.2.0",
                                                logger=()) as shop:  # it brings its own
         create_topics(node, "orders", "taken", "given-up")
@@ -25,7 +25,7 @@ def spring_kafka(world):
         def values(topic):
             return sorted(value for _, value in committed(node, topic))
 
-        shop.expect(lambda: len(values("taken")) >= 3 and values("given-up"), "each order is taken or given up", 90)
+        shop.expect(lambda: len(values("taken")) >= 3 and values("given-up"), "each order is taken or given up")
         equal(values("taken"), ["apple", "late plum", "pear"], "the orders taken")
         equal([value.split(":")[0] for value in values("given-up")], ["never fig"], "the orders given up")
         equal(values("orders-dlt"), ["never fig"], "the dead-letter topic")
@@ -34,13 +34,13 @@ def spring_kafka(world):
 
 @program("Quarkus", "3.33.2", "processing",
          "a service takes records from one topic to another; what fails becomes a dead letter")
-def quarkus(world):
+def test_quarkus(world):
     def build(folder):
         shutil.copytree(APPLICATIONS / "quarkus", folder, dirs_exist_ok=True)
         run(["mvn", "-q", "-B", "package"], folder)
 
     service = once("quarkus-3.33.2", build) / "target" / "quarkus-app" / "quarkus-run.jar"
-    with world.node() as node:
+    with world.start_node() as node:
         create_topics(node, "orders", "taken")
         write(node, "orders", ["pear", "never fig", "apple"])
         properties = {"kafka.bootstrap.servers": node.bootstrap,
@@ -49,7 +49,7 @@ def quarkus(world):
         command = ["java", *SMALL_JVM, *(f"-D{name}={value}" for name, value in properties.items()), "-jar", service]
         with Application(world.folder / "quarkus", "the service", command) as shop:
             shop.start()
-            shop.expect(lambda: len(committed(node, "taken")) >= 2, "the orders are taken", 90)
+            shop.expect(lambda: len(committed(node, "taken")) >= 2, "the orders are taken")
             equal([value for _, value in committed(node, "taken")], ["pear", "apple"], "the orders taken")
             shop.expect(lambda: [value for _, value in committed(node, "dead-letter-topic-orders")] == ["never fig"],
                         "the dead letter is there")

@@ -2,29 +2,29 @@
 import pathlib
 import sys
 
-from exactly_once import flink_copy, shop
-from exactly_once.kills import kill_at_work
-from exactly_once.records import Input, committed, create_topics, write
-from harness import maven
-from harness.application import INSTALLED, Application
-from harness.runner import check
-from programs.catalog import not_tried, program
-from programs.install import python_packages
+from tests.clients.ecosystem.catalog import not_tried, program
+from tests.clients.ecosystem.install import python_packages
+from tests.clients.exactly_once import flink_copy, shop
+from tests.clients.exactly_once.kills import kill_at_work
+from tests.harness import maven
+from tests.harness.application import INSTALLED, Application
+from tests.harness.checks import check
+from tests.harness.records import Input, committed, create_topics, write
 
 APPLICATIONS = pathlib.Path(__file__).resolve().parent / "applications"
 
 
 @program("Kafka Streams", shop.VERSION, "processing",
          "counts words and joins two topics exactly once, although the program and the node are killed")
-def streams(world):
-    with world.node() as node:
+def test_streams(world):
+    with world.start_node() as node:
         shop.run_shop(world.folder / "shop", node, kills=2)
 
 
 @program("Flink", flink_copy.VERSION, "processing",
          "copies a topic exactly once, although the program and the node are killed")
-def flink(world):
-    with world.node() as node:
+def test_flink(world):
+    with world.start_node() as node:
         flink_copy.run_copy(world.folder / "copy", node, kills=2)
 
 
@@ -49,11 +49,11 @@ SPARK = "4.3.0"
 
 @program("Spark Structured Streaming", SPARK, "processing",
          "counts the words of a topic, is killed, and goes on from its checkpoint")
-def spark(world):
+def test_spark(world):
     connector = INSTALLED / f"spark-sql-kafka-{SPARK}"
     maven.download(connector, f"org.apache.spark:spark-sql-kafka-0-10_2.13:{SPARK}")
     jars = ",".join(map(str, (connector / "lib").glob("*.jar")))
-    with world.node() as node, python_application(world, "spark_words", f"pyspark=={SPARK}") as application:
+    with world.start_node() as node, python_application(world, "spark_words", f"pyspark=={SPARK}") as application:
         count_words(node, application, application.kill, node.bootstrap, jars, world.folder / "checkpoints")
 
 
@@ -61,9 +61,9 @@ FAUST = "0.15.3"
 
 
 @program("Faust", FAUST, "processing", "counts the words of a topic, is restarted, and goes on from its changelog")
-def faust(world):
+def test_faust(world):
     requirements = (f"faust-streaming=={FAUST}", "aiokafka==0.14.0")
-    with world.node() as node, python_application(world, "faust_words", *requirements) as application:
+    with world.start_node() as node, python_application(world, "faust_words", *requirements) as application:
         count_words(node, application, application.stop, node.bootstrap)
     return "pin `aiokafka` to 0.14: newer ones lack a function that Faust calls"
 
@@ -73,8 +73,8 @@ QUIX = "3.28.1"
 
 @program("Quix Streams", QUIX, "processing",
          "counts the words of a topic exactly once, although the program and the node are killed")
-def quix(world):
-    with world.node() as node, python_application(world, "quix_words", f"quixstreams=={QUIX}") as application:
+def test_quix(world):
+    with world.start_node() as node, python_application(world, "quix_words", f"quixstreams=={QUIX}") as application:
         create_topics(node, "lines", "counts")
 
         def restart():
@@ -85,7 +85,7 @@ def quix(world):
         with Input(node, lambda number: [next(shop.records_of(number))]) as lines:
             kill_at_work(node, "counts", 2, restart)
             total = lines.finish()
-        application.expect(lambda: len(committed(node, "counts")) >= 3 * total, f"{total} lines are counted", 120)
+        application.expect(lambda: len(committed(node, "counts")) >= 3 * total, f"{total} lines are counted")
         seen, wanted = shop.counts(node), shop.expected_counts(total)
         check(seen == wanted, f"the counts differ: {shop.first_difference(seen, wanted)}")
 

@@ -3,12 +3,12 @@ import json
 import urllib.error
 import urllib.request
 
-from harness import maven
-from harness.apache_kafka import SMALL_JVM
-from harness.application import Application
-from harness.runner import equal
-from programs.catalog import not_tried, program
-from programs.install import conda_program, once, run
+from tests.clients.ecosystem.catalog import not_tried, program
+from tests.clients.ecosystem.install import conda_program, once, run
+from tests.harness import maven
+from tests.harness.apache_kafka import SMALL_JVM
+from tests.harness.application import Application
+from tests.harness.checks import TIMEOUT, equal
 
 
 class Registry(Application):
@@ -23,7 +23,7 @@ class Registry(Application):
         request = urllib.request.Request(self.address + path, body and json.dumps(body).encode(), method=method,
                                          headers={"Content-Type": "application/vnd.schemaregistry.v1+json"})
         try:
-            with urllib.request.urlopen(request, timeout=20) as answer:
+            with urllib.request.urlopen(request, timeout=TIMEOUT) as answer:
                 return answer.status, json.load(answer)
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode()
@@ -31,7 +31,7 @@ class Registry(Application):
             return 0, None
 
     def wait(self):
-        self.expect(lambda: self.ask("GET", "/subjects")[0] == 200, "the registry answers", 120)
+        self.expect(lambda: self.ask("GET", "/subjects")[0] == 200, "the registry answers")
 
 
 def schema(**types):
@@ -60,7 +60,7 @@ APICURIO = "3.3.3"
 
 
 @program("Apicurio Registry", APICURIO, "tool", "keeps schemas in a topic, and has them after it was killed")
-def apicurio(world):
+def test_apicurio(world):
     java = conda_program("openjdk", "21.0.10") / "java"  # Debian 12 has only 17
 
     def install(folder):
@@ -70,7 +70,7 @@ def apicurio(world):
         archive.unlink()
 
     program_folder = once(f"apicurio-{APICURIO}", install)
-    with world.node() as node:
+    with world.start_node() as node:
         port = world.port + 10
         environment = {"APICURIO_STORAGE_KIND": "kafkasql", "APICURIO_KAFKASQL_BOOTSTRAP_SERVERS": node.bootstrap,
                        "QUARKUS_HTTP_HOST": "127.0.0.1", "QUARKUS_HTTP_PORT": str(port),

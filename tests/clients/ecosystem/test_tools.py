@@ -4,34 +4,34 @@ import re
 import subprocess
 
 from confluent_kafka.admin import AdminClient, ConfigResource
-from exactly_once.records import create_topics
-from harness.clients import Librdkafka
-from harness.runner import check, equal
-from programs import install
-from programs.catalog import not_tried, program
-from programs.outside import offsets
+
+from tests.clients.ecosystem import install
+from tests.clients.ecosystem.catalog import not_tried, program
+from tests.clients.ecosystem.outside import offsets
+from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.clients import Librdkafka
 
 
 def said(*command, stdin=""):
     """Runs a tool, and returns what it printed."""
     command = list(map(str, command))
-    done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=TIMEOUT)
     check(done.returncode == 0, f"{' '.join(command)} ended with code {done.returncode}:\n{done.stdout}\n{done.stderr}")
     return done.stdout
 
 
 @program("kcat", "1.7", "tool", "writes records with keys and reads them back", light=True)
-def kcat(world):
-    with world.node() as node:
+def test_kcat(world):
+    with world.start_node() as node:
         said("kcat", "-b", node.bootstrap, "-t", "fruit", "-P", "-K", ":", stdin="ann:apple\nbob:pear\n")
         read = said("kcat", "-b", node.bootstrap, "-t", "fruit", "-C", "-e", "-q", "-f", "%k=%s\n")
     equal(sorted(read.split()), ["ann=apple", "bob=pear"], "what kcat read")
 
 
 @program("kaf", "0.2.14", "tool", "creates a topic, writes and reads records, and shows the lag of a group")
-def kaf(world):
+def test_kaf(world):
     program = install.go_program("github.com/birdayz/kaf/cmd/kaf", "github.com/birdayz/kaf", "v0.2.14")
-    with world.node() as node:
+    with world.start_node() as node:
         def kaf(*words, stdin=""):
             return said(program, "--config", world.folder / "kaf.yaml", "-b", node.bootstrap, *words, stdin=stdin)
 
@@ -64,11 +64,11 @@ spec:
 
 
 @program("topicctl", "1.20.0", "tool", "creates a topic from a file, and changes its partitions and retention")
-def topicctl(world):
+def test_topicctl(world):
     module = "github.com/segmentio/topicctl"
     program = install.go_program(f"{module}/cmd/topicctl", module, "v1.20.0")
     cluster, topic = world.folder / "cluster.yaml", world.folder / "fruit.yaml"
-    with world.node() as node:
+    with world.start_node() as node:
         cluster.write_text(CLUSTER.format(node.bootstrap))
         admin = AdminClient({"bootstrap.servers": node.bootstrap})
         for wanted in ({"partitions": 3, "retention_minutes": 100}, {"partitions": 6, "retention_minutes": 90}):
@@ -78,16 +78,16 @@ def topicctl(world):
             partitions = admin.list_topics("fruit", 10).topics["fruit"].partitions
             equal(len(partitions), wanted["partitions"], "the number of partitions")
             resource = ConfigResource(ConfigResource.Type.TOPIC, "fruit")
-            settings = admin.describe_configs([resource])[resource].result(10)
+            settings = admin.describe_configs([resource])[resource].result(TIMEOUT)
             equal(settings["retention.ms"].value, str(wanted["retention_minutes"] * 60_000), "the retention")
         said(program, "check", "--no-spinner", "--cluster-config", cluster, topic)
     return "`topicctl check` reports a difference unless the file sets `min.insync.replicas`, also with Kafka 4"
 
 
 @program("kafkactl", "5.20.0", "tool", "writes and reads records, shows the lag of a group, and resets its offsets")
-def kafkactl(world):
+def test_kafkactl(world):
     program = install.on_path("kafkactl", "5.20.0")
-    with world.node() as node:
+    with world.start_node() as node:
         def kafkactl(*words, stdin=""):
             return said("env", f"BROKERS={node.bootstrap}", f"HOME={world.folder}", program, *words, stdin=stdin)
 

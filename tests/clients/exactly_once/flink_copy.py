@@ -2,10 +2,10 @@
 import collections
 import pathlib
 
-from exactly_once.kills import kill_at_work
-from exactly_once.records import Input, committed, create_topics
-from harness.application import JavaApplication
-from harness.runner import check, eventually
+from tests.clients.exactly_once.kills import kill_at_work
+from tests.harness.application import JavaApplication
+from tests.harness.checks import check, eventually
+from tests.harness.records import Input, committed, create_topics
 
 COPY = pathlib.Path(__file__).resolve().parent / "java" / "Copy.java"
 VERSION = "2.2.1"
@@ -34,7 +34,7 @@ def run_copy(folder, node, kills, strategy="INCREMENTING"):
         with Input(node, lambda number: [("from", None, str(number))]) as numbers:
             kill_at_work(node, "to", kills, restart)
             count = numbers.finish()
-        eventually(lambda: len(committed(node, "to")) >= count, f"{count} records are copied", 120)
+        eventually(lambda: len(committed(node, "to")) >= count, f"{count} records are copied")
         seen = collections.Counter(int(value) for _, value in committed(node, "to"))
         wanted = collections.Counter(range(count))
         check(seen == wanted, f"{(seen - wanted).total()} records too many, {(wanted - seen).total()} missing")

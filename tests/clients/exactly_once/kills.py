@@ -2,8 +2,8 @@
 import random
 import time
 
-from exactly_once.records import committed_size
-from harness.runner import eventually
+from tests.harness.checks import eventually
+from tests.harness.records import committed_size
 
 
 def kill_at_work(node, output, kills, restart):
@@ -12,7 +12,7 @@ def kill_at_work(node, output, kills, restart):
     chance = random.Random(kills)
     for number in range(kills):
         size = committed_size(node, output)
-        eventually(lambda: committed_size(node, output) > size, f"{output} grows after {number} kills", 120)
+        eventually(lambda: committed_size(node, output) > size, f"{output} grows after {number} kills")
         time.sleep(chance.uniform(0, 0.3))
         node.kill()
         if number % 2:

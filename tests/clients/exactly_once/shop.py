@@ -3,9 +3,9 @@ import collections
 import contextlib
 import pathlib
 
-from exactly_once.records import Input, committed, create_topics
-from harness.application import JavaApplication
-from harness.runner import check, eventually
+from tests.harness.application import JavaApplication
+from tests.harness.checks import check, eventually
+from tests.harness.records import Input, committed, create_topics
 
 SHOP = pathlib.Path(__file__).resolve().parent / "java" / "Shop.java"
 VERSION = "4.4.0"
@@ -58,7 +58,7 @@ def run_shop(folder, node, disturb, guarantee="exactly_once_v2", protocol="class
             disturb(restart)
             numbers = lines.finish()
         eventually(lambda: len(committed(node, "counts")) >= 3 * numbers and len(committed(node, "paid")) >= numbers,
-                   f"{numbers} lines are counted and {numbers} orders are paid", 120)
+                   f"{numbers} lines are counted and {numbers} orders are paid")
         for shop in shops:
             shop.stop()
         seen, wanted = counts(node), expected_counts(numbers)

@@ -2,10 +2,10 @@
 import threading
 import time
 
-from exactly_once.kills import kill_at_work
-from exactly_once.records import committed, create_topics
-from harness.connect import FILES, Worker
-from harness.runner import case, equal, eventually
+from tests.clients.exactly_once.kills import kill_at_work
+from tests.harness.checks import equal, eventually
+from tests.harness.connect import FILES, Worker
+from tests.harness.records import committed, create_topics
 
 PROPERTIES = {
     "exactly.once.source.support": "enabled",
@@ -19,7 +19,7 @@ class File:
 
     def __init__(self, path):
         self.path, self.count, self.stopping = path, 0, threading.Event()
-        self.thread = threading.Thread(target=self.write)
+        self.thread = threading.Thread(target=self.write, daemon=True)
         self.thread.start()
 
     def write(self):
@@ -41,9 +41,9 @@ class File:
         self.finish()
 
 
-@case("connect: a source connector writes each line of a file once, although its worker and the node are killed")
-def connect(world):
-    with world.new_node(group_min_session_timeout_ms=1000) as node, \
+def test_connect(world):
+    """A source connector writes each line of a file once, although its worker and the node are killed."""
+    with world.start_node(group_min_session_timeout_ms=1000) as node, \
             Worker(world.folder / "worker", node, world.port + 10, FILES, PROPERTIES) as worker, \
             File(world.folder / "lines.txt") as file:
         create_topics(node, "from-file", partitions=1)
@@ -56,9 +56,9 @@ def connect(world):
         worker.run("lines", {"connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
                              "file": str(file.path), "topic": "from-file", "exactly.once.support": "required",
                              "transaction.boundary": "poll"})
-        kill_at_work(node, "from-file", world.given.kills, restart)
+        kill_at_work(node, "from-file", 3 * world.options.scale, restart)
         lines = file.finish()
-        eventually(lambda: len(committed(node, "from-file")) >= len(lines), f"{len(lines)} lines are in the topic", 120)
+        eventually(lambda: len(committed(node, "from-file")) >= len(lines), f"{len(lines)} lines are in the topic")
         time.sleep(1)  # for records that nobody expects
         equal([value for _, value in committed(node, "from-file")], lines, "the topic")
         print(f"    {len(lines)} lines")

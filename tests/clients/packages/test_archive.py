@@ -8,17 +8,19 @@ import subprocess
 import tarfile
 import threading
 
-from harness.node import moldau_binary
-from harness.runner import Skipped, case, check, eventually
-from packages.commands import run
+import pytest
+
+from tests.clients.packages.commands import run
+from tests.harness.checks import TIMEOUT, check, eventually
+from tests.harness.node import moldau_binary
+
+pytestmark = pytest.mark.campaign("the release build links Debian's libraries")
 
 C_LIBRARY = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2"}
 
 
 def bare_root(world):
     """A folder with the archive's content and the C library, but not even a shell."""
-    if world.given.light:
-        raise Skipped("the release build links Debian's libraries")
     root = world.folder / "bare"
     if not root.exists():
         with tarfile.open(world.package("moldau-*-linux-x86_64.tar.gz", "archive")) as archive:
@@ -49,17 +51,17 @@ def bare_node(world, root):
             yield address
         finally:
             process.terminate()
-            process.wait(30)
+            process.wait(TIMEOUT)
 
 
 def in_root(root, *words, **environment):
     ended = subprocess.run(["chroot", root, "/moldau/moldau", *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                           stderr=subprocess.STDOUT, text=True, env={**os.environ, **environment}, timeout=60)
+                           stderr=subprocess.STDOUT, text=True, env={**os.environ, **environment}, timeout=TIMEOUT)
     return ended.stdout
 
 
-@case("archive: its program needs only the C library, and is small")
-def needs_only_the_c_library(world):
+def test_needs_only_the_c_library(world):
+    """Its program needs only the C library, and is small."""
     program = bare_root(world) / "moldau" / "moldau"
     needed = set(re.findall(r"NEEDED.*\[(.*)\]", run("readelf", "-d", program)))
     check(needed <= C_LIBRARY, f"it also needs {needed - C_LIBRARY}")
@@ -72,8 +74,8 @@ def needs_only_the_c_library(world):
     check(program.stat().st_size < 25e6, f"it has {program.stat().st_size:,} bytes")
 
 
-@case("archive: it serves and asks in a root that holds nothing else, whatever the locale and the time zone")
-def runs_alone(world):
+def test_runs_alone(world):
+    """It serves and asks in a root that holds nothing else, whatever the locale and the time zone."""
     root = bare_root(world)
     with bare_node(world, root) as address:
         run(moldau_binary(), "-b", address, "topic", "create", "greetings")
@@ -94,8 +96,8 @@ class Names(socketserver.BaseRequestHandler):
                           self.client_address)
 
 
-@case("archive: it finds names through /etc/hosts and /etc/resolv.conf")
-def resolves_names(world):
+def test_resolves_names(world):
+    """It finds names through /etc/hosts and /etc/resolv.conf."""
     root = bare_root(world)
     with bare_node(world, root) as address, socketserver.UDPServer((world.network.address(0), 53), Names) as server:
         server.address = address.split(":")[0]
@@ -132,8 +134,8 @@ listener.name.sasl_plaintext.gssapi.sasl.jaas.config=com.sun.security.auth.modul
 }
 
 
-@case("archive: where it needs a library that is not there, it says which package to install")
-def names_what_is_missing(world):
+def test_names_what_is_missing(world):
+    """Where it needs a library that is not there, it says which package to install."""
     root = bare_root(world)
     for package, settings in NEEDS.items():
         (root / "etc" / package).write_text(LOGINS + settings)

@@ -5,10 +5,14 @@ import json
 import shutil
 import subprocess
 
-from harness.node import ROOT
-from harness.runner import Skipped, case, check, equal, eventually
-from packages.commands import run
-from packages.container import Container, certificates
+import pytest
+
+from tests.clients.packages.commands import run
+from tests.clients.packages.container import Container, certificates
+from tests.harness.checks import check, equal, eventually
+from tests.harness.node import ROOT
+
+pytestmark = pytest.mark.campaign("compiling helm takes minutes")
 
 CLIENTS = ROOT / "build" / "clients"
 HELM = "helm.sh/helm/v4/cmd/helm@v4.3.2"
@@ -23,10 +27,8 @@ sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule require
 @functools.cache
 def helm(world):
     """The program helm, and the one that knows the types of Kubernetes. At first, compiling them takes minutes."""
-    if world.given.light:
-        raise Skipped("compiling helm takes minutes")
     go, manifests = ROOT / "tools" / "go", CLIENTS / "manifests"
-    run(go, "build", "-o", manifests, ".", cwd=ROOT / "tests/packages/manifests", seconds=1800)
+    run(go, "build", "-o", manifests, ".", cwd=ROOT / "tests/clients/packages/manifests", seconds=1800)
     found = shutil.which("helm") or CLIENTS / "helm"
     if not shutil.which(found):
         run(go, "install", HELM, environment={"GOBIN": str(CLIENTS)}, seconds=1800)
@@ -42,8 +44,8 @@ def render(world, *options):
     return {(each["kind"], each["metadata"]["name"]): each for each in map(json.loads, checked.stdout.splitlines())}
 
 
-@case("chart: helm's linter and the types of Kubernetes find no fault, with and without TLS")
-def lint(world):
+def test_lint(world):
+    """helm's linter and the types of Kubernetes find no fault, with and without TLS."""
     program, _ = helm(world)
     for options in ([], ["--set", "tls.secretName=a,login.secretName=b,serviceMonitor.enabled=true,nodes=5"]):
         run(program, "lint", "--strict", world.package("moldau-*.tgz", "chart"), *options)
@@ -74,8 +76,8 @@ def pods(world, *options, secrets=None, environment=None):
         yield started
 
 
-@case("chart: three nodes, started as Kubernetes would, are a healthy cluster")
-def cluster(world):
+def test_cluster(world):
+    """Three nodes, started as Kubernetes would, are a healthy cluster."""
     with pods(world) as (first, second, third):
         eventually(lambda: "healthy" in first.execute("moldau", "cluster", "status"), "the cluster is healthy")
         first.execute("moldau", "topic", "create", "orders")
@@ -85,8 +87,8 @@ def cluster(world):
         equal(sorted(described["partitions"][0]["isr"]), [1, 2, 3], "the topic's replicas")
 
 
-@case("chart: with TLS and logins, the nodes find each other, and only who knows the password gets in")
-def secure_cluster(world):
+def test_secure_cluster(world):
+    """With TLS and logins, the nodes find each other, and only who knows the password gets in."""
     made = world.folder / "certificates"
     certificates(made, f"*.{DOMAIN}")
     secrets = {"ca.crt": (made / "ca.crt").read_text(),

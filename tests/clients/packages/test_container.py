@@ -11,12 +11,13 @@ import re
 import signal
 import subprocess
 import tarfile
-import time
 import urllib.request
 
-from harness.node import moldau_binary
-from harness.runner import case, check, equal, eventually
-from packages.commands import run
+import pytest
+
+from tests.clients.packages.commands import run
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.node import moldau_binary
 
 TOPICS = {
     "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR": "1", "KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS": "1",
@@ -151,7 +152,7 @@ class Container:
             check(self.process.poll() is None, f"the container has ended; its log:\n{self.said()[-2000:]}")
             return re.search(pattern, self.said())
 
-        eventually(is_there, f"the log has a line {pattern}", seconds=60)
+        eventually(is_there, f"the log has a line {pattern}")
 
     def first_process(self):
         return int(run("pgrep", "--parent", self.process.pid))
@@ -164,7 +165,7 @@ class Container:
     def close(self):
         if self.process.poll() is None:
             os.kill(self.first_process(), signal.SIGKILL)  # and with it, all that runs inside
-        self.process.wait(30)
+        self.process.wait(TIMEOUT)
 
 
 def use(address):
@@ -175,25 +176,20 @@ def use(address):
     equal(run(*moldau, "consume", "greetings", "--from-beginning", "--until-end"), "hello\n", "the records")
 
 
-def start_as_testcontainers(world, name):
+@pytest.mark.parametrize("name", VARIANTS, ids=lambda name: name.replace(", with ", "-"))
+def test_testcontainers(world, name):
+    """Testcontainers starts it, and clients outside use it."""
     variant = VARIANTS[name]
     wait = f"while [ ! -f {variant.script} ]; do sleep 0.1; done; {variant.shell}{variant.script}"
     with contextlib.closing(Container(world, variant.environment, ["sh", "-c", wait])) as container:
-        started = time.monotonic()
         container.write(variant.script,
                         variant.start.replace("{host}", container.host).replace("{name}", container.name), 0o777)
         container.wait_for_line(variant.line)
-        print(f"    ready {time.monotonic() - started:.2f} s after the script was there")
         use(f"{container.host}:{variant.port}")
 
 
-for title in VARIANTS:
-    case(f"container: Testcontainers for {title} starts it, and clients outside use it")(
-        lambda world, title=title: start_as_testcontainers(world, title))
-
-
-@case("container: it works without any setting, and tells its health; SIGTERM ends it in an orderly way")
-def plain(world):
+def test_plain(world):
+    """It works without any setting, and tells its health; SIGTERM ends it in an orderly way."""
     files = {"/etc/hosts": "127.0.0.1 localhost\n"}
     with contextlib.closing(Container(world, files=files)) as container:
         container.wait_for_line("RUNNING")
@@ -202,15 +198,15 @@ def plain(world):
         for path, content in {"/ready": b"ready", "/": b"", "/api/topics": b"inside"}.items():
             # What a browser asks when the port is published on its machine.
             question = urllib.request.Request(f"http://{container.host}:9644{path}", headers={"Host": "localhost:9644"})
-            page = urllib.request.urlopen(question, timeout=5).read()
+            page = urllib.request.urlopen(question, timeout=TIMEOUT).read()
             check(content in page, f"{path} from outside: {page[:500]}")
         os.kill(container.first_process(), signal.SIGTERM)
         eventually(lambda: container.process.poll() is not None, "the container has ended")
         check("stopped cleanly" in container.said(), f"its log:\n{container.said()[-1000:]}")
 
 
-@case("container: settings come from a mounted file and from variables, which win")
-def settings(world):
+def test_settings(world):
+    """Settings come from a mounted file and from variables, which win."""
     environment = {
         "KAFKA_NUM_PARTITIONS": "4", "KAFKA_LOG_RETENTION_MS": "3600000", "KAFKA_HEAP_OPTS": "-Xmx1g",
         "KAFKA_LOG_DIRS": "/tmp/a_b"
@@ -229,8 +225,8 @@ def settings(world):
         equal({key: seen.get(key) for key in wanted}, wanted, "the settings")
 
 
-@case("container: key stores and their passwords are files in /etc/kafka/secrets, as for Apache Kafka's image")
-def key_stores(world):
+def test_key_stores(world):
+    """Key stores and their passwords are files in /etc/kafka/secrets, as for Apache Kafka's image."""
     folder = world.folder / "stores"
     certificates(folder, "localhost")
     for command in ("-inkey node.key -in node.crt -out node.p12", "-nokeys -in ca.crt -out trusted.p12"):

@@ -7,16 +7,18 @@ import shutil
 import signal
 import subprocess
 
-from harness.node import ROOT, Node, moldau_binary
-from harness.runner import Skipped, case, check, equal, eventually
-from packages.commands import run
+import pytest
+
+from tests.clients.packages.commands import run
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.node import ROOT, Node, moldau_binary
 
 CONFIGURATION = "etc/moldau/server.properties"
 PROGRAM = "usr/bin/moldau"
 
 
-@case("debian: the package holds the program, its service, its configuration, the manual, alert rules, and completions")
-def content(world):
+def test_content(world):
+    """The package holds the program, its service, its configuration, the manual, alert rules, and completions."""
     package = world.package("moldau_*_amd64.deb", "deb")
     files = set(re.findall(r" \./(\S*[^/\s])$", run("dpkg-deb", "--contents", package), re.M))
     help_text = run(moldau_binary(), "--help").split("Subcommands:\n")[1].split("\n\n")[0]
@@ -34,8 +36,8 @@ def content(world):
     check("libc6" in run("dpkg-deb", "--field", package, "Depends"), "it does not depend on the C library")
 
 
-@case("debian: bash completes commands and options")
-def completes(world):
+def test_completes(world):
+    """bash completes commands and options."""
     unpacked = world.folder / "deb"
     run("dpkg-deb", "--extract", world.package("moldau_*_amd64.deb", "deb"), unpacked)
     run("man", "--warnings", "--local-file", unpacked / "usr/share/man/man1/moldau-topic.1.gz")
@@ -50,8 +52,6 @@ def completes(world):
 class Debian:
     """A clean Debian 12, without an init process, on a host of its own."""
     def __init__(self, world):
-        if world.given.light:
-            raise Skipped("this takes minutes")
         self.inside = world.network.inside(2)
         pristine = ROOT / "build" / "debian-root"
         if not (pristine / "etc/debian_version").exists():
@@ -86,7 +86,7 @@ class Debian:
                 yield [*self.inside, "chroot", self.root, "moldau"]
             finally:
                 process.terminate()
-                equal(process.wait(60), 0, "the node's exit code")
+                equal(process.wait(TIMEOUT), 0, "the node's exit code")
 
 
 def newer(world, package):
@@ -101,8 +101,9 @@ def newer(world, package):
     return world.folder / "newer.deb"
 
 
-@case("debian: install, start, upgrade, remove and purge in a clean Debian")
-def life(world):
+@pytest.mark.campaign("making a clean Debian takes minutes")
+def test_life(world):
+    """install, start, upgrade, remove and purge in a clean Debian."""
     debian, package = Debian(world), world.package("moldau_*_amd64.deb", "deb")
     debian.install(package)
     check("moldau" in debian.run("getent", "passwd", "moldau"), "there is no user moldau")
@@ -129,17 +130,16 @@ def life(world):
     equal(left, [], "what purge leaves")
 
 
-@case("debian: every system call of a busy node is one that the unit allows")
-def allowed_calls(world):
-    if world.given.light:
-        raise Skipped("strace makes it slow")
+@pytest.mark.campaign("it needs strace")
+def test_allowed_calls(world):
+    """Every system call of a busy node is one that the unit allows."""
     calls, program = world.folder / "calls", world.folder / "traced"
     program.write_text(f'#!/bin/sh\nexec strace --follow-forks --quiet=all --output={calls} {moldau_binary()} "$@"\n')
     program.chmod(0o755)
     node = Node("moldau", world.folder / "traced-node", world.port + 20, program=program)
     node.start()
     for command in ("topic create traced", "group list", "doctor", "topic delete traced -y"):
-        subprocess.run([moldau_binary(), "-b", node.bootstrap, *command.split()], stdout=subprocess.DEVNULL, timeout=60)
+        subprocess.run([moldau_binary(), "-b", node.bootstrap, *command.split()], stdout=subprocess.DEVNULL, timeout=TIMEOUT)
     os.kill(int(run("pgrep", "--parent", node.process.pid)), signal.SIGTERM)
     node.stop()
     used = set(re.findall(r"^\d+ +(\w+)\(", calls.read_text(), re.M))

@@ -2,9 +2,13 @@
 import re
 import shutil
 
-from harness.node import ROOT
-from harness.runner import Skipped, case, check, equal
-from packages.commands import run
+import pytest
+
+from tests.clients.packages.commands import run
+from tests.harness.checks import check, equal
+from tests.harness.node import ROOT
+
+pytestmark = pytest.mark.campaign("a virtual machine takes minutes")
 
 PACKAGES = "systemd,systemd-sysv,linux-image-cloud-amd64"
 
@@ -43,12 +47,10 @@ WantedBy=multi-user.target
 """
 
 
-@case("machine: systemd starts, restarts and watches the service, which lives with what the unit forbids")
-def service(world):
-    if world.given.light:
-        raise Skipped("a machine takes minutes")
+def test_service(world):
+    """systemd starts, restarts and watches the service, which lives with what the unit forbids."""
     if not shutil.which("qemu-system-x86_64"):
-        raise Skipped("there is no qemu-system-x86_64; install it with ./dev install machine")
+        pytest.skip("there is no qemu-system-x86_64; install it with ./dev install machine")
     pristine, root, disk = ROOT / "build" / "debian-machine", world.folder / "machine", world.folder / "disk"
     if not (pristine / "boot").exists() or not list((pristine / "boot").glob("initrd.img-*")):
         shutil.rmtree(pristine, ignore_errors=True)

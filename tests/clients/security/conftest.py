@@ -1,36 +1,25 @@
-#!/usr/bin/env python3
-"""Real clients log in to a node with every mechanism, are refused with a wrong password, and survive logins that end. Ends with
-`security: N passed, N failed`.
-
-`--target kafka` tests Apache Kafka, to check the suite itself.
-"""
-import contextlib
+"""The world of these cases has a node with a listener for each security protocol."""
 import functools
-import pathlib
 import socket
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from harness import suite  # noqa: E402
-from harness.node import Node, moldau_binary  # noqa: E402
+import pytest
+
+from tests.harness.certificates import Authority, openssl
+from tests.harness.checks import TIMEOUT
+from tests.harness.clients import Security
+from tests.harness.node import moldau_binary
+from tests.harness.world import World
 
 PASSWORDS = {"alice": "alice's = secret, long", "bob": "bob-has-a-secret-too"}
 PLAIN_USERS = " ".join(f'user_{name}="{password}"' for name, password in PASSWORDS.items())
 
 
-class World(suite.World):
-    """One node for all cases, with a listener for each security protocol."""
-
+class SecuredWorld(World):
     passwords = PASSWORDS
-
-    def __init__(self, given, folder):
-        super().__init__(given, folder)
-        self.at_end = contextlib.ExitStack()  # what else runs until then
 
     @functools.cached_property
     def certificates(self):
-        from security.certificates import Authority
         return Authority(self.folder / "certificates")
 
     def server_properties(self, port):
@@ -62,14 +51,14 @@ class World(suite.World):
 
     def make_tls_store(self):
         """Writes a store with a new certificate for the listener TLS."""
-        from security.certificates import openssl
         openssl("pkcs12", "-export", "-in", self.certificates.issue("localhost", file="tls").both, "-out", self.tls_store,
                 "-passout", "pass:of the store")
         return self.tls_store
 
     @functools.cached_property
     def node(self):
-        node = Node(self.given.target, self.folder / "node", self.port, self.server_properties(self.port), shards=self.shards)
+        node = self.new_node()
+        node.properties |= self.server_properties(node.port)
         node.start()
         for name, password in PASSWORDS.items():
             for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
@@ -78,16 +67,14 @@ class World(suite.World):
         return node
 
     def at(self, listener):
-        self.node  # is running
-        return f"localhost:{self.port + {'PLAINTEXT': 0, 'SASL': 3, 'SECURE': 4, 'TLS': 5, 'SHORT': 6}[listener]}"
+        return f"localhost:{self.node.port + {'PLAINTEXT': 0, 'SASL': 3, 'SECURE': 4, 'TLS': 5, 'SHORT': 6}[listener]}"
 
     def security(self, protocol, mechanism=None, user="alice", password=None):
-        from harness.clients import Security
         return Security(protocol, ca=self.certificates.certificate if protocol.endswith("SSL") else None, mechanism=mechanism,
                         username=mechanism and user, password=mechanism and (password or PASSWORDS[user]))
 
     def command(self, tool, *words, listener, security):
-        """Runs one of Kafka's tools as the client that `security` describes."""
+        """Runs one of Kafka's tools as the client that `security` describes. One that is refused without a reason gives up after 10 s."""
         properties = self.folder / "client.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in
                                       {**security.for_java(), "default.api.timeout.ms": "10000", "request.timeout.ms": "9000"}.items()))
@@ -97,23 +84,17 @@ class World(suite.World):
         """Runs the moldau command with these client properties."""
         properties = self.folder / "moldau.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        return subprocess.run([moldau_binary(), *words, "-b", self.at(listener), "-C", properties], capture_output=True, text=True, timeout=60)
+        return subprocess.run([moldau_binary(), *words, "-b", self.at(listener), "-C", properties], capture_output=True, text=True, timeout=TIMEOUT)
 
     def answers_without_login(self, listener):
         """Whether Metadata is answered on a new connection."""
         host, port = self.at(listener).split(":")
-        with socket.create_connection((host, int(port)), timeout=5) as connection:
+        with socket.create_connection((host, int(port)), timeout=TIMEOUT) as connection:
             connection.sendall(bytes.fromhex("0000000e0003000100000007ffff00000000"))
-            connection.settimeout(5)
+            connection.settimeout(TIMEOUT)
             return connection.recv(1) != b""
 
-    def close(self):
-        if "node" in self.__dict__:
-            self.node.kill()
-        self.at_end.close()
-        super().close()
 
-
-if __name__ == "__main__":
-    suite.main("security", World, __doc__, port=30700, modules=("logins", "tls", "mistakes", "first_node", "planted", "among_nodes", "identity"),
-               options={"--target": {"choices": ("moldau", "kafka"), "default": "moldau"}})
+@pytest.fixture
+def world_class():
+    return SecuredWorld

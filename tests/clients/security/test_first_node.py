@@ -8,12 +8,14 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from harness.node import moldau_binary
-from harness.runner import case, check, equal, eventually
+import pytest
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.node import moldau_binary
 
 
 def run(*words, text=None):
-    return subprocess.run([moldau_binary(), *words], input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+    return subprocess.run([moldau_binary(), *words], input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
 
 
 @contextlib.contextmanager
@@ -21,19 +23,19 @@ def server(folder, log, *words):
     with open(log, "ab") as output:
         process = subprocess.Popen([moldau_binary(), "server", *words], cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     try:
-        eventually(lambda: process.poll() is not None or ": ready" in log.read_text(), "the node is ready", seconds=30)
+        eventually(lambda: process.poll() is not None or ": ready" in log.read_text(), "the node is ready")
         check(process.poll() is None, f"the node has ended: {log.read_text()}")
         yield
     finally:
         process.send_signal(signal.SIGTERM)
-        process.wait(60)
+        process.wait(TIMEOUT)
 
 
 def ask(url, body=None, cookie=""):
     """Returns the status, the cookie and the answer of the console."""
     request = urllib.request.Request(url, data=body and json.dumps(body).encode(), headers={"X-Moldau": "1", "Cookie": cookie})
     try:
-        with urllib.request.urlopen(request, timeout=15) as answer:
+        with urllib.request.urlopen(request, timeout=TIMEOUT) as answer:
             return answer.status, (answer.headers["Set-Cookie"] or "").split(";")[0], answer.read().decode()
     except urllib.error.HTTPError as error:
         return error.code, "", error.read().decode()
@@ -48,10 +50,9 @@ def overrides(*settings):
     return [word for setting in settings for word in ("--override", setting)]
 
 
-@case("first node: --secure serves only who logs in, its certificate is renewed, and a second node joins with one")
-def first_node(world):
-    if world.given.target == "kafka":
-        return
+@pytest.mark.moldau_only("it starts Moldau itself")
+def test_first_node(world):
+    """--secure serves only who logs in, its certificate is renewed, and a second node joins with one."""
     folder = world.folder / "secure"
     folder.mkdir()
     port = world.port + 60
@@ -99,4 +100,4 @@ def first_node(world):
             equal(run("topic", "create", "copied", "-r", "2", *client).returncode, 0, "a topic on both nodes")
             equal(run("produce", "copied", *client, text="hello\n").returncode, 0, "a record on both nodes")
             eventually(lambda: "hello" in run("consume", "copied", "--from-beginning", "-e", *client).stdout, "the record is there")
-        eventually(lambda: "new certificates" in (folder / "1.log").read_text(), "the node has taken its new certificate", seconds=20)
+        eventually(lambda: "new certificates" in (folder / "1.log").read_text(), "the node has taken its new certificate")

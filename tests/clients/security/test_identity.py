@@ -1,17 +1,20 @@
 """Logins whose secrets others keep: an OpenID provider, a Kerberos realm, and delegation tokens."""
-import functools
+import contextlib
 import json
 import os
 import subprocess
 import urllib.parse
 import urllib.request
 
-from harness.clients import BUILT, KafkaPython, Librdkafka, Program, Record, Security
-from harness.node import ROOT, Node, moldau_binary
-from harness.runner import case, check, equal, eventually
-from harness.tools import Tools
+import pytest
+from kafka.net.sasl.oauth import AbstractTokenProvider
 
-PROVIDER_PORT, KDC_PORT, NODE_PORT = 60, 61, 62  # behind the suite's own
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.clients import BUILT, KafkaPython, Librdkafka, Program, Record, Security
+from tests.harness.node import PROGRAMS, Node, moldau_binary
+from tests.harness.tools import Tools
+
+PROVIDER_PORT, KDC_PORT, NODE_PORT = 60, 61, 62  # in the world's block
 OAUTH_CLASSES = "org.apache.kafka.common.security.oauthbearer"
 
 
@@ -34,7 +37,7 @@ class Provider:
         request = urllib.request.Request(f"{self.url}/token", urllib.parse.urlencode({
             "grant_type": "client_credentials", "client_id": client, "client_secret": f"{client}-secret"}).encode())
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        return json.load(opener.open(request, timeout=10))["access_token"]
+        return json.load(opener.open(request, timeout=TIMEOUT))["access_token"]
 
 
 class Identities:
@@ -46,12 +49,12 @@ class Identities:
         self.folder.mkdir()
         self.provider = Provider(world.port + PROVIDER_PORT)
         self.provider.start("first")
-        self.kdc = subprocess.Popen([ROOT / "tests" / "kerberos" / "kdc", self.folder, str(world.port + KDC_PORT), "alice", "kafka/localhost"],
+        self.kdc = subprocess.Popen([PROGRAMS / "kdc", self.folder, str(world.port + KDC_PORT), "alice", "kafka/localhost"],
                                     stdout=subprocess.PIPE, text=True)
         check(self.kdc.stdout.readline().startswith("ready"), "the KDC does not start")
         self.krb5_conf = self.folder / "krb5.conf"
         listeners = {"PLAINTEXT": self.port, "CONTROLLER": self.port + 1, "OAUTH": self.port + 3, "KERBEROS": self.port + 4}
-        self.node = Node(world.given.target, self.folder / "node", self.port, {
+        self.node = Node(world.target, self.folder / "node", self.port, {
             "listeners": ",".join(f"{name}://127.0.0.1:{at}" for name, at in listeners.items()),
             "advertised.listeners": ",".join(f"{name}://localhost:{at}" for name, at in listeners.items()),
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OAUTH:SASL_PLAINTEXT,KERBEROS:SASL_PLAINTEXT",
@@ -98,8 +101,7 @@ class Identities:
 
     def properties(self, settings):
         file = self.folder / "client.properties"
-        file.write_text("".join(f"{key}={value}\n" for key, value in
-                                {**settings, "default.api.timeout.ms": "10000", "request.timeout.ms": "9000"}.items()))
+        file.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         return file
 
     def java(self, tool, *words, listener, settings):
@@ -107,7 +109,7 @@ class Identities:
 
     def moldau(self, *words, listener, settings):
         return subprocess.run([moldau_binary(), *words, "-b", self.at(listener), "-C", self.properties(settings)], capture_output=True, text=True,
-                              timeout=60, env={**os.environ, "KRB5_CONFIG": str(self.krb5_conf), "no_proxy": "*"})
+                              timeout=TIMEOUT, env={**os.environ, "KRB5_CONFIG": str(self.krb5_conf), "no_proxy": "*"})
 
     def close(self):
         self.node.kill()
@@ -116,11 +118,9 @@ class Identities:
         self.tools.close()
 
 
-@functools.cache
-def identities(world):
-    here = Identities(world)
-    world.at_end.callback(here.close)
-    return here
+@pytest.fixture
+def here(world):
+    return world.enter_context(contextlib.closing(Identities(world)))
 
 
 def writes_and_reads(client, bootstrap):
@@ -129,16 +129,13 @@ def writes_and_reads(client, bootstrap):
     equal([r.value for r in client.consume(bootstrap, topic, 1)], [b"v"], client.name)
 
 
-@case("identity: clients of an OpenID provider log in with its tokens")
-def openid(world):
-    here = identities(world)
+def test_openid(here):
+    """Clients of an OpenID provider log in with its tokens."""
     here.java("kafka-topics", "--create", "--topic", "by-java", listener="OAUTH", settings=here.oauth("alice")).ok()
     said = here.moldau("topic", "list", listener="OAUTH", settings=here.oauth("bob"))
     check("by-java" in said.stdout, f"moldau: {said.stdout}{said.stderr}")
     said = here.moldau("consume", "by-java", "--group", "of-bob", "--from-beginning", "--until-end", listener="OAUTH", settings=here.oauth("bob"))
     equal((said.returncode, said.stdout, said.stderr), (0, "", ""), "moldau as a member of a group")
-
-    from kafka.net.sasl.oauth import AbstractTokenProvider
 
     class Tokens(AbstractTokenProvider):
         def token(self):
@@ -158,9 +155,8 @@ def openid(world):
         writes_and_reads(client, here.at("OAUTH"))
 
 
-@case("identity: tokens that the provider did not sign are refused, and its new keys are found")
-def keys_change(world):
-    here = identities(world)
+def test_keys_change(here):
+    """Tokens that the provider did not sign are refused, and its new keys are found."""
     forged = here.folder / "forged"
     forged.write_text(here.provider.token("alice")[:-8] + "AAAAAAAA")
     said = here.moldau("topic", "list", listener="OAUTH", settings={**here.oauth("alice"), "sasl.oauthbearer.token.endpoint.url": f"file:{forged}"})
@@ -171,16 +167,15 @@ def keys_change(world):
                "a token that is signed with the provider's new key is accepted")
 
 
-@case("identity: clients with a ticket of Kerberos log in")
-def kerberos(world):
-    here = identities(world)
+def test_kerberos(here):
+    """Clients with a ticket of Kerberos log in."""
     here.java("kafka-topics", "--create", "--topic", "by-kerberos", listener="KERBEROS", settings=here.kerberos()).ok()
     said = here.moldau("topic", "list", listener="KERBEROS", settings=here.kerberos())
     check("by-kerberos" in said.stdout, f"moldau: {said.stdout}{said.stderr}")
     # librdkafka takes the ticket from the keytab by itself, without kinit.
     settings = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI", "sasl.kerberos.service.name": "kafka", "sasl.kerberos.kinit.cmd": "true"}
     done = subprocess.run(["kcat", "-L", "-b", here.at("KERBEROS"), *(f"-X{key}={value}" for key, value in settings.items())],
-                          capture_output=True, text=True, timeout=60,
+                          capture_output=True, text=True, timeout=TIMEOUT,
                           env={**os.environ, "KRB5_CONFIG": str(here.krb5_conf), "KRB5_CLIENT_KTNAME": str(here.folder / "alice.keytab"),
                                "KRB5CCNAME": str(here.folder / "tickets")})
     check("by-kerberos" in done.stdout, f"kcat: {done.stdout}{done.stderr}")
@@ -188,9 +183,8 @@ def kerberos(world):
     check(here.moldau("topic", "list", listener="KERBEROS", settings=wrong).returncode != 0, "a client without alice's key was alice")
 
 
-@case("identity: a delegation token lets its holder in as its owner until it expires")
-def delegation_token(world):
-    here = identities(world)
+def test_delegation_token(here):
+    """A delegation token lets its holder in as its owner until it expires."""
     created = here.java("kafka-delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob",
                         listener="OAUTH", settings=here.oauth("alice")).ok()
     row = created.strip().splitlines()[-1].split()

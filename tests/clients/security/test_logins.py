@@ -3,14 +3,17 @@ import socket
 import struct
 import time
 
-from harness.clients import Record, every_client
-from harness.runner import Skipped, case, check, equal
+import pytest
+from confluent_kafka import Producer
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.clients import Record, every_client
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 
 
-@case("logins: every client logs in with each mechanism, in plain text and over TLS")
-def every_mechanism(world):
+def test_every_mechanism(world):
+    """Every client logs in with each mechanism, in plain text and over TLS."""
     for listener, protocol in (("SASL", "SASL_PLAINTEXT"), ("SECURE", "SASL_SSL")):
         for mechanism in MECHANISMS:
             clients = every_client(world.tools, world.security(protocol, mechanism))
@@ -23,8 +26,8 @@ def every_mechanism(world):
                 equal([r.value for r in got], [mechanism.encode()], f"{client.name} with {mechanism} on {listener}")
 
 
-@case("logins: a wrong password and a missing login are refused, and the client is told so")
-def wrong_password(world):
+def test_wrong_password(world):
+    """A wrong password and a missing login are refused, and the client is told so."""
     for mechanism in MECHANISMS:
         for user, password in (("alice", "wrong"), ("mallory", "any")):
             security = world.security("SASL_PLAINTEXT", mechanism, user, password)
@@ -34,8 +37,8 @@ def wrong_password(world):
     check(not world.answers_without_login("SASL"), "a client without a login was served")
 
 
-@case("logins: moldau consume --group logs in with a password, and ends if it is refused")
-def group_consumer(world):
+def test_group_consumer(world):
+    """moldau consume --group logs in with a password, and ends if it is refused."""
     for mechanism in ("PLAIN", "SCRAM-SHA-512"):
         security = world.security("SASL_SSL", mechanism)
         topic = f"for-the-group-{mechanism}".lower()
@@ -43,34 +46,39 @@ def group_consumer(world):
         words = ("consume", topic, "--group", f"{mechanism}-group", "--from-beginning", "--until-end")
         done = world.moldau(*words, listener="SECURE", settings=security.for_java())
         equal((done.returncode, done.stdout), (0, "v\n"), f"{mechanism}: {done.stderr}")
-        began = time.monotonic()
-        done = world.moldau(*words, listener="SECURE", settings=world.security("SASL_SSL", mechanism, password="wrong").for_java())
+        done = world.moldau(*words, "--timeout", "1h", listener="SECURE", settings=world.security("SASL_SSL", mechanism, password="wrong").for_java())
         check(done.returncode == 1 and "cannot log in" in done.stderr, f"{mechanism} with a wrong password: {done.returncode}, {done.stderr}")
-        check(time.monotonic() - began < 5, f"{mechanism}: a refused login took too long")
 
 
-@case("logins: a client whose login ends logs in again on the same connection, and loses nothing")
-def reauthentication(world):
-    if world.node.target == "kafka":
-        raise Skipped("Apache Kafka refuses a second login within a second, and librdkafka sends it")
-    from confluent_kafka import Producer
+@pytest.mark.moldau_only("Apache Kafka refuses a second login within a second, and librdkafka sends it")
+def test_reauthentication(world):
+    """A client whose login ends logs in again on the same connection, and loses nothing."""
     security = world.security("SASL_PLAINTEXT", "SCRAM-SHA-256")
     java = every_client(world.tools, security)[1]
-    errors = []
-    producer = Producer({"bootstrap.servers": world.at("SHORT"), "error_cb": errors.append, **security.for_librdkafka()})
-    began = time.monotonic()
-    count = 0
-    while time.monotonic() - began < 5:
-        producer.produce("reauthenticated", value=str(count).encode(), partition=0, on_delivery=lambda error, _: error and errors.append(error))
-        producer.poll(0.02)
+    disconnects, failed = [], []
+    producer = Producer({"bootstrap.servers": world.at("SHORT"), "enable.idempotence": True, "error_cb": disconnects.append,
+                         **security.for_librdkafka()})
+    count, connected_since = 0, None
+
+    def outlives_two_logins():
+        """A client that is too slow to log in again in time is disconnected. Then the wait begins again."""
+        nonlocal count, connected_since
+        sent = time.monotonic()
+        producer.produce("reauthenticated", value=str(count).encode(), partition=0, on_delivery=lambda error, _: error and failed.append(error))
+        equal((producer.flush(TIMEOUT), failed), (0, []), "records without a response, and those that failed")
         count += 1
-    check(producer.flush(10) == 0 and not errors, f"librdkafka had errors: {errors[:3]}")
+        if disconnects or not connected_since:
+            disconnects.clear()
+            connected_since = time.monotonic()
+        return sent - connected_since > 4
+
+    eventually(outlives_two_logins, "a connection is used for twice the time of a login")
     got = java.consume(world.at("SHORT"), "reauthenticated", count)
     equal([int(r.value) for r in got], list(range(count)), "the records")
 
 
-@case("logins: nothing is served after a failed login, even if it was sent together with a right one")
-def pipelined_logins(world):
+def test_pipelined_logins(world):
+    """Nothing is served after a failed login, even if it was sent together with a right one."""
     def frame(api, version, body):
         head = struct.pack(">hhih", api, version, 1, -1)
         return struct.pack(">i", len(head) + len(body)) + head + body
@@ -80,7 +88,7 @@ def pipelined_logins(world):
         return frame(17, 1, struct.pack(">h", 5) + b"PLAIN") + frame(36, 0, struct.pack(">i", len(token)) + token)
 
     host, port = world.at("SASL").split(":")
-    with socket.create_connection((host, int(port)), timeout=5) as connection:
+    with socket.create_connection((host, int(port)), timeout=TIMEOUT) as connection:
         connection.sendall(login("wrong") + login(world.passwords["alice"]) + frame(3, 1, struct.pack(">i", 0)))
         answers = b""
         while part := connection.recv(4096):

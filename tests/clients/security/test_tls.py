@@ -1,9 +1,11 @@
 """TLS with certificates on both sides. The node's own is replaced while clients are connected."""
-import ssl
 import socket
+import ssl
 
-from harness.clients import Record, Security, every_client
-from harness.runner import case, check, equal, eventually
+from confluent_kafka import Producer
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.clients import Record, Security, every_client
 
 
 def with_certificate(world, name="alice"):
@@ -17,12 +19,12 @@ def shown_certificate(world, security, version=ssl.TLSVersion.TLSv1_3):
     context.load_cert_chain(security.certificate, security.key)
     context.minimum_version = context.maximum_version = version
     host, port = world.at("TLS").split(":")
-    with context.wrap_socket(socket.create_connection((host, int(port)), timeout=5), server_hostname=host) as connection:
+    with context.wrap_socket(socket.create_connection((host, int(port)), timeout=TIMEOUT), server_hostname=host) as connection:
         return connection.getpeercert()["serialNumber"]
 
 
-@case("tls: every client shows its certificate, and a client without one is refused")
-def mutual(world):
+def test_mutual(world):
+    """Every client shows its certificate, and a client without one is refused."""
     security = with_certificate(world)
     for client in every_client(world.tools, security):
         client.produce(world.at("TLS"), f"{client.name}-mutual", [Record(b"k", b"v" * 100_000)])
@@ -32,16 +34,15 @@ def mutual(world):
     check(answer.code != 0, "a client without a certificate was served")
 
 
-@case("tls: a new certificate counts for new connections, with TLS 1.2 and 1.3, and open ones go on")
-def rotation(world):
-    from confluent_kafka import Producer
+def test_rotation(world):
+    """A new certificate counts for new connections, with TLS 1.2 and 1.3, and open ones go on."""
     security = with_certificate(world, "bob")
     errors = []
     producer = Producer({"bootstrap.servers": world.at("TLS"), "error_cb": errors.append, **security.for_librdkafka()})
 
     def produce():
         producer.produce("rotated", b"v", on_delivery=lambda error, _: error and errors.append(error))
-        check(producer.flush(10) == 0 and not errors, f"librdkafka had errors: {errors[:3]}")
+        check(producer.flush(TIMEOUT) == 0 and not errors, f"librdkafka had errors: {errors[:3]}")
 
     produce()
     before = shown_certificate(world, security)
@@ -54,8 +55,8 @@ def rotation(world):
     produce()
 
 
-@case("tls: a change of settings that cannot work is refused, and later ones apply")
-def bad_settings(world):
+def test_bad_settings(world):
+    """A change of settings that cannot work is refused, and later ones apply."""
     def alter(setting):
         return world.tools.run("kafka-configs", "--bootstrap-server", world.node.bootstrap, "--alter", "--entity-type", "brokers", "--entity-name", "1",
                                "--add-config", f"listener.name.tls.{setting}")

@@ -1,0 +1,39 @@
+"""Moldau serves the directories in tests/data/vectors/logdirs, which Apache Kafka wrote."""
+import gzip
+import json
+import tarfile
+import time
+
+import pytest
+
+from tests.harness.captures import capture, unexpected
+from tests.harness.checks import check
+from tests.harness.node import DATA, Node
+
+LOGDIRS = DATA / "vectors" / "logdirs"
+FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
+
+
+def at_time(milliseconds):
+    """Returns environment variables that make a process's wall clock start at `milliseconds`. Its monotonic clock does not change."""
+    started = time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(milliseconds / 1000))
+    return {"LD_PRELOAD": FAKETIME, "FAKETIME": f"@{started}", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "DONT_FAKE_MONOTONIC": "1"}
+
+
+@pytest.mark.parametrize("name", ["clean", "killed", "damaged"])
+def test_served(world, name):
+    """Clients see what they saw of Apache Kafka after a clean stop, after SIGKILL, and after it recovered a damaged directory."""
+    told = json.loads(gzip.decompress((LOGDIRS / f"{name}.json.gz").read_bytes()))
+    folder = world.folder / name
+    with tarfile.open(LOGDIRS / f"{name}.tar.gz") as packed:
+        packed.extractall(folder, filter="data")
+    properties = {k: str(v).replace(":21010", f":{world.port}").replace(":21011", f":{world.port + 1}")
+                  for k, v in told["brokerProperties"].items() if k != "log.dirs"}
+    if world.target == "moldau":
+        properties.pop("authorizer.class.name", None)  # Moldau has no authorizer yet, and refuses to start with one
+    # A JVM starts too slowly under libfaketime, so Apache Kafka passes this test only as long as retention keeps the directories' records.
+    environment = at_time(told["capturedAtMs"]) if world.target == "moldau" else None
+    with Node(world.target, folder, world.port, properties, world.shards, environment) as node:
+        node.start()
+        found = unexpected(told, capture(world, node))
+        check(not found, f"{len(found)} differences from what Apache Kafka showed:\n" + "\n".join(found[:40]))
