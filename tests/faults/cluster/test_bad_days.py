@@ -1,22 +1,24 @@
 """Runs docs/bad-days: what each page describes happens to three equal nodes, and its commands make them whole again."""
 import collections
+import contextlib
 import os
 import re
 import shlex
 import subprocess
 import time
 
-from disk.volume import Volume
-from harness.cluster import replicas_on
-from harness.network import Network
-from harness.node import ROOT, moldau_binary
-from harness.pages import commands, sections
-from harness.runner import case, check, equal
+import pytest
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.cluster import replicas_on
+from tests.harness.network import Network
+from tests.harness.node import ROOT, moldau_binary
+from tests.harness.pages import commands, sections
+from tests.harness.volume import Volume
 
 PAGES = ROOT / "docs" / "bad-days"
 DISK_MB = 300
 RECORDS = 500
-SECONDS_TO_RECOVER = 20
 LOOKS = re.compile(r"cluster status|cluster check|journalctl")  # commands that an operator repeats until all is well
 
 
@@ -64,7 +66,7 @@ class Days:
 
     def result_of(self, *command):
         done = subprocess.run(command, cwd=self.cluster.folder, env=self.environment, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
         return done.returncode, done.stdout
 
     def on_host(self, node, program, *words):
@@ -89,7 +91,7 @@ class Days:
     def moldau(self, *words, stdin=""):
         """Asks node 1, to which nothing happens."""
         command = [moldau_binary(), *words, "-b", self.cluster.broker(1).bootstrap]
-        return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
+        return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, text=True, check=True, timeout=TIMEOUT).stdout
 
     # ---- what goes wrong
 
@@ -99,12 +101,10 @@ class Days:
         self.written[topic] += RECORDS
 
     def check_whole(self):
-        """All replicas are in sync, and nothing that was written is lost. Removes what the day has added."""
+        """All replicas are in sync, and nothing that was written is lost."""
         for node in self.cluster.brokers:
             node.wait_for_answer(time.monotonic())
         self.cluster.make_whole()
-        for topic in self.cluster.look().topics.keys() - {"orders"}:
-            self.moldau("topic", "delete", topic, "-y")
         equal(len(self.moldau("consume", "orders", "--from-beginning", "-e").splitlines()), self.written["orders"],
               "the records in the topic orders")
 
@@ -129,7 +129,8 @@ class Days:
 
     def disks_lost(self):
         self.lose(2, 3)
-        time.sleep(4)  # until the last controller has given up, or it would still lead the new ones
+        eventually(lambda: not self.cluster.broker(1).metric("moldau_active_controller"),
+                   "the last controller has resigned, so that it does not lead the new ones")
 
     def under_min_isr(self):
         self.cluster.create_topic("payments", [[2, 3]], {"min.insync.replicas": "2"})
@@ -152,7 +153,7 @@ class Days:
         node = self.cluster.broker(2)
         check(self.volume(node).break_down(), "the disk cannot be broken")
         self.write()
-        node.process.wait(30)
+        node.process.wait(TIMEOUT)
         node.process = None
         self.insert_disk(node)
 
@@ -202,7 +203,7 @@ def comparable(text):
 def check_command(days, command, shown):
     """Runs a command. It must print what the page shows, or succeed if that is nothing. What only looks may show it a
     little later."""
-    deadline = time.monotonic() + SECONDS_TO_RECOVER
+    deadline = time.monotonic() + TIMEOUT
     code, seen = days.run(command)
     while shown and LOOKS.search(command) and comparable(seen) != comparable(shown) and time.monotonic() < deadline:
         time.sleep(0.2)
@@ -226,21 +227,15 @@ def live_through(days, name):
     days.check_whole()
 
 
-@case("bad days: the commands of docs/bad-days make three equal nodes whole again")
-def pages(world):
+def test_every_page_is_followed():
     equal({page.name for page in PAGES.glob("*.md")}, {"README.md", *DAYS}, "the pages")
-    network = Network(world.port, 3)
-    cluster = world.new_cluster("bad-days", controller=None, peers=0, guests=3, network=network)
-    days = Days(cluster)
-    try:
-        days.begin()
-        for name in DAYS:
-            began = time.monotonic()
-            live_through(days, name)
-            print(f"    {time.monotonic() - began:4.1f} s  {name}", flush=True)
-        cluster.check_nodes()
-    finally:
-        cluster.close()
-        network.close()
-        for volume in days.volumes:
-            volume.close()
+
+
+@pytest.mark.parametrize("name", DAYS)
+def test_page(world, name):
+    """The commands of a page make three equal nodes whole again."""
+    network = world.enter_context(contextlib.closing(Network(world.port, 3)))
+    days = Days(world.new_cluster(controller=None, peers=0, guests=3, network=network))
+    world.callback(lambda: [volume.close() for volume in days.volumes])
+    days.begin()
+    live_through(days, name)

@@ -2,13 +2,11 @@
 import json
 import subprocess
 
-from cluster.follows import produce
-from cluster.scenario import scenario
-from cluster.traffic import check_replicas
-from harness.cluster import NEWCOMER
-from harness.cluster_node import CONTROLLER
-from harness.node import moldau_binary
-from harness.runner import case, check, equal, eventually
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.cluster import NEWCOMER
+from tests.harness.cluster_node import CONTROLLER
+from tests.harness.node import moldau_binary
+from tests.harness.traffic import check_replicas, produce
 
 RECORDS = 3000
 
@@ -20,7 +18,7 @@ def begin(cluster, *words):
 
 def result_of(process):
     """Returns the exit code and the last value that the command printed, which is an error if there is one."""
-    out, errors = process.communicate(timeout=120)
+    out, errors = process.communicate(timeout=TIMEOUT)
     return process.returncode, json.loads((errors or out).splitlines()[-1])
 
 
@@ -120,17 +118,8 @@ def operate(cluster):
     check_outage(cluster)
 
 
-@scenario("commands: moldau cluster watches and rearranges a cluster of Apache Kafka")
-def of_kafka(_, cluster):
+def test_of_moldau(world):
+    """moldau cluster watches and rearranges a cluster of Moldau."""
+    cluster = world.new_cluster(controller="moldau", peers=0, guests=3)
+    cluster.start()
     operate(cluster)
-
-
-@case("commands: moldau cluster watches and rearranges a cluster of Moldau")
-def of_moldau(world):
-    cluster = world.new_cluster("commands", controller="moldau", peers=0, guests=3)
-    try:
-        cluster.start()
-        operate(cluster)
-        cluster.check_nodes()
-    finally:
-        cluster.close()

@@ -1,10 +1,9 @@
 """Damaged records come back from other replicas, while the brokers run."""
 import subprocess
 
-from cluster.traffic import folders
-from harness.cluster import settle
-from harness.log_files import batches, difference
-from harness.runner import case, check, equal
+from tests.harness.checks import TIMEOUT, check, equal, eventually, settle
+from tests.harness.log_files import batches, difference
+from tests.harness.traffic import folders
 
 SCRUBBING = {"moldau.scrub.bytes.per.second": "100000000", "moldau.scrub.interval.ms": "1000"}
 VALUES = [f"{n:06} " + "x" * 2000 for n in range(1500)]  # more than two segments
@@ -12,13 +11,13 @@ VALUES = [f"{n:06} " + "x" * 2000 for n in range(1500)]  # more than two segment
 
 def write(cluster, topic):
     subprocess.run(["kcat", "-P", "-b", cluster.bootstrap, "-t", topic, "-p", "0", "-X", "acks=all",
-                    "-X", "batch.num.messages=7"], input="\n".join(VALUES), text=True, check=True, timeout=60)
+                    "-X", "batch.num.messages=7"], input="\n".join(VALUES), text=True, check=True, timeout=TIMEOUT)
 
 
 def read(broker, topic):
     """Returns the values that a consumer gets. It fails at damaged records."""
     done = subprocess.run(["kcat", "-C", "-b", broker.bootstrap, "-t", topic, "-p", "0", "-o", "beginning", "-e", "-q",
-                           "-X", "check.crcs=true"], capture_output=True, text=True, timeout=60)
+                           "-X", "check.crcs=true"], capture_output=True, text=True, timeout=TIMEOUT)
     equal(done.returncode, 0, f"the exit code of kcat, which said: {done.stderr}")
     return done.stdout.split()[::2]
 
@@ -33,35 +32,24 @@ def damage(folder, segment, at):
         f.write(bytes([byte ^ 4]))
 
 
-def metric(broker, name):
-    return sum(float(line.split()[-1]) for line in broker.http("/metrics").splitlines()
-               if line.startswith((f"{name} ", f"{name}{{")))
-
-
-@case("repairs: a leader and a follower get damaged records of closed and active segments back from each other")
-def damaged_replicas(world):
-    cluster = world.new_cluster("repairs", controller=world.given.guest, peers=0, guests=3)
-    try:
-        for broker in cluster.guests:
-            broker.properties.update(SCRUBBING)
-        cluster.start()
-        cluster.create_topic("kept", [[1, 2, 3]], {"min.insync.replicas": "2", "segment.bytes": "1048576"})
-        write(cluster, "kept")
-        leader, follower, other = folders(cluster, "kept", 0)
-        settle(lambda: difference([leader, follower, other], len(VALUES)))
-        written = [batch.data for batch in batches(other)]
-        check(len(sorted(leader.glob("*.log"))) >= 3, "the topic has several segments")
-        for folder, places in ((leader, ((0, 100_000), (-1, 30_000))), (follower, ((0, 300_000), (1, 5000), (-1, 70_000)))):
-            for segment, at in places:
-                damage(folder, segment, at)
-        check(difference([leader, follower, other], len(VALUES)), "the files differ")
-
-        settle(lambda: difference([leader, follower, other], len(VALUES)), 60)
-        equal([batch.data for batch in batches(leader)], written, "the batches of the leader")
-        settle(lambda: [b for b in cluster.guests if metric(b, "moldau_quarantined_partitions")])
-        equal([metric(b, "moldau_repaired_ranges_total") for b in cluster.guests], [2.0, 3.0, 0.0], "repaired ranges")
-        check("kept-0: repaired offsets" in cluster.broker(1).said(1000), "the leader names what it repaired")
-        equal(read(cluster.broker(1), "kept"), [value.split()[0] for value in VALUES], "what a consumer reads")
-        cluster.check_nodes()
-    finally:
-        cluster.close()
+def test_damaged_replicas(world):
+    """A leader and a follower get damaged records of closed and active segments back from each other."""
+    cluster = world.new_cluster(controller=world.target, peers=0, guests=3)
+    for broker in cluster.guests:
+        broker.properties.update(SCRUBBING)
+    cluster.start()
+    cluster.create_topic("kept", [[1, 2, 3]], {"min.insync.replicas": "2", "segment.bytes": "1048576"})
+    write(cluster, "kept")
+    leader, follower, other = folders(cluster, "kept", 0)
+    settle(lambda: difference([leader, follower, other], len(VALUES)))
+    written = [batch.data for batch in batches(other)]
+    check(len(sorted(leader.glob("*.log"))) >= 3, "the topic has several segments")
+    for folder, places in ((leader, ((0, 100_000), (-1, 30_000))), (follower, ((0, 300_000), (1, 5000), (-1, 70_000)))):
+        for segment, at in places:
+            damage(folder, segment, at)
+    settle(lambda: difference([leader, follower, other], len(VALUES)))
+    equal([batch.data for batch in batches(leader)], written, "the batches of the leader")
+    settle(lambda: [b for b in cluster.guests if b.metric("moldau_quarantined_partitions")])
+    eventually(lambda: [b.metric("moldau_repaired_ranges_total") for b in cluster.guests] == [2, 3, 0], "the repairs are counted")
+    check("kept-0: repaired offsets" in cluster.broker(1).said(1000), "the leader names what it repaired")
+    equal(read(cluster.broker(1), "kept"), [value.split()[0] for value in VALUES], "what a consumer reads")

@@ -3,14 +3,12 @@ import re
 import subprocess
 import time
 
-from harness.node import moldau_binary
-from harness.runner import case, check, equal, eventually
+from confluent_kafka import Producer
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.node import moldau_binary
 
 TOPIC, DAY_MS = "old-ones", 86_400_000
-
-
-def metric(node, name):
-    return float(re.search(rf"^{name} (\S+)$", node.http("/metrics"), re.M).group(1))
 
 
 def set_back(node, days):
@@ -21,10 +19,9 @@ def set_back(node, days):
     note.write_text(text.replace(f"wall.ms={wall_ms}", f"wall.ms={wall_ms - days * DAY_MS}"))
 
 
-@case("clock: after a jump of a month, nothing is deleted until the command from the log confirms the new time")
-def confirmed(world):
-    from confluent_kafka import Producer
-    node = world.node("clock", log_retention_check_interval_ms="300", log_initial_task_delay_ms="100", log_segment_delete_delay_ms="100")
+def test_confirmed(world):
+    """After a jump of a month, nothing is deleted until the command from the log confirms the new time."""
+    node = world.new_node(log_retention_check_interval_ms="300", log_initial_task_delay_ms="100", log_segment_delete_delay_ms="100")
     with node:
         def tool(name, *words):
             return world.tools.run(name, "--bootstrap-server", node.bootstrap, *words).ok()
@@ -36,7 +33,7 @@ def confirmed(world):
         producer = Producer({"bootstrap.servers": node.bootstrap, "acks": "all", "linger.ms": 5, "log_level": 0})
         for _ in range(900):
             producer.produce(TOPIC, b"x" * 3000, partition=0, timestamp=then_ms)
-        equal(producer.flush(30), 0, "records without an answer")
+        equal(producer.flush(TIMEOUT), 0, "records without an answer")
         log = node.data / f"{TOPIC}-0"
         segments = sorted(f.name for f in log.glob("*.log"))
         check(len(segments) >= 3, f"the topic has {segments}")
@@ -45,19 +42,19 @@ def confirmed(world):
 
         node.start()
         if "reports it as synchronized, so" in node.said(1000):  # this machine has a time service, and the clock is right
-            equal(metric(node, "moldau_clock_ahead_seconds"), 0.0, "how far a synchronized clock is ahead")
+            equal(node.metric("moldau_clock_ahead_seconds"), 0.0, "how far a synchronized clock is ahead")
             return
-        check(abs(metric(node, "moldau_clock_ahead_seconds") - 30 * 86400) < 60, "the metric does not say how far the clock is ahead")
+        check(abs(node.metric("moldau_clock_ahead_seconds") - 30 * 86400) < 60, "the metric does not say how far the clock is ahead")
         tool("kafka-configs", "--alter", "--entity-type", "topics", "--entity-name", TOPIC, "--add-config", f"retention.ms={7 * DAY_MS}")
         time.sleep(3)
         equal(sorted(f.name for f in log.glob("*.log")), segments, "segments before the clock is confirmed")
-        said = eventually(lambda: re.search(r"confirm it: moldau (.*)$", node.said(1000), re.M), "the log says what to do", 5)
-        subprocess.run([moldau_binary(), *said.group(1).split(), "-b", node.bootstrap], check=True, timeout=30)
-        eventually(lambda: len(list(log.glob("*.log"))) == 1, "old segments are deleted once the clock is confirmed", 20)
-        eventually(lambda: metric(node, "moldau_clock_ahead_seconds") == 0, "the metric says that the clock is believed", 5)
-        eventually(lambda: "clock accepted" in node.said(1000), "the log says that the clock is believed", 15)
+        said = eventually(lambda: re.search(r"confirm it: moldau (.*)$", node.said(1000), re.M), "the log says what to do")
+        subprocess.run([moldau_binary(), *said.group(1).split(), "-b", node.bootstrap], check=True, timeout=TIMEOUT)
+        eventually(lambda: len(list(log.glob("*.log"))) == 1, "old segments are deleted once the clock is confirmed")
+        eventually(lambda: node.metric("moldau_clock_ahead_seconds") == 0, "the metric says that the clock is believed")
+        eventually(lambda: "clock accepted" in node.said(1000), "the log says that the clock is believed")
         tool("kafka-configs", "--alter", "--entity-type", "brokers", "--entity-default", "--delete-config", "moldau.retention.clock.jump.max.ms")
         node.stop()
         node.start()
-        equal(metric(node, "moldau_clock_ahead_seconds"), 0.0, "how far the clock is ahead after it was confirmed and the node started again")
+        equal(node.metric("moldau_clock_ahead_seconds"), 0.0, "how far the clock is ahead after it was confirmed and the node started again")
         node.stop()

@@ -1,9 +1,11 @@
 """A node must refuse to start if its metadata log is damaged in the middle. It must name the position and change no file."""
 import pathlib
+import random
 import struct
 
-from harness.node import NodeFailed
-from harness.runner import case, check, equal
+from tests.harness.checks import check, equal
+from tests.harness.clients import Librdkafka, Record
+from tests.harness.node import NodeFailed
 
 
 def contents(folder):
@@ -15,7 +17,7 @@ def refused(node):
     before = contents(node.data)
     said = len(node.log_file.read_text())
     try:
-        node.start(20)
+        node.start()
     except NodeFailed:
         equal({str(p) for p, b in contents(node.data).items() if before.get(p) != b}, set(), "files that the refused start changed")
         equal(sorted(map(str, contents(node.data))), sorted(map(str, before)), "files after the refused start")
@@ -31,9 +33,9 @@ def batches(file):
         position += size
 
 
-@case("metadata log: damage in the middle, or a batch of a newer release, stops the start with file and position")
-def middle(world):
-    with world.node("metadata") as node:
+def test_middle(world):
+    """Damage in the middle, or a batch of a newer release, stops the start with file and position."""
+    with world.new_node() as node:
         node.start()
         for number in range(5):
             world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", f"topic-{number}", "--partitions", "2").ok()
@@ -59,3 +61,28 @@ def middle(world):
         topics = world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--list").ok().split()
         equal([t for t in topics if t.startswith("topic-")], [f"topic-{n}" for n in range(5)], "the topics, once the file is as it was")
         node.stop()
+
+
+def test_lost_metadata(world):
+    """Without its metadata log, the node refuses to start and keeps the partitions."""
+    with world.new_node() as node:
+        node.start()
+        Librdkafka().produce(node.bootstrap, "kept", [Record(b"k", b"v")])
+        node.stop()
+        metadata = node.data / "__cluster_metadata-0"
+        whole = {f: f.read_bytes() for f in metadata.iterdir()}
+        for f in whole:
+            if f.suffix == ".log":
+                f.write_bytes(random.randbytes(100))
+            elif not f.name.startswith("00000000000000000000-"):
+                f.unlink()
+        try:
+            node.start()
+        except NodeFailed as failed:
+            check("kept-0" in str(failed) and "metadata log" in str(failed), str(failed))
+        else:
+            raise AssertionError("the node started")
+        for f, content in whole.items():
+            f.write_bytes(content)
+        node.start()
+        equal([r.value for r in Librdkafka().consume(node.bootstrap, "kept", 1)], [b"v"], "records after restoring the metadata log")

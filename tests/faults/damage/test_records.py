@@ -1,43 +1,30 @@
-#!/usr/bin/env python3
-"""Flips bits in a node's files and checks that clients and the scrubber notice. The other files in this directory test a damaged metadata log, a wrong
-clock, and a lack of file descriptors.
-
-Ends with `damage: N passed, N failed`.
-"""
+"""Flips bits in a node's files and checks that clients and the scrubber notice."""
+import contextlib
 import json
-import pathlib
-import re
 import shutil
 import struct
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from harness import suite  # noqa: E402
-from harness.runner import case, check, equal, eventually  # noqa: E402
+import pytest
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.log_files import faults_in_files, java_hash
+from tests.harness.node import moldau_binary
 
 TOPIC, RECORDS = "old", 900
 
 
-class World(suite.World):
-    def node(self, name, **properties):
-        from harness.node import Node
-        return Node("moldau", self.folder / f"node-{name}", self.port, {key.replace("_", "."): value for key, value in properties.items()}, self.shards)
-
-    def write(self, node):
-        """Writes several segments of small batches. Returns the records' values."""
-        from confluent_kafka import Producer
-        self.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", TOPIC, "--partitions", "1",
-                       "--config", "segment.bytes=1048576").ok()
-        values = [b"%06d " % n + b"x" * 3000 for n in range(RECORDS)]
-        failed = []
-        producer = Producer({"bootstrap.servers": node.bootstrap, "acks": "all", "batch.num.messages": 5, "linger.ms": 5})
-        for value in values:
-            producer.produce(TOPIC, value=value, partition=0, on_delivery=lambda e, m: e and failed.append(e))
-        producer.flush(60)
-        equal(failed, [], "records that were refused")
-        return values
+def write(world, node):
+    """Writes several segments of small batches."""
+    world.node = node
+    world.create(TOPIC, segment_bytes=1048576)
+    failed = []
+    producer = Producer({"bootstrap.servers": node.bootstrap, "acks": "all", "batch.num.messages": 5, "linger.ms": 5})
+    for n in range(RECORDS):
+        producer.produce(TOPIC, value=b"%06d " % n + b"x" * 3000, partition=0, on_delivery=lambda e, m: e and failed.append(e))
+    equal((producer.flush(TIMEOUT), failed), (0, []), "records without a response, and those that were refused")
 
 
 def batches(file):
@@ -65,24 +52,18 @@ def flip_bit(file, position, bit=1):
         f.write(bytes([byte ^ bit]))
 
 
-def metric(node, name):
-    found = re.search(rf"^{name}(?:{{[^}}]*}})? (\S+)$", node.http("/metrics"), re.M)
-    return float(found.group(1)) if found else 0.0
-
-
 def kcat(node, offset):
     """Reads from an offset to the end with kcat. Returns the offsets, kcat's exit code and its error output."""
     done = subprocess.run(["kcat", "-b", node.bootstrap, "-C", "-t", TOPIC, "-p", "0", "-o", str(offset), "-e", "-q", "-f", "%o\n",
-                           "-X", "check.crcs=true", "-X", "fetch.message.max.bytes=20000"], capture_output=True, text=True, timeout=60)
+                           "-X", "check.crcs=true", "-X", "fetch.message.max.bytes=20000"], capture_output=True, text=True, timeout=TIMEOUT)
     return [int(line) for line in done.stdout.split()], done.returncode, done.stderr
 
 
-@case("readers: the Java client, librdkafka and kcat get CORRUPT_MESSAGE for a damaged batch, and all other records")
-def readers(world):
-    from confluent_kafka import Consumer, KafkaError, TopicPartition
-    with world.node("readers", moldau_scrub_bytes_per_second="0") as node:
+def test_readers(world):
+    """The Java client, librdkafka and kcat get CORRUPT_MESSAGE for a damaged batch, and all other records."""
+    with world.new_node(moldau_scrub_bytes_per_second="0") as node:
         node.start()
-        world.write(node)
+        write(world, node)
         node.stop()
         file = middle_segment(node)
         position, size, first, last = batches(file)[7]
@@ -100,7 +81,7 @@ def readers(world):
         consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", "enable.auto.commit": False, "check.crcs": True,
                              "fetch.message.max.bytes": 20000, "log_level": 0})
         consumer.assign([TopicPartition(TOPIC, 0, 0)])
-        got, refused, deadline = [], [], time.monotonic() + 60
+        got, refused, deadline = [], [], time.monotonic() + TIMEOUT
         while len(got) < len(sound) and time.monotonic() < deadline:
             message = consumer.poll(1)
             if message is None:
@@ -124,34 +105,32 @@ def readers(world):
         said = node.said(1000)
         line = f"{TOPIC}-0: offsets {first} to {last} are quarantined: {size} bytes at position {position} of {file}"
         equal(said.count(line), 1, f"lines that say {line}\n{said}\n")
-        equal(metric(node, "moldau_quarantined_partitions"), 1.0, "the metric of damaged partitions")
-        equal(metric(node, "moldau_quarantined_bytes"), float(size), "the metric of damaged bytes")
+        equal(node.metric("moldau_quarantined_partitions"), 1.0, "the metric of damaged partitions")
+        equal(node.metric("moldau_quarantined_bytes"), float(size), "the metric of damaged bytes")
         equal(file.read_bytes(), before, "the damaged file")
         node.stop()
         equal(file.read_bytes(), before, "the damaged file after the stop")
 
 
-@case("delays: a damaged record that waits for its time holds up no other")
-def delayed(world):
-    from confluent_kafka import Consumer, Producer, TopicPartition
-    with world.node("delays", moldau_scrub_bytes_per_second="0") as node:
+def test_delayed(world):
+    """A damaged record that waits for its time holds up no other."""
+    with world.new_node(moldau_scrub_bytes_per_second="0") as node:
         node.start()
-        world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", TOPIC, "--config", "segment.bytes=1048576").ok()
-        world.tools.run("kafka-configs", "--bootstrap-server", node.bootstrap, "--alter", "--entity-type", "topics", "--entity-name", TOPIC,
-                        "--add-config", "moldau.delivery.delay.ms=0").ok()
-        due = str(int(time.time() * 1000) + 8000).encode()
+        world.node = node
+        world.create(TOPIC, segment_bytes=1048576, moldau_delivery_delay_ms=3_600_000)
         producer = Producer({"bootstrap.servers": node.bootstrap, "batch.num.messages": 5, "linger.ms": 5})
         for n in range(RECORDS):
-            producer.produce(TOPIC, b"%d " % n + b"x" * 3000, headers=[("moldau.deliver.at", due)])
-        producer.flush(60)
+            producer.produce(TOPIC, b"%d " % n + b"x" * 3000)
+        producer.flush(TIMEOUT)
         node.stop()
         file = middle_segment(node)
         position, _, first, last = batches(file)[7]
         flip_bit(file, position + 61 + 20)
         node.start()
+        world.tool("kafka-configs", "--alter", "--entity-type", "topics", "--entity-name", TOPIC, "--add-config", "moldau.delivery.delay.ms=1").ok()
         consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "delays", "auto.offset.reset": "latest", "log_level": 0})
         got = set()
-        end = time.time() + 30
+        end = time.time() + TIMEOUT
         consumer.assign([TopicPartition(TOPIC, 0, RECORDS)])
         while len(got) < RECORDS - (last - first + 1) and time.time() < end:
             got |= {int(message.value().split()[0]) for message in consumer.consume(1000, 0.5) if not message.error()}
@@ -159,11 +138,11 @@ def delayed(world):
         equal(sorted(set(range(RECORDS)) - got), list(range(first, last + 1)), "records that did not come, and those of the damaged batch")
 
 
-@case("scrubber: finds damage in a log and in an index that no client reads, and repairs the index")
-def scrubber(world):
-    with world.node("scrubber", moldau_scrub_bytes_per_second="100000000") as node:
+def test_scrubber(world):
+    """Finds damage in a log and in an index that no client reads, and repairs the index."""
+    with world.new_node(moldau_scrub_bytes_per_second="100000000") as node:
         node.start()
-        world.write(node)
+        write(world, node)
         node.stop()
         file = middle_segment(node)
         position, size, first, last = batches(file)[0]
@@ -172,41 +151,40 @@ def scrubber(world):
         right = index.read_bytes()
         flip_bit(index, 6)
         node.start()
-        eventually(lambda: f"offsets {first} to {last} are quarantined" in node.said(1000), "the damage is named", 30)
-        eventually(lambda: index.read_bytes() == right, "the index is as it was", 30)
-        check(f"{index} is wrong" in node.said(1000), "the wrong index is named")
-        equal(metric(node, "moldau_quarantined_offsets"), float(last - first + 1), "the metric of damaged offsets")
-        check(metric(node, "moldau_scrub_verified_bytes_total") > 1000000, "bytes that were verified")
+        eventually(lambda: f"offsets {first} to {last} are quarantined" in node.said(1000), "the damage is named")
+        eventually(lambda: index.read_bytes() == right, "the index is as it was")
+        eventually(lambda: f"{index} is wrong" in node.said(1000), "the wrong index is named")
+        equal(node.metric("moldau_quarantined_offsets"), float(last - first + 1), "the metric of damaged offsets")
+        eventually(lambda: node.metric("moldau_scrub_verified_bytes_total") > 1000000, "the verified bytes are counted")
         node.stop()
 
 
-@case("scrubber: the next pass finds damage that occurs while the node runs")
-def rots(world):
-    with world.node("rots", moldau_scrub_bytes_per_second="100000000", moldau_scrub_interval_ms="1000") as node:
+def test_rots(world):
+    """The next pass finds damage that occurs while the node runs."""
+    with world.new_node(moldau_scrub_bytes_per_second="100000000", moldau_scrub_interval_ms="1000") as node:
         node.start()
-        world.write(node)
+        write(world, node)
         file = middle_segment(node)
-        eventually(lambda: metric(node, "moldau_scrub_verified_segments_total") > 10, "passes were made", 30)
-        equal(metric(node, "moldau_quarantined_partitions"), 0.0, "damage before there is any")
+        eventually(lambda: node.metric("moldau_scrub_verified_segments_total") > 10, "passes were made")
+        equal(node.metric("moldau_quarantined_partitions"), 0.0, "damage before there is any")
         position, _, first, last = batches(file)[3]
         flip_bit(file, position + 61 + 20)
-        eventually(lambda: f"offsets {first} to {last} are quarantined" in node.said(1000), "the damage is named", 30)
+        eventually(lambda: f"offsets {first} to {last} are quarantined" in node.said(1000), "the damage is named")
         flip_bit(file, position + 61 + 20)
-        eventually(lambda: metric(node, "moldau_quarantined_partitions") == 0.0, "a repaired batch is served again", 30)
+        eventually(lambda: node.metric("moldau_quarantined_partitions") == 0.0, "a repaired batch is served again")
         equal(kcat(node, 0)[:2], (list(range(RECORDS)), 0), "offsets that kcat reads")
         node.stop()
 
 
-@case("groups: damage in __consumer_offsets stops only the groups of that partition")
-def groups(world):
-    from confluent_kafka import Consumer, TopicPartition
+def test_groups(world):
+    """Damage in __consumer_offsets stops only the groups of that partition."""
 
     def member(group, **more):
         return Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, "enable.auto.commit": False, "log_level": 0, **more})
 
-    with world.node("groups", moldau_scrub_bytes_per_second="0", offsets_topic_num_partitions="2") as node:
+    with world.new_node(moldau_scrub_bytes_per_second="0", offsets_topic_num_partitions="2") as node:
         node.start()
-        world.write(node)
+        write(world, node)
         for n in range(8):
             consumer = member(f"group-{n}")
             consumer.commit(offsets=[TopicPartition(TOPIC, 0, 10 + n)], asynchronous=False)
@@ -217,28 +195,24 @@ def groups(world):
         flip_bit(file, position + 61 + 5)
         node.start()
         eventually(lambda: f"cannot load __consumer_offsets-1: offsets {first} to {last} are damaged" in node.said(1000),
-                   "which groups cannot be loaded is named", 20)
-        kept = 0
-        for n in range(8):
-            consumer = member(f"group-{n}")
-            try:
-                kept += consumer.committed([TopicPartition(TOPIC, 0)], timeout=2)[0].offset == 10 + n
-            except Exception:  # the coordinator of the damaged partition
-                pass
-            consumer.close()
-        check(0 < kept < 8, f"{kept} of 8 groups have their offsets")
+                   "which groups cannot be loaded is named")
+        for n in range(4):
+            with contextlib.closing(member(f"group-{n}")) as consumer:
+                if java_hash(f"group-{n}") % 2 == 0:
+                    equal(consumer.committed([TopicPartition(TOPIC, 0)], timeout=TIMEOUT)[0].offset, 10 + n, f"the offset of group-{n}")
+                else:
+                    pytest.raises(KafkaException, consumer.committed, [TopicPartition(TOPIC, 0)], timeout=2)
         node.stop()
 
 
-@case("commands: log salvage copies the valid batches, log repair-index rebuilds a wrong index, and both refuse a directory in use")
-def commands(world):
-    from harness.node import moldau_binary
-    with world.node("commands", moldau_scrub_bytes_per_second="0") as node:
+def test_commands(world):
+    """Log salvage copies the valid batches, log repair-index rebuilds a wrong index, and both refuse a directory in use."""
+    with world.new_node(moldau_scrub_bytes_per_second="0") as node:
         def moldau(*words):
-            return subprocess.run([str(moldau_binary()), "log", *map(str, words), "--json"], capture_output=True, text=True, timeout=60)
+            return subprocess.run([str(moldau_binary()), "log", *map(str, words), "--json"], capture_output=True, text=True, timeout=TIMEOUT)
 
         node.start()
-        world.write(node)
+        write(world, node)
         partition, saved = node.data / f"{TOPIC}-0", node.folder / "saved" / f"{TOPIC}-0"
         refused = moldau("salvage", partition, "--to", saved)
         check(refused.returncode == 1 and "in use" in refused.stderr, f"salvage of a directory in use: {refused}")
@@ -261,9 +235,4 @@ def commands(world):
         node.start()
         equal(kcat(node, 0)[:2], ([n for n in range(RECORDS) if not first <= n <= last], 0), "offsets that kcat reads in the salvaged partition")
         node.stop()
-        from harness.log_files import faults_in_files
         equal(faults_in_files(world.tools, node.data), [], "faults that kafka-dump-log found in the files")
-
-
-if __name__ == "__main__":
-    suite.main("damage", World, __doc__, port=30400, modules=("metadata_log", "clock", "descriptors"))

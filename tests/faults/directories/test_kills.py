@@ -5,9 +5,14 @@ import shutil
 import threading
 import time
 
-from directories.moves import reassign, wait_until_done
-from harness.log_files import faults_in_files
-from harness.runner import case, check, equal
+from confluent_kafka.admin import AdminClient, NewTopic
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.directories import node_with_directories, reassign, wait_until_done
+from tests.harness.ledger import Ledger
+from tests.harness.load import Load
+from tests.harness.log_files import faults_in_files
+from tests.harness.reading import compare, offset_faults
 
 TOPIC, GROUP, PARTITIONS = "moving", "moving-group", 4
 
@@ -36,34 +41,32 @@ class Mover(threading.Thread):
                 time.sleep(0.1)  # the node is down
 
 
-@case("kills: kill -9 during moves under idempotent load loses nothing")
-def kills(world):
-    from confluent_kafka.admin import AdminClient, NewTopic
-    from crash.ledger import Ledger
-    from crash.load import Load
-    from crash.reading import compare, offset_faults
-    node = world.node("moldau", "kills", log_segment_bytes=1048576)
-    ledger, chance = Ledger(), random.Random(world.given.seed)
+def test_kills(world):
+    """Kill -9 during moves under idempotent load loses nothing."""
+    node = node_with_directories(world, "moldau", "kills", log_segment_bytes=1048576)
+    ledger, chance = Ledger(), random.Random(world.options.seed)
     positions = dict.fromkeys(range(PARTITIONS), 0)
     load = mover = None
     with node:
         node.start()
         try:
             admin = AdminClient({"bootstrap.servers": node.bootstrap, "log_level": 0})
-            admin.create_topics([NewTopic(TOPIC, PARTITIONS, 1)])[TOPIC].result(20)
-            load = Load(node.bootstrap, TOPIC, GROUP, PARTITIONS, ledger, world.given.seed)
+            admin.create_topics([NewTopic(TOPIC, PARTITIONS, 1)])[TOPIC].result(TIMEOUT)
+            load = Load(node.bootstrap, TOPIC, GROUP, PARTITIONS, ledger, world.options.seed)
             load.start()
             mover = Mover(world, node, chance)
             mover.start()
-            for number in range(world.given.rounds):
-                time.sleep(chance.uniform(0.5, 3))
+            for number in range(12 * world.options.scale):
+                asked = mover.asked
+                eventually(lambda: mover.asked > asked, f"round {number}: a move is accepted")
+                time.sleep(random.uniform(0, 2))
                 node.kill()
                 commits = dict(load.committed)
                 node.start()
                 faults = compare(node, TOPIC, ledger, PARTITIONS, positions) + offset_faults(node, TOPIC, GROUP, PARTITIONS, commits, load)
                 check(not faults and not load.faults, f"round {number}: " + "\n".join((faults + load.faults)[:10]))
             mover.stopping.set()
-            mover.join(60)
+            mover.join(TIMEOUT)
             load.stop()
             wait_until_done(world, node)
             faults = compare(node, TOPIC, ledger, PARTITIONS, positions) + load.faults
@@ -71,8 +74,6 @@ def kills(world):
             equal(ledger.unread(), [], "records that were sent and are not there")
             places = live_directories(node)
             check(all(len(where) == 1 for where in places.values()), f"a partition is in no directory, or in two: {places}")
-            print(f"    {world.given.rounds} kills, {mover.asked} moves were asked for")
-            check(mover.asked > world.given.rounds // 2, "hardly a move was asked for")
             node.stop()
             for directory in node.directories:
                 for old in directory.glob("*-delete"):

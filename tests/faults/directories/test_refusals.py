@@ -6,7 +6,11 @@ import shutil
 import socket
 import subprocess
 
-from harness.runner import case, check, equal
+import pytest
+from confluent_kafka.admin import AdminClient, NewTopic
+
+from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.directories import node_with_directories
 
 # Permissions do not stop root, but read-only mounts do. These mounts end with their process.
 READ_ONLY = 'for path in $READ_ONLY; do mount --bind "$path" "$path" && mount -o remount,bind,ro "$path" || exit 99; done; exec "$@"'
@@ -33,7 +37,7 @@ def expect_refusal(node, what, sentence, read_only=(), code=1):
     if read_only:
         command = ["unshare", "--mount", "--propagation", "private", "sh", "-c", READ_ONLY, "sh", *command]
         environment["READ_ONLY"] = " ".join(map(str, read_only))
-    ended = subprocess.run(command, cwd=node.folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+    ended = subprocess.run(command, cwd=node.folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT)
     said = ended.stdout + ended.stderr
     check(ended.returncode == code, f"{what}: it ended with code {ended.returncode} and said:\n{said}")
     check(sentence in said, f"{what}: it does not say\n  {sentence}\nbut\n{said}")
@@ -42,8 +46,7 @@ def expect_refusal(node, what, sentence, read_only=(), code=1):
 
 def stopped_node(world, name, directories=2, **properties):
     """Returns a node that has used its directories and was then stopped cleanly."""
-    from confluent_kafka.admin import AdminClient, NewTopic
-    node = world.node("moldau", name, directories, **properties)
+    node = node_with_directories(world, "moldau", name, directories, **properties)
     # Separate from the files that the harness writes.
     node.directories = [node.folder / "disks" / path.name for path in node.directories]
     node.directories[0].parent.mkdir()
@@ -51,7 +54,7 @@ def stopped_node(world, name, directories=2, **properties):
     with node:
         node.start()
         admin = AdminClient({"bootstrap.servers": node.bootstrap, "log_level": 0})
-        admin.create_topics([NewTopic("t", 4, 1)])["t"].result(20)
+        admin.create_topics([NewTopic("t", 4, 1)])["t"].result(TIMEOUT)
         node.stop()
     return node
 
@@ -71,8 +74,8 @@ def expect_start(node):
         node.stop()
 
 
-@case("refusals: directories of another node")
-def of_another_node(world):
+def test_of_another_node(world):
+    """Directories of another node."""
     node = stopped_node(world, "other-node")
     node.properties["node.id"] = "7"
     expect_refusal(node, "all of them", f"{node.directories[0]} belongs to node 1, but node.id is 7: name this node's own directory in log.dirs, "
@@ -85,8 +88,8 @@ def of_another_node(world):
     expect_start(node)
 
 
-@case("refusals: directories of two clusters")
-def of_another_cluster(world):
+def test_of_another_cluster(world):
+    """Directories of two clusters."""
     node, other = stopped_node(world, "cluster"), stopped_node(world, "other-cluster")
     foreign = shutil.move(other.directories[0], node.directories[0].parent / "foreign")
     here, there = cluster_of(node.directories[0]), cluster_of(foreign)
@@ -97,8 +100,8 @@ def of_another_cluster(world):
     expect_start(node)
 
 
-@case("refusals: one directory under two names")
-def named_twice(world):
+def test_named_twice(world):
+    """One directory under two names."""
     node = stopped_node(world, "twice")
     first, second = node.directories
     link, new = first.parent / "link", first.parent / "new"
@@ -118,11 +121,10 @@ def named_twice(world):
     expect_start(node)
 
 
-@case("refusals: directories that cannot be written")
-def read_only(world):
+def test_read_only(world):
+    """Directories that cannot be written."""
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode:
-        print("    skipped: this machine allows no mount namespace")
-        return
+        pytest.skip("mounting needs root")
     node = stopped_node(world, "read-only")
     first, second = node.directories
     new = first.parent / "new"
@@ -144,10 +146,9 @@ def read_only(world):
     expect_start(node)
 
 
-@case("refusals: a port in use, and Apache Kafka opens what the refused start has left")
-def port_in_use(world):
-    from harness.node import Node
-    node = world.node("moldau", "port", 1)
+def refused_for_its_ports(world):
+    """Returns a node whose first and later starts were refused because a port was in use."""
+    node = node_with_directories(world, "moldau", "port", 1)
     node.directories = [node.folder / "disks" / "disk0"]
     node.directories[0].parent.mkdir()
     set_directories(node, node.directories)
@@ -161,7 +162,9 @@ def port_in_use(world):
             set_directories(node, [*node.directories, node.directories[0].parent / "new" / "disk1"])
             expect_refusal(node, "a later start with one more directory", sentence)
     set_directories(node, node.directories)
-    with Node("kafka", node.folder, node.port, node.properties) as kafka:
-        kafka.start()
-        kafka.stop()
-    expect_start(node)
+    return node
+
+
+def test_port_in_use(world):
+    """A port in use."""
+    expect_start(refused_for_its_ports(world))

@@ -1,18 +1,20 @@
 """A node with each log directory on its own volume, and helpers that write to it and read from it."""
+import contextlib
+
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from disk.volume import Volume
-from harness.node import Node
+from tests.harness.checks import TIMEOUT
+from tests.harness.volume import Volume
 
 
 class NodeOnVolumes:
     def __init__(self, world, name, volumes=1, size_mb=96, properties=None):
         folder = world.folder / name
-        self.volumes = [Volume(folder, f"disk{i}", size_mb) for i in range(volumes)]
-        self.node = Node("moldau", folder, world.next_port(), {
+        self.volumes = [world.enter_context(contextlib.closing(Volume(folder, f"disk{i}", size_mb))) for i in range(volumes)]
+        self.node = world.new_node({
             "log.dirs": ",".join(str(v.path / "data") for v in self.volumes), "log.segment.bytes": "1048576",
-            "offsets.topic.num.partitions": "4", **(properties or {})}, shards=world.shards)
+            "offsets.topic.num.partitions": "4", **(properties or {})}, folder=folder)
 
     def __enter__(self):
         self.node.start()
@@ -20,27 +22,29 @@ class NodeOnVolumes:
 
     def __exit__(self, *unused):
         self.node.kill()
-        for each in self.volumes:
-            each.close()
 
     def create(self, topic, partitions, **config):
         admin = AdminClient({"bootstrap.servers": self.node.bootstrap, "log_level": 0})
-        admin.create_topics([NewTopic(topic, partitions, 1, config={k.replace("_", "."): str(v) for k, v in config.items()})])[topic].result(20)
+        admin.create_topics([NewTopic(topic, partitions, 1, config={k.replace("_", "."): str(v) for k, v in config.items()})])[topic].result(TIMEOUT)
 
     def leaders(self, topic):
         """Returns partition -> leader id, or -1 for none."""
         admin = AdminClient({"bootstrap.servers": self.node.bootstrap, "log_level": 0})
-        return {p: m.leader for p, m in admin.list_topics(topic, timeout=10).topics[topic].partitions.items()}
+        return {p: m.leader for p, m in admin.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions.items()}
 
-    def produce_once(self, topic, partition, value=b"x" * 1000, timeout_ms=4000):
+    def produce_once(self, topic, partition, value=b"x" * 1000, timeout_ms=TIMEOUT * 1000):
         """Sends one record without retries. Returns (offset, None) or (None, name of the error)."""
         answers = []
         producer = Producer({"bootstrap.servers": self.node.bootstrap, "acks": "all", "retries": 0, "message.timeout.ms": timeout_ms,
                              "log_level": 0})
         producer.produce(topic, value, partition=partition, on_delivery=lambda error, message: answers.append((error, message)))
-        producer.flush(timeout_ms / 1000 + 5)
+        producer.flush(2 * TIMEOUT)
         error, message = answers[0]
         return (None, error.name()) if error else (message.offset(), None)
+
+    def is_refused(self, topic, partition):
+        """True if a record is not acknowledged. For partitions without a leader, for which a producer waits until its timeout."""
+        return self.produce_once(topic, partition, timeout_ms=2000)[1] is not None
 
     def read_values(self, topic, partition):
         """Returns all values of the partition."""
@@ -49,7 +53,7 @@ class NodeOnVolumes:
         consumer.assign([TopicPartition(topic, partition, 0)])
         values = []
         while True:
-            message = consumer.poll(10)
+            message = consumer.poll(TIMEOUT)
             if message is None:
                 raise AssertionError(f"{topic}-{partition} cannot be read to its end: {len(values)} records came")
             if message.error():
@@ -64,7 +68,7 @@ class NodeOnVolumes:
         consumer = Consumer({"bootstrap.servers": self.node.bootstrap, "group.id": group, "log_level": 0})
         try:
             consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
-            return consumer.committed([TopicPartition(topic, 0)], timeout=10)[0].offset
+            return consumer.committed([TopicPartition(topic, 0)], timeout=TIMEOUT)[0].offset
         except KafkaException as error:
             return error.args[0].name()
         finally:

@@ -1,11 +1,10 @@
 """A disk that fills up under load."""
-import time
 
-from crash.ledger import Ledger
-from crash.load import Load
-from crash.reading import compare, offset_faults
-from disk.node_on_volumes import NodeOnVolumes
-from harness.runner import case, check, equal, eventually
+from tests.faults.disk.node_on_volumes import NodeOnVolumes
+from tests.harness.checks import check, equal, eventually
+from tests.harness.ledger import Ledger
+from tests.harness.load import Load
+from tests.harness.reading import compare, offset_faults
 
 TOPIC, GROUP, PARTITIONS = "load", "load-group", 3
 
@@ -17,6 +16,7 @@ class Loaded(NodeOnVolumes):
         super().__enter__()
         try:
             self.create(TOPIC, PARTITIONS)
+            self.create("probe", 1)
             self.ledger, self.positions = Ledger(), dict.fromkeys(range(PARTITIONS), 0)
             self.load = Load(self.node.bootstrap, TOPIC, GROUP, PARTITIONS, self.ledger, seed=1)
             self.load.start()
@@ -55,24 +55,19 @@ class Loaded(NodeOnVolumes):
     def fill(self, leave_bytes=0):
         """Fills the disk and waits until the node accepts no more records."""
         self.volumes[0].fill(leave_bytes)
-
-        def stands_still():
-            before = self.acknowledged()
-            time.sleep(4)  # a busy machine alone can delay the producers for a second
-            return self.acknowledged() == before
-        eventually(stands_still, "the full disk stops the producers", 40)
+        eventually(lambda: self.produce_once("probe", 0, b"x" * 100_000)[1] == "KAFKA_STORAGE_ERROR", "the full disk refuses records")
 
     def make_room(self):
         self.volumes[0].make_room()
         before = self.acknowledged()
-        eventually(lambda: self.acknowledged() > before + 200, "the producers continue once there is room", 20)
+        eventually(lambda: self.acknowledged() > before + 200, "the producers continue once there is room")
 
 
-@case("full: producers get an error, and everything else continues")
-def nearly_full(world):
+def test_nearly_full(world):
+    """Producers get an error, and everything else continues."""
     with Loaded(world, "nearly") as node:
         node.fill(leave_bytes=3 << 20)
-        _, error = node.produce_once(TOPIC, 0)
+        _, error = node.produce_once("probe", 0)
         equal(error, "KAFKA_STORAGE_ERROR", "error of a producer without retries")
         node.check_records()
         equal(node.commit("another-group", TOPIC, 7), 7, "a group's offset on the full disk")
@@ -84,8 +79,8 @@ def nearly_full(world):
         node.finish()
 
 
-@case("full: the node restarts on a full disk after a clean stop and after a kill")
-def restarted(world):
+def test_restarted(world):
+    """The node restarts on a full disk after a clean stop and after a kill."""
     with Loaded(world, "restarted") as node:
         node.fill(leave_bytes=3 << 20)
         node.node.stop()
@@ -95,17 +90,17 @@ def restarted(world):
         node.node.start()
         node.check_records()
         equal(node.commit("another-group", TOPIC, 7), 7, "a group's offset after the restarts")
-        equal(node.produce_once(TOPIC, 0)[1], "KAFKA_STORAGE_ERROR", "error of a producer after the restarts")
+        equal(node.produce_once("probe", 0)[1], "KAFKA_STORAGE_ERROR", "error of a producer after the restarts")
         node.make_room()
         node.finish()
 
 
-@case("full: another process leaves no byte free")
-def to_the_last_byte(world):
+def test_to_the_last_byte(world):
+    """Another process leaves no byte free."""
     with Loaded(world, "last-byte") as node:
         for _ in range(3):
             node.fill()
-            equal(node.produce_once(TOPIC, 0)[1], "KAFKA_STORAGE_ERROR", "error of a producer without retries")
+            equal(node.produce_once("probe", 0)[1], "KAFKA_STORAGE_ERROR", "error of a producer without retries")
             said = node.commit("another-group", TOPIC, 7)
             check(said in (7, "NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE"), f"a commit got {said}")
             try:
@@ -120,8 +115,8 @@ def to_the_last_byte(world):
         node.finish()
 
 
-@case("full: killed without a byte left, the node loses nothing")
-def killed_at_the_last_byte(world):
+def test_killed_at_the_last_byte(world):
+    """Killed without a byte left, the node loses nothing."""
     with Loaded(world, "killed") as node:
         node.fill()
         node.node.kill()

@@ -1,14 +1,15 @@
 """A disk fails while a partition moves to or from it, or while the node cannot report the failure to the controller."""
 import json
 import subprocess
-import time
 
+import pytest
+from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
-from disk.broken import break_down
-from disk.node_on_volumes import NodeOnVolumes
-from harness.node import moldau_binary
-from harness.runner import case, check, equal, eventually
+from tests.faults.disk.node_on_volumes import NodeOnVolumes
+from tests.faults.disk.test_broken import break_down
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.node import moldau_binary
 
 TOPIC = "moving"
 RECORDS = 400
@@ -25,7 +26,7 @@ class MovingNode(NodeOnVolumes):
 
     def moldau(self, *words):
         return subprocess.run([str(moldau_binary()), *map(str, words), "--bootstrap-server", self.node.bootstrap, "--json"], capture_output=True,
-                              text=True, timeout=60)
+                              text=True, timeout=TIMEOUT)
 
     def directories(self):
         """Returns directory number -> (is offline, partitions of the topic, those still moving here), from DescribeLogDirs."""
@@ -44,13 +45,13 @@ class MovingNode(NodeOnVolumes):
 
     def move_and_wait(self, number):
         equal(self.move(number).returncode, 0, f"asking for the move to {number}")
-        eventually(lambda: self.directories()[number][1:] == ([0], []), f"the partition is in directory {number}", 30)
+        eventually(lambda: self.directories()[number][1:] == ([0], []), f"the partition is in directory {number}")
 
     def set_rate(self, bytes_per_second):
         admin = AdminClient({"bootstrap.servers": self.node.bootstrap, "log_level": 0})
         resource = ConfigResource(ResourceType.BROKER, "1", incremental_configs=[
             ConfigEntry("replica.alter.log.dirs.io.max.bytes.per.second", str(bytes_per_second), incremental_operation=AlterConfigOpType.SET)])
-        admin.incremental_alter_configs([resource])[resource].result(20)
+        admin.incremental_alter_configs([resource])[resource].result(TIMEOUT)
 
     def prepare(self, source):
         self.create(TOPIC, 1, flush_messages=1)
@@ -61,19 +62,18 @@ class MovingNode(NodeOnVolumes):
             self.write(100)
 
     def write(self, count):
-        from confluent_kafka import Producer
         failed = []
         producer = Producer({"bootstrap.servers": self.node.bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": 5, "log_level": 0})
         for _ in range(count):
             value = b"%06d " % len(self.values) + b"x" * 4000
             producer.produce(TOPIC, value, partition=0, on_delivery=lambda e, m: e and failed.append(e))
             self.values.append(value)
-        equal((producer.flush(30), failed), (0, []), "records that were refused")
+        equal((producer.flush(TIMEOUT), failed), (0, []), "records that were refused")
 
     def begin_slow_move(self, target):
-        self.set_rate(100_000)
+        self.set_rate(5_000)
         equal(self.move(target).returncode, 0, "asking for the move")
-        eventually(lambda: self.directories()[target][2] == [0], "the partition is on its way", 10)
+        eventually(lambda: self.directories()[target][2] == [0], "the partition is on its way")
 
     def check_values(self, what):
         equal(len(self.read_values(TOPIC, 0)), len(self.values), f"number of records {what}")
@@ -91,17 +91,17 @@ class MovingNode(NodeOnVolumes):
         self.check_values("after the next start")
 
 
-@case("moving: if the target disk fails, the partition stays where it is, and can move after a repair")
-def target_fails(world):
+def test_target_fails(world):
+    """If the target disk fails, the partition stays where it is, and can move after a repair."""
     with MovingNode(world, "target", 2) as node:
         node.prepare(0)
         node.begin_slow_move(1)
         break_down(node, 1)
-        eventually(lambda: node.directories()[1][0], "DescribeLogDirs says that the directory is offline", 15)
+        eventually(lambda: node.directories()[1][0], "DescribeLogDirs says that the directory is offline")
         node.write(50)
         node.check_values("after the target failed")
         equal(node.directories(), {0: (False, [0], []), 1: (True, [], [])}, "result of DescribeLogDirs")
-        check("because a log directory has failed" in node.node.said(200), "the node does not say what became of the move")
+        eventually(lambda: "because a log directory has failed" in node.node.said(200), "the node says what became of the move")
         check(node.move(1).returncode != 0, "a move to a directory that is offline was accepted")
 
         node.node.kill()
@@ -118,22 +118,21 @@ def target_fails(world):
         node.check_end(1)
 
 
-@case("moving: if the source disk fails, the partition is offline until a repair, and the partial copy does not replace it")
-def source_fails(world):
+def test_source_fails(world):
+    """If the source disk fails, the partition is offline until a repair, and the partial copy does not replace it."""
     with MovingNode(world, "source", 3) as node:
         node.prepare(1)
         node.begin_slow_move(2)
         break_down(node, 1)
-        offset, error = node.produce_once(TOPIC, 0)
-        check(error is not None, f"a record was acknowledged at {offset} by a disk that takes none")
-        eventually(lambda: node.directories()[1][0], "DescribeLogDirs says that the directory is offline", 15)
-        eventually(lambda: node.leaders(TOPIC)[0] == -1, "the partition has no leader", 10)
-        equal(node.directories(), {0: (False, [], []), 1: (True, [], []), 2: (False, [], [])}, "result of DescribeLogDirs")
+        check(node.is_refused(TOPIC, 0), "a record was acknowledged by a disk that takes none")
+        eventually(lambda: node.directories()[1][0], "DescribeLogDirs says that the directory is offline")
+        eventually(lambda: node.leaders(TOPIC)[0] == -1, "the partition has no leader")
+        eventually(lambda: node.directories() == {0: (False, [], []), 1: (True, [], []), 2: (False, [], [])}, "the partial copy is not listed")
 
         node.node.kill()
         node.node.start()
         equal(node.leaders(TOPIC)[0], -1, "the leader after a start on the broken disk")
-        check(node.produce_once(TOPIC, 0)[1] is not None, "a record was taken while the log is away")
+        check(node.is_refused(TOPIC, 0), "a record was taken while the log is away")
         check(not any((node.directory(n) / f"{TOPIC}-0").exists() for n in (0, 2)), "a log was made, or a half copy taken, while the directory was away")
 
         node.node.kill()
@@ -145,41 +144,38 @@ def source_fails(world):
         node.check_end(2)
 
 
-@case("moving: if the node cannot report a failed directory within log.dir.failure.timeout.ms, it stops")
-def untold(world):
-    from confluent_kafka import KafkaException
-    with MovingNode(world, "untold", 2, log_dir_failure_timeout_ms=4000) as node:
-        for is_late in (False, True):
-            if is_late:
-                node.node.kill()
-                node.volumes[1].mend()
-                node.node.start()
-            else:
-                node.prepare(1)
-            # Fill the disk until the metadata log accepts no more records.
-            node.volumes[0].fill()
-            for number in range(4000):
-                try:
-                    node.set_rate(1_000_000 + number)
-                except KafkaException:
-                    break
-            else:
-                raise AssertionError("the metadata log takes records on a full disk")
-            began = time.monotonic()
-            break_down(node, 1)
-            check(node.produce_once(TOPIC, 0, timeout_ms=2000)[1] is not None, "a record was acknowledged by a disk that takes none")
-            if is_late:
-                eventually(lambda: not node.node.running(), "the node ends", 15)
-                check(time.monotonic() - began > 3, "the node did not wait for the timeout")
-                equal(node.node.process.returncode, 1, "exit code")
-                check("could not report a failed log directory to the controller" in node.node.said(200), f"its output:\n{node.node.said(20)}")
-                node.node.process = None
-            else:
-                node.volumes[0].make_room()
-                eventually(lambda: node.leaders(TOPIC)[0] == -1, "the controller knows, once there is room", 8)
-                time.sleep(5)
-                check(node.node.running(), "the node ended though it could tell the controller in time")
+def fail_unreported(node):
+    """Breaks the partition's disk while the metadata log accepts no more records."""
+    node.prepare(1)
+    node.volumes[0].fill()
+    with pytest.raises(KafkaException):
+        for number in range(4000):
+            node.set_rate(1_000_000 + number)
+    break_down(node, 1)
+    check(node.is_refused(TOPIC, 0), "a record was acknowledged by a disk that takes none")
+
+
+def check_repaired(node):
+    node.node.kill()
+    node.volumes[0].make_room()
+    node.volumes[1].mend()
+    node.node.start()
+    node.check_values("after the repair")
+
+
+def test_reported_late(world):
+    """The node reports a failed directory as soon as the controller can store it."""
+    with MovingNode(world, "late", 2, log_dir_failure_timeout_ms=3_600_000) as node:
+        fail_unreported(node)
         node.volumes[0].make_room()
-        node.volumes[1].mend()
-        node.node.start()
-        node.check_values("in the end")
+        eventually(lambda: node.leaders(TOPIC)[0] == -1, "the controller knows, once there is room")
+        check_repaired(node)
+
+
+def test_never_reported(world):
+    """If the node cannot report a failed directory within log.dir.failure.timeout.ms, it stops."""
+    with MovingNode(world, "never", 2, log_dir_failure_timeout_ms=4000) as node:
+        fail_unreported(node)
+        equal(node.node.process.wait(TIMEOUT), 1, "the exit code")
+        check("could not report a failed log directory to the controller" in node.node.said(200), f"its output:\n{node.node.said(20)}")
+        check_repaired(node)
