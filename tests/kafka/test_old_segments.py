@@ -5,15 +5,18 @@ return the same records and offsets by time, and leave the same files after a cl
 """
 import gzip
 import json
-import pathlib
 import shutil
 import struct
 import tarfile
 import zlib
 
-from harness.runner import case, check, equal
+from confluent_kafka import Consumer, TopicPartition
 
-VECTORS = pathlib.Path(__file__).resolve().parents[1] / "vectors" / "kafka-4.4.0.tar.xz"
+from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.node import DATA, Node
+from tests.harness.reading import asked
+
+VECTORS = DATA / "vectors" / "kafka-4.4.0.tar.xz"
 # Cases of batches.jsonl that Kafka can read. Each goes to its own partition.
 TAKEN = ("v0-none", "v0-gzip", "v0-snappy", "v0-lz4", "v1-none", "v1-gzip", "v1-snappy", "v1-lz4", "v1-append", "v1-gzip-append", "v1-gap",
          "mixed-magic", "v0-tail", "v0-gzip-wrapper", "v1-gzip-wrapper", "v1-inner-append-time")
@@ -61,23 +64,21 @@ def vector_bytes():
 
 def seen_by_clients(node, topics):
     """Returns all records, offsets by time, and start and end offsets of these {topic: number of partitions}."""
-    from confluent_kafka import Consumer, TopicPartition
-    from crash.reading import asked
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "reader", "enable.auto.commit": False, "log_level": 0,
                          "enable.partition.eof": True, "check.crcs": True})
     times = [EPOCH_MS - 1, *(EPOCH_MS + n for n in (0, 1, 2, 3, 5, 9, 10, 100, 500, 777, 1000, 1200, 5000))]
     places = [(topic, p) for topic, partitions in topics.items() for p in range(partitions)]
     seen = {place: {"by time": [], "records": []} for place in places}
     for place in places:
-        seen[place]["start"], seen[place]["end"] = asked(lambda place=place: consumer.get_watermark_offsets(TopicPartition(*place), timeout=20))
+        seen[place]["start"], seen[place]["end"] = asked(lambda place=place: consumer.get_watermark_offsets(TopicPartition(*place), timeout=TIMEOUT))
     for t in times:
-        for found in asked(lambda t=t: consumer.offsets_for_times([TopicPartition(*place, t) for place in places], timeout=20)):
+        for found in asked(lambda t=t: consumer.offsets_for_times([TopicPartition(*place, t) for place in places], timeout=TIMEOUT)):
             check(not found.error, f"{found.topic}-{found.partition}: {found.error}")
             seen[found.topic, found.partition]["by time"].append(found.offset)
     consumer.assign([TopicPartition(*place, seen[place]["start"]) for place in places])
     unread = set(places)
     while unread:
-        got = consumer.poll(20)
+        got = consumer.poll(TIMEOUT)
         check(got is not None, f"cannot read {unread} to the end")
         place = got.topic(), got.partition()
         if got.error() and got.error().name() == "_PARTITION_EOF":
@@ -96,9 +97,8 @@ def files_of(data, topics):
 
 
 def compare_on(world, was_stopped_in_order):
-    from harness.node import Node
     topics = {"old": len(TAKEN) + 1, "far": 1}
-    source = pathlib.Path(world.new_folder("old-source"))
+    source = world.folder / "old-source"
     with Node("kafka", source, world.port) as kafka:
         kafka.start()
         for topic, partitions in topics.items():
@@ -117,8 +117,8 @@ def compare_on(world, was_stopped_in_order):
         (source / "data" / ".kafka_cleanshutdown").unlink()
 
     seen, files = {}, {}
-    for target in ("kafka", world.given.target):
-        folder = pathlib.Path(world.new_folder(f"old-{target}"))
+    for target in ("kafka", world.target):
+        folder = world.folder / f"old-{target}"
         shutil.copytree(source / "data", folder / "data")
         with Node(target, folder, world.port, shards=world.shards if target == "moldau" else None) as node:
             node.start()
@@ -128,17 +128,17 @@ def compare_on(world, was_stopped_in_order):
     check(sum(len(s["records"]) for s in seen["kafka"].values()) > 1000, "Apache Kafka shows hardly any records")
     for name, wanted in seen["kafka"].items():
         for what, value in wanted.items():
-            equal(seen[world.given.target][name][what], value, f"{name}: {what}")
-    equal(sorted(files[world.given.target]), sorted(files["kafka"]), "the files after a clean stop")
+            equal(seen[world.target][name][what], value, f"{name}: {what}")
+    equal(sorted(files[world.target]), sorted(files["kafka"]), "the files after a clean stop")
     for name, content in files["kafka"].items():
-        check(files[world.given.target][name] == content, f"{name} differs: {files[world.given.target][name].hex()[:200]} where Kafka has {content.hex()[:200]}")
+        check(files[world.target][name] == content, f"{name} differs: {files[world.target][name].hex()[:200]} where Kafka has {content.hex()[:200]}")
 
 
-@case("old segments: magic 0 and 1 and distant offsets are recovered after SIGKILL")
-def recovered(world):
+def test_recovered(world):
+    """Magic 0 and 1 and distant offsets are recovered after SIGKILL."""
     compare_on(world, was_stopped_in_order=False)
 
 
-@case("old segments: the same segments are read without indexes after a clean stop")
-def without_indexes(world):
+def test_without_indexes(world):
+    """The same segments are read without indexes after a clean stop."""
     compare_on(world, was_stopped_in_order=True)

@@ -1,9 +1,9 @@
 """Brokers of both kinds and their controller talk SASL over TLS among themselves."""
 import socket
 
-from harness.clients import Record, every_client
-from harness.cluster import Cluster
-from harness.runner import case, equal
+from tests.harness.certificates import Authority
+from tests.harness.checks import equal
+from tests.harness.clients import Record, every_client
 
 NODE_LOGIN = ('org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="among nodes" '
               'user_node="among nodes";')
@@ -35,18 +35,16 @@ def protect(node, certificates):
     })
 
 
-@case("nodes: brokers of Moldau and Apache Kafka replicate and coordinate over SASL_SSL")
-def mixed_cluster(world):
-    cluster = Cluster(world.folder / "cluster", world.port + 20, world.tools, peers=1, guests=2, shards=world.shards)
+def test_mixed_cluster(world):
+    """Brokers of Moldau and Apache Kafka replicate and coordinate over SASL_SSL."""
+    cluster = world.new_cluster(peers=1, guests=2)
+    certificates = Authority(world.folder / "certificates")
     for node in (*cluster.controllers, *cluster.brokers):
-        protect(node, world.certificates)
-    try:
-        cluster.start()
-        cluster.create_topic("shared", [[1, 2, 3], [2, 3, 1], [3, 1, 2]], {"min.insync.replicas": "3"})
-        client = every_client(world.tools)[0]
-        sent = [Record(None, str(n).encode(), partition=n % 3) for n in range(300)]
-        client.produce(cluster.bootstrap, "shared", sent)
-        got = client.consume(cluster.bootstrap, "shared", 300, group="readers")
-        equal(sorted(int(r.value) for r in got), list(range(300)), "the records")
-    finally:
-        cluster.close()
+        protect(node, certificates)
+    cluster.start()
+    cluster.create_topic("shared", [[1, 2, 3], [2, 3, 1], [3, 1, 2]], {"min.insync.replicas": "3"})
+    client = every_client(world.tools)[0]
+    sent = [Record(None, str(n).encode(), partition=n % 3) for n in range(300)]
+    client.produce(cluster.bootstrap, "shared", sent)
+    got = client.consume(cluster.bootstrap, "shared", 300, group="readers")
+    equal(sorted(int(r.value) for r in got), list(range(300)), "the records")

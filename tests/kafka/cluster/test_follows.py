@@ -1,22 +1,17 @@
 """The guest copies its leaders' logs, and equals them after they die, truncate or delete."""
-from cluster.scenario import scenario
-from cluster.traffic import check_replicas, folders
-from harness.clients import EVERY_CODEC, Librdkafka, Record
-from harness.log_files import batches
-from harness.runner import check, equal, eventually
 
-
-def produce(brokers, topic, count, partitions=1, **settings):
-    records = [Record(b"key %d" % n, b"x" * (n % 3000), partition=n % partitions) for n in range(count)]
-    Librdkafka().produce(brokers, topic, records, **settings)
+from tests.harness.checks import check, equal, eventually
+from tests.harness.clients import EVERY_CODEC
+from tests.harness.log_files import batches
+from tests.harness.traffic import check_replicas, folders, produce
 
 
 def end_of(folder):
     return max((b.next for b in batches(folder)), default=0)
 
 
-@scenario("follows: replicas of topics in every codec are equal byte for byte")
-def copies(_, cluster):
+def test_copies(cluster):
+    """Replicas of topics in every codec are equal byte for byte."""
     (first, second), guest = (p.number for p in cluster.peers), cluster.guest.number
     cluster.create_topic("copied", [[first, second, guest], [second, guest, first]], {"segment.bytes": "1048576"})
     for codec in EVERY_CODEC:
@@ -25,13 +20,13 @@ def copies(_, cluster):
     equal(end_of(folders(cluster, "copied", 0)[-1]), 1000 * len(EVERY_CODEC), "the end of the log")
 
 
-@scenario("follows: a replica truncates the records that its new leader lacks")
-def truncates(world, cluster):
+def test_truncates(world, cluster):
+    """A replica truncates the records that its new leader lacks."""
     first, second = cluster.peers
     cluster.create_topic("truncated", [[first.number, second.number, cluster.guest.number]])
     old, new, guests = (b.data / "truncated-0" for b in (first, second, cluster.guest))
     produce(cluster.bootstrap, "truncated", 100)
-    for _ in range(world.given.rounds):
+    for _ in range(world.options.scale):
         cluster.lead("truncated", first)
         check_replicas(cluster, "truncated")
         common = end_of(old)
@@ -40,7 +35,7 @@ def truncates(world, cluster):
         second.freeze()
         produce(first.bootstrap, "truncated", 1, acks="1")
         produce(first.bootstrap, "truncated", 49, acks="1")
-        eventually(lambda: end_of(guests) == end_of(old) == common + 50, "the guest has the records", 4)
+        eventually(lambda: end_of(guests) == end_of(old) == common + 50, "the guest has the records")
         first.kill()
         second.thaw()
         eventually(lambda: cluster.look(second).topics["truncated"][0].leader == second.number, "the second peer leads")
@@ -54,8 +49,8 @@ def truncates(world, cluster):
         check_replicas(cluster, "truncated")
 
 
-@scenario("follows: a replica begins anew if its leader has deleted what it lacks")
-def falls_behind(_, cluster):
+def test_falls_behind(cluster):
+    """A replica begins anew if its leader has deleted what it lacks."""
     first, second = (p.number for p in cluster.peers)
     cluster.create_topic("shortened", [[first, second, cluster.guest.number]])
     produce(cluster.bootstrap, "shortened", 100)

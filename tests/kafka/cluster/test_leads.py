@@ -1,84 +1,31 @@
 """The guest leads: clients lose nothing, and get nothing twice, when leaders move, die, freeze or lose their disk."""
 import json
-import random
 import re
-import time
 
-from cluster.scenario import scenario
-from cluster.traffic import Traffic, high_watermarks
-from harness.clients import Librdkafka, Record
-from harness.cluster import replicas_on, settle
-from harness.requests import error_of_list_offsets
-from harness.runner import check, equal, eventually
-from interop import raw
+from confluent_kafka import Consumer, TopicPartition
+
+from tests.harness import raw
+from tests.harness.checks import equal, eventually
+from tests.harness.clients import Librdkafka, Record
+from tests.harness.cluster import replicas_on
+from tests.harness.leader_moves import move_leaders
+from tests.harness.traffic import Traffic, high_watermarks
 
 PARTITIONS = 4
-LONGEST_SHUTDOWN_SECONDS = 20
 NOT_ENOUGH_REPLICAS = 19
 
 
-def others_lead(cluster, topic, broker):
-    settle(lambda: [f"{topic}-{p}: {state}" for p, state in cluster.look().topics[topic].items()
-                    if state.leader in (-1, broker.number)])
-
-
-def stopped(cluster, topic, leader):
-    """A controlled shutdown hands the leadership over first."""
-    started = time.monotonic()
-    leader.stop()
-    took = time.monotonic() - started
-    check(took < LONGEST_SHUTDOWN_SECONDS, f"{leader} took {took:.0f} s to stop")
-    others_lead(cluster, topic, leader)
-
-
-def killed(cluster, topic, leader):
-    leader.kill()
-    others_lead(cluster, topic, leader)
-
-
-def wiped(cluster, topic, leader):
-    leader.kill()
-    leader.wipe()
-    others_lead(cluster, topic, leader)
-
-
-def frozen(cluster, topic, leader):
-    """A leader that wakes up after its successor took over must not answer clients that know the successor."""
-    leader.freeze()
-    others_lead(cluster, topic, leader)
-    epochs = {p: s.epoch for p, s in cluster.look().topics[topic].items()}
-    leader.thaw()
-    for partition, epoch in epochs.items():
-        error = error_of_list_offsets(leader.port, topic, partition, epoch)
-        check(error, f"{leader} answers for partition {partition} as if it led")
-
-
-def move_leaders(cluster, topic, rounds):
-    """Moves the leadership of all partitions twenty times a round: three elections before each way to end a leader."""
-    ends = [(stopped, cluster.guest), (killed, cluster.guest), (frozen, cluster.guest), (wiped, cluster.guest),
-            (killed, cluster.brokers[0])]
-    for _ in range(rounds):
-        for end, leader in ends:
-            other = next(b for b in cluster.brokers if b is not leader)
-            for broker in (leader, other, leader):
-                cluster.lead(topic, broker)
-                time.sleep(0.3)
-            end(cluster, topic, leader)
-            cluster.make_whole()
-        random.shuffle(ends)
-
-
-@scenario("leads: acks=all holds through 20 leader moves between both kinds of broker")
-def leader_moves(world, cluster):
+def test_leader_moves(world, cluster):
+    """acks=all holds through 20 leader moves between both kinds of broker."""
     cluster.make_whole()
     cluster.create_topic("moving", replicas_on(cluster.brokers, PARTITIONS), {"min.insync.replicas": "2"})
     with Traffic(cluster, "moving") as traffic:
-        move_leaders(cluster, "moving", world.given.rounds)
+        move_leaders(cluster, "moving", world.options.scale)
         traffic.finish()
 
 
-@scenario("leads: below min.insync.replicas nothing is committed, and the last leader returns as leader")
-def too_few_replicas(_, cluster):
+def test_too_few_replicas(cluster):
+    """Below min.insync.replicas nothing is committed, and the last leader returns as leader."""
     peer, guest, topic = cluster.peers[0], cluster.guest, "insync"
     cluster.make_whole()
     cluster.create_topic(topic, [[guest.number, peer.number]], {"min.insync.replicas": "2"})
@@ -108,8 +55,8 @@ def too_few_replicas(_, cluster):
     eventually(lambda: high_watermarks(cluster, topic) == {0: 2}, "the record with acks=1 can be read")
 
 
-@scenario("leads: consumers read from the replica in their rack, whichever kind leads")
-def nearest_replica(_, cluster):
+def test_nearest_replica(cluster):
+    """Consumers read from the replica in their rack, whichever kind leads."""
     cluster.make_whole()
     peer, guest = cluster.peers[0], cluster.guest
     for leader, follower in ((peer, guest), (guest, peer)):
@@ -121,7 +68,6 @@ def nearest_replica(_, cluster):
 
 def read_in_rack(cluster, topic, broker, count):
     """Reads a topic as a consumer in the broker's rack. Fails unless the client ends up fetching from that broker."""
-    from confluent_kafka import Consumer, TopicPartition
     sources, got = [], []
 
     def note(statistics):
@@ -136,6 +82,6 @@ def read_in_rack(cluster, topic, broker, count):
         got.extend(m for m in consumer.consume(count, timeout=0.2) if not m.error())
         return len(got) >= count and sources[-1:] == [broker.number]
 
-    eventually(is_done, f"a consumer has read {topic} from {broker}", 20)
+    eventually(is_done, f"a consumer has read {topic} from {broker}")
     consumer.close()
     equal([m.offset() for m in got], list(range(count)), "the offsets read")

@@ -5,15 +5,14 @@ import shlex
 import subprocess
 import time
 
-from cluster.traffic import LIBRDKAFKA, Traffic
-from harness.cluster import replicas_on
-from harness.node import ROOT
-from harness.pages import commands
-from harness.runner import case, equal
+from tests.harness.checks import TIMEOUT, equal
+from tests.harness.cluster import replicas_on
+from tests.harness.node import ROOT
+from tests.harness.pages import commands
+from tests.harness.traffic import LIBRDKAFKA, Traffic
 
 PAGE = ROOT / "docs" / "migrate-from-kafka.md"
 JAVA = ({"kind": "producer", "name": "java"}, {"kind": "member", "name": "java-member", "group": "billing"})
-SECONDS_TO_CATCH_UP = 60
 
 
 class Shell:
@@ -37,7 +36,7 @@ class Shell:
         if program == "moldau":
             command = f"{self.cluster.guest.program} {shlex.join(words)}"
         return subprocess.run(["bash", "-c", command], cwd=self.cluster.folder, stdout=subprocess.PIPE, text=True,
-                              check=True, timeout=30).stdout
+                              check=True, timeout=TIMEOUT).stdout
 
     def systemctl(self, node, systemctl, verb, unit):
         equal(systemctl, "systemctl", "the command for a host")
@@ -64,25 +63,21 @@ def check_command(shell, command, shown):
     """Runs a command. It must print what the page shows; what the page says to repeat may take a while."""
     shown, seen = without_times(shown), without_times(shell.run(command))
     is_repeated = "--under-replicated-partitions" in command or "--verify" in command
-    deadline = time.monotonic() + SECONDS_TO_CATCH_UP
+    deadline = time.monotonic() + TIMEOUT
     while is_repeated and seen != shown and time.monotonic() < deadline:
         seen = without_times(shell.run(command))
     if shown or is_repeated:
         equal(seen, shown, f"the output of {command}")
 
 
-@case("migrates: the commands of docs/migrate-from-kafka.md replace brokers and controllers under load")
-def page(world):
-    cluster = world.new_cluster("migrates", peers=3, guests=1, static_quorum=True)
+def test_page(world):
+    """The commands of docs/migrate-from-kafka.md replace brokers and controllers under load."""
+    cluster = world.new_cluster(peers=3, guests=1, static_quorum=True)
     shell = Shell(cluster)
-    try:
-        cluster.run([cluster.controller, *cluster.peers])
-        cluster.create_topic("orders", replicas_on(cluster.peers, 3))
-        with Traffic(cluster, "orders", JAVA, LIBRDKAFKA) as traffic:
-            for command, shown in commands(PAGE.read_text()):
-                check_command(shell, command, shown)
-            cluster.guests.clear()  # its registration was removed
-            traffic.finish()
-        cluster.check_nodes()
-    finally:
-        cluster.close()
+    cluster.run([cluster.controller, *cluster.peers])
+    cluster.create_topic("orders", replicas_on(cluster.peers, 3))
+    with Traffic(cluster, "orders", JAVA, LIBRDKAFKA) as traffic:
+        for command, shown in commands(PAGE.read_text()):
+            check_command(shell, command, shown)
+        cluster.guests.clear()  # its registration was removed
+        traffic.finish()

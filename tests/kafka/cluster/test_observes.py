@@ -1,9 +1,8 @@
 """The guest knows what its peers know, and reaches the controller as they do."""
 import re
 
-from cluster.scenario import scenario
-from harness.requests import create_topic, decoded
-from harness.runner import check, equal, eventually
+from tests.harness.checks import check, equal, eventually
+from tests.harness.requests import create_topic, decoded
 
 NONE, TOPIC_ALREADY_EXISTS = 0, 36
 
@@ -28,7 +27,7 @@ def check_views(cluster):
         return {name: arranged(decoded(cluster.tools, broker.port, *question)) for name, question in QUESTIONS.items()}
 
     try:
-        eventually(lambda: view(cluster.guest) == view(cluster.peers[0]), "both brokers describe the cluster alike", 20)
+        eventually(lambda: view(cluster.guest) == view(cluster.peers[0]), "both brokers describe the cluster alike")
     except AssertionError:
         guest, peer = view(cluster.guest), view(cluster.peers[0])
         for name in QUESTIONS:
@@ -36,14 +35,14 @@ def check_views(cluster):
         raise
 
 
-@scenario("observes: the controller registers the broker, and a peer lists it")
-def registered(_, cluster):
+def test_registered(cluster):
+    """The controller registers the broker, and a peer lists it."""
     listed = cluster.tool("kafka-cluster", "list-endpoints", "--include-fenced-brokers", at=cluster.peers[0]).ok()
     check(re.search(rf"^{cluster.guest.number}\s+127\.0\.0\.1\s+{cluster.guest.port}\s", listed, re.M), listed)
 
 
-@scenario("observes: topics are created through the broker, and refused for the reasons that its peers give")
-def creates(_, cluster):
+def test_creates(cluster):
+    """Topics are created through the broker, and refused for the reasons that its peers give."""
     guest, peer = cluster.guest, cluster.peers[0]
     answer = create_topic(guest.port, "made-by-guest", 3, 2, {"retention.ms": "86400000"})
     equal(answer, (NONE, ""), "the answer")
@@ -54,8 +53,8 @@ def creates(_, cluster):
     check_views(cluster)
 
 
-@scenario("observes: the broker answers while the controller is down, and reaches it again afterwards")
-def controller_restarts(_, cluster):
+def test_controller_restarts(cluster):
+    """The broker answers while the controller is down, and reaches it again afterwards."""
     for number, end in enumerate((cluster.controller.kill, cluster.controller.stop)):
         known = cluster.look(cluster.guest).topics
         end()
@@ -67,8 +66,8 @@ def controller_restarts(_, cluster):
     check_views(cluster)
 
 
-@scenario("observes: a restarted broker knows what happened meanwhile")
-def restarts(_, cluster):
+def test_restarts(cluster):
+    """A restarted broker knows what happened meanwhile."""
     for number, end in enumerate((cluster.guest.stop, cluster.guest.kill)):
         end()
         cluster.create_topic(f"while-away-{number}", [[1, 2], [2, 1]])

@@ -1,14 +1,12 @@
 """Kafka's tools do an operator's work on the guest as on its peers."""
 import re
 
-from cluster.follows import produce
-from cluster.scenario import scenario
-from cluster.traffic import check_replicas
-from harness.runner import check, equal, eventually
+from tests.harness.checks import check, equal, eventually
+from tests.harness.traffic import check_replicas, produce
 
 
-@scenario("operates: partitions move onto the broker and off with kafka-reassign-partitions")
-def reassigns(_, cluster):
+def test_reassigns(cluster):
+    """Partitions move onto the broker and off with kafka-reassign-partitions."""
     cluster.make_whole()
     (first, second), guest = (p.number for p in cluster.peers), cluster.guest.number
     cluster.create_topic("reassigned", [[first, second]])
@@ -23,8 +21,8 @@ def reassigns(_, cluster):
     eventually(lambda: not (cluster.guest.data / "reassigned-0").exists(), "the guest has dropped its replica")
 
 
-@scenario("operates: kafka-topics and kafka-metadata-quorum report how far the broker is")
-def reports(_, cluster):
+def test_reports(cluster):
+    """kafka-topics and kafka-metadata-quorum report how far the broker is."""
     cluster.make_whole()
     guest = cluster.guest
     cluster.create_topic("reported", [[cluster.peers[0].number, guest.number]])

@@ -1,11 +1,8 @@
 """How a broker joins: from a snapshot, and not at all if it must not. A refusal says what to do and changes nothing."""
-import shutil
-import signal
 import time
 
-from cluster.observes import check_views
-from cluster.scenario import scenario
-from harness.runner import check, equal, eventually
+from tests.harness.checks import check, equal, eventually
+from tests.kafka.cluster.test_observes import check_views
 
 OTHER_CLUSTER = "b3RoZXJvdGhlcm90aGVyMQ"
 APACHE_KAFKA_TRIES_SECONDS = 8
@@ -25,7 +22,7 @@ def check_refused(cluster, broker, *words, formats=False):
     files, members = content(broker.data), cluster.look().brokers
     broker.launch()
     if broker.target == "moldau":
-        eventually(lambda: all(word in broker.said(1000) for word in words), f"the log has the words {words}", 20)
+        eventually(lambda: all(word in broker.said(1000) for word in words), f"the log has the words {words}")
         if not formats:
             equal(content(broker.data), files, "the files in its directory")
     else:
@@ -33,28 +30,8 @@ def check_refused(cluster, broker, *words, formats=False):
     equal(cluster.look().brokers, members, "the brokers of the cluster")
 
 
-def remove(broker):
-    broker.end(signal.SIGKILL, 10)
-    shutil.rmtree(broker.folder, ignore_errors=True)
-
-
-def refusal(title, **options):
-    """Declares a case. Its function returns the properties of a broker that must not join, and Moldau's reasons."""
-    def declare(function):
-        @scenario(title)
-        def check_it(_, cluster):
-            properties, *words = function(cluster)
-            broker = cluster.newcomer(properties)
-            try:
-                check_refused(cluster, broker, *words, **options)
-            finally:
-                remove(broker)
-        return function
-    return declare
-
-
-@scenario("starts: an empty broker begins with a snapshot of the metadata")
-def from_snapshot(_, cluster):
+def test_from_snapshot(cluster):
+    """An empty broker begins with a snapshot of the metadata."""
     log = cluster.controller.data / "__cluster_metadata-0"
     cluster.create_topic("many-partitions", [[1, 2]] * 100)
 
@@ -62,50 +39,47 @@ def from_snapshot(_, cluster):
         return min((int(f.name.split("-")[0]) for f in log.glob("*.checkpoint")), default=0)
 
     # Once a minute, the controller deletes what a snapshot has replaced.
-    eventually(start_of_log, "the controller's log begins behind a snapshot", 100)
+    eventually(start_of_log, "the controller's log begins behind a snapshot")
     cluster.guest.stop()
     cluster.guest.wipe()
     cluster.guest.start()
     check_views(cluster)
 
 
-@refusal("starts: the directory of another cluster is refused")
-def other_cluster(cluster):
+def test_other_cluster(cluster):
+    """The directory of another cluster is refused."""
     broker = cluster.newcomer({})
     broker.data.mkdir(parents=True)
     (broker.data / "meta.properties").write_text(
         f"version=1\nnode.id={broker.number}\ncluster.id={OTHER_CLUSTER}\ndirectory.id={OTHER_CLUSTER}\n")
-    return {}, f"belongs to cluster {OTHER_CLUSTER}, not to"
+    check_refused(cluster, broker, f"belongs to cluster {OTHER_CLUSTER}, not to")
 
 
-@refusal("starts: a node id in use is refused", formats=True)
-def taken_id(_):
-    return {"node.id": "1"}, "node.id=1 is in use"
+def test_taken_id(cluster):
+    """A node id in use is refused."""
+    check_refused(cluster, cluster.newcomer({"node.id": "1"}), "node.id=1 is in use", formats=True)
 
 
-@refusal("starts: TLS without a certificate is refused")
-def encrypted(cluster):
+def test_encrypted(cluster):
+    """TLS without a certificate is refused."""
     address = f"SSL://127.0.0.1:{cluster.newcomer({}).port}"
     protocols = "SSL:SSL,CONTROLLER:PLAINTEXT"
-    return {"listeners": address, "inter.broker.listener.name": "SSL",
-            "listener.security.protocol.map": protocols}, "ssl.keystore.location"
+    check_refused(cluster, cluster.newcomer({"listeners": address, "inter.broker.listener.name": "SSL",
+            "listener.security.protocol.map": protocols}), "ssl.keystore.location")
 
 
-@refusal("starts: controllers that ask for a login, and none to give, are refused")
-def authenticated(_):
-    return ({"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
-             "sasl.mechanism.controller.protocol": "PLAIN"}, "listener.name.controller.plain.sasl.jaas.config: not set")
+def test_authenticated(cluster):
+    """Controllers that ask for a login, and none to give, are refused."""
+    check_refused(cluster, cluster.newcomer({"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+             "sasl.mechanism.controller.protocol": "PLAIN"}), "listener.name.controller.plain.sasl.jaas.config: not set")
 
 
-@scenario("starts: without a controller the broker waits, says so, and can be stopped")
-def no_controller(_, cluster):
+def test_no_controller(cluster):
+    """Without a controller the broker waits, says so, and can be stopped."""
     nowhere = f"127.0.0.1:{cluster.port + 99}"
     quorum = {key: value.replace(f"127.0.0.1:{cluster.port}", nowhere) for key, value in cluster.quorum.items()}
     broker = cluster.newcomer(quorum)
-    try:
-        check_refused(cluster, broker, nowhere, "controller")
-        if broker.target == "moldau":
-            check("controller" in broker.health(), "the health check does not name the reason")
-            broker.stop(5)
-    finally:
-        remove(broker)
+    check_refused(cluster, broker, nowhere, "controller")
+    if broker.target == "moldau":
+        check("controller" in broker.health(), "the health check does not name the reason")
+        broker.stop()

@@ -2,9 +2,9 @@
 import re
 import time
 
-from directories.moves import log_dirs, reassign
-from directories.tools import said
-from harness.runner import case, equal, eventually
+from tests.harness.checks import equal, eventually
+from tests.harness.directories import log_dirs, node_with_directories, reassign
+from tests.kafka.directories.test_tools import said
 
 
 def errors(answer):
@@ -14,7 +14,7 @@ def errors(answer):
 
 def story(world, target):
     told = []
-    node = world.node(target, f"cordoned-{target}", cordoned_log_dirs="*", broker_heartbeat_interval_ms=100)
+    node = node_with_directories(world, target, f"cordoned-{target}", cordoned_log_dirs="*", broker_heartbeat_interval_ms=100)
     with node:
         node.start()
 
@@ -60,8 +60,8 @@ def story(world, target):
     return told
 
 
-@case("cordoned: requests are refused and partitions are placed as in Apache Kafka")
-def as_kafka(world):
+def test_as_kafka(world):
+    """Requests are refused and partitions are placed as in Apache Kafka."""
     mine, kafkas = story(world, "moldau"), story(world, "kafka")
     for (what, here), (_, there) in zip(mine, kafkas):
         equal(here, there, what)

@@ -1,17 +1,10 @@
 """After moves between log directories, Apache Kafka opens Moldau's directories, and Moldau opens them again."""
-from directories.moves import log_dirs, reassign, wait_until_done
-from harness.clients import Librdkafka, Record
-from harness.node import Node
-from harness.runner import case, check, equal
+from tests.faults.directories.test_refusals import expect_start, refused_for_its_ports
+from tests.harness.checks import check, equal
+from tests.harness.clients import Librdkafka, Record
+from tests.harness.directories import log_dirs, node_with_directories, on, reassign, wait_until_done
 
 TOPIC, PARTITIONS, RECORDS = "handed", 3, 300
-
-
-def on(world, target, node):
-    """Returns a node of another kind with the same directories and ports."""
-    other = Node(target, node.folder, node.port, {k: v for k, v in node.properties.items()}, shards=world.shards)
-    other.directories = node.directories
-    return other
 
 
 def places(world, node):
@@ -27,10 +20,10 @@ def values(node, count):
     return sorted(r.key for r in Librdkafka().consume(node.bootstrap, TOPIC, count))
 
 
-@case("interchange: Apache Kafka opens both directories after moves and moves the partitions back; then Moldau opens them again")
-def there_and_back(world):
+def test_there_and_back(world):
+    """Apache Kafka opens both directories after moves and moves the partitions back; then Moldau opens them again."""
     client = Librdkafka()
-    node = world.node("moldau", "handed")
+    node = node_with_directories(world, "moldau", "handed")
     with node:
         node.start()
         world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", TOPIC, "--partitions", str(PARTITIONS)).ok()
@@ -52,3 +45,10 @@ def there_and_back(world):
         equal((places(world, again), values(again, 2 * RECORDS)), kafkas, "directories and records in Moldau")
         offsets = client.produce(again.bootstrap, TOPIC, [Record(b"last", b"v", partition=0)])
         check(offsets[0][1] == 2 * RECORDS // PARTITIONS, f"the next record got {offsets[0]}")
+
+
+def test_after_a_refused_start(world):
+    """Apache Kafka opens what a refused start has left, and then Moldau does."""
+    node = refused_for_its_ports(world)
+    expect_start(on(world, "kafka", node))
+    expect_start(node)

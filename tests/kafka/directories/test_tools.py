@@ -1,9 +1,9 @@
 """Compares the output of kafka-log-dirs and kafka-reassign-partitions for Moldau and for Apache Kafka."""
 import re
 
-from directories.moves import log_dirs, place_of, reassign, wait_until_done
-from harness.clients import Librdkafka, Record
-from harness.runner import case, equal
+from tests.harness.checks import equal
+from tests.harness.clients import Librdkafka, Record
+from tests.harness.directories import log_dirs, node_with_directories, place_of, reassign, wait_until_done
 
 TOPIC, PARTITIONS = "moved", 4
 
@@ -20,7 +20,7 @@ def said(answer, node):
 def story(world, target):
     """Moves partitions with the tools. Returns their outputs, and whether all records can be read at the end."""
     told = []
-    node = world.node(target, f"tools-{target}")
+    node = node_with_directories(world, target, f"tools-{target}")
     with node:
         node.start()
         tool = world.tools.run
@@ -54,9 +54,8 @@ def story(world, target):
         return told
 
 
-@case("tools: kafka-reassign-partitions and kafka-log-dirs behave as with Apache Kafka")
-def as_kafka(world):
+def test_as_kafka(world):
+    """kafka-reassign-partitions and kafka-log-dirs behave as with Apache Kafka."""
     mine, kafkas = story(world, "moldau"), story(world, "kafka")
     for (what, here), (_, there) in zip(mine, kafkas):
         equal(here, there, what)
-

@@ -1,0 +1,25 @@
+"""Controllers of both kinds in one quorum."""
+from tests.harness.checks import check
+from tests.harness.cluster import replicas_on
+
+
+def test_mixed_quorum(world):
+    """A quorum of both kinds survives the loss of each voter, and all of them have the same metadata log."""
+    cluster = world.new_cluster(controller=None, peers=1, guests=2)
+    cluster.start()
+    for lost in cluster.brokers:
+        lost.kill()
+        others = [b for b in cluster.brokers if b is not lost]
+        cluster.create_topic(f"without-{lost.number}", replicas_on(others, 2))
+        cluster.make_whole()
+    for node in cluster.brokers:
+        node.stop()
+    logs = [metadata_log(node) for node in cluster.brokers]
+    shortest = min(map(len, logs))
+    check(shortest > 1000 and len({log[:shortest] for log in logs}) == 1,
+          f"the voters' metadata logs differ within their first {shortest} bytes")
+
+
+def metadata_log(node):
+    """Returns the first segment. An Apache Kafka that stops leaves zeros behind the last batch of a preallocated file."""
+    return next((node.data / "__cluster_metadata-0").glob("00000000000000000000.log")).read_bytes()

@@ -1,0 +1,84 @@
+"""Moves logs that contain Apache Kafka's transactions between log directories."""
+from confluent_kafka import Producer
+
+from tests.faults.directories.test_during_moves import QUIET, check_files, create, other_directory, read
+from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.directories import node_with_directories, on, place_of, reassign, wait_until_done
+
+
+def write_in_transactions(node):
+    """Writes committed, aborted and idempotent batches of several producers to each partition, and leaves a transaction open in partition 2."""
+    common = {"bootstrap.servers": node.bootstrap, "acks": "all", "linger.ms": 5, "batch.num.messages": 7, **QUIET}
+    sent = 0
+    for name in ("one", "two"):
+        producer = Producer({**common, "transactional.id": name})
+        producer.init_transactions(TIMEOUT)
+        for number in range(12):
+            producer.begin_transaction()
+            for n in range(40):
+                producer.produce("in-transactions", b"%s %05d" % (b"aborted" if number % 3 == 1 else b"committed", sent) + b"y" * 600, partition=n % 3)
+                sent += 1
+            producer.flush(TIMEOUT)
+            producer.abort_transaction(TIMEOUT) if number % 3 == 1 else producer.commit_transaction(TIMEOUT)
+    plain = Producer({**common, "enable.idempotence": True})
+    for n in range(300):
+        plain.produce("in-transactions", b"plain %05d" % n + b"z" * 600, partition=n % 3)
+    equal(plain.flush(TIMEOUT), 0, "records without an answer")
+    hanging = Producer({**common, "transactional.id": "open", "transaction.timeout.ms": 600000})
+    hanging.init_transactions(TIMEOUT)
+    hanging.begin_transaction()
+    hanging.produce("in-transactions", b"open", partition=2)
+    hanging.flush(TIMEOUT)
+    for n in range(60):
+        plain.produce("in-transactions", b"behind %05d" % n, partition=n % 3)
+    equal(plain.flush(TIMEOUT), 0, "records without an answer")
+    return hanging
+
+
+def test_transactions(world):
+    """A log of Apache Kafka with transactions and idempotent producers stays the same, also for Apache Kafka afterwards."""
+    kafka = node_with_directories(world, "kafka", "transactions", log_segment_bytes=1048576)
+
+    def known(node):
+        producers = {}
+        for partition in range(3):
+            said = world.tools.run("kafka-transactions", "--bootstrap-server", node.bootstrap, "describe-producers", "--topic", "in-transactions",
+                                   "--partition", str(partition)).ok()
+            # Omits the time of the last record.
+            producers[partition] = sorted(tuple(line.split()[i] for i in (0, 1, 2, 3, 5)) for line in said.splitlines()[1:])
+        return producers
+
+    def everything(node):
+        return {(p, isolation): read(node, "in-transactions", p, isolation) for p in range(3) for isolation in ("read_committed", "read_uncommitted")}
+
+    with kafka:
+        kafka.start()
+        create(world, kafka, "in-transactions", partitions=3)
+        hanging = write_in_transactions(kafka)
+        before, producers = everything(kafka), known(kafka)
+        kafka.stop()
+    del hanging
+    check(any(b"aborted" in v for _, _, v in before[0, "read_uncommitted"]) and not any(b"aborted" in v for _, _, v in before[0, "read_committed"]),
+          "the transactions were not as planned")
+    check(not any(b"behind" in v for _, _, v in before[2, "read_committed"]), "the open transaction holds nothing back")
+    node = on(world, "moldau", kafka)
+    with node:
+        node.start()
+        equal(everything(node), before, "the records before any move")
+        for number in range(2):
+            targets = {f"in-transactions-{p}": other_directory(world, node, f"in-transactions-{p}") for p in range(3)}
+            reassign(world, node, targets, "execute").ok()
+            wait_until_done(world, node)
+            equal({p: place_of(world, node, p) for p in targets}, {p: d.name for p, d in targets.items()}, "the partitions' directories")
+            equal(everything(node), before, f"the records after move {number}")
+            equal(known(node), producers, f"the producers after move {number}")
+            node.kill()
+            node.start()
+            equal(everything(node), before, f"the records after move {number} and a kill")
+            equal(known(node), producers, f"the producers after move {number} and a kill")
+        check_files(world, node)
+    again = on(world, "kafka", kafka)
+    with again:
+        again.start()
+        equal(everything(again), before, "the records as Apache Kafka finds them")
+        again.stop()

@@ -1,0 +1,44 @@
+"""The moldau command as a client of Apache Kafka."""
+import json
+import subprocess
+
+from confluent_kafka import Consumer
+
+from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.clients import Record
+from tests.harness.node import moldau_binary
+
+
+def test_consumer_group(world):
+    """list, describe, seek and delete work with a consumer group of Apache Kafka (KIP-848)."""
+    kafka = world.new_node(target="kafka")
+
+    def group(*words):
+        done = subprocess.run([moldau_binary(), "group", *words, "--json", "-b", kafka.bootstrap], capture_output=True, text=True, timeout=TIMEOUT)
+        return json.loads(done.stdout or done.stderr)
+
+    kafka.start()
+    consumer = Consumer({"bootstrap.servers": kafka.bootstrap, "group.id": "newer", "group.protocol": "consumer", "enable.auto.commit": False})
+    try:
+        subprocess.run([moldau_binary(), "topic", "create", "orders", "-p", "2", "-b", kafka.bootstrap], check=True, stdout=subprocess.DEVNULL)
+        world.client("librdkafka").produce(kafka.bootstrap, "orders", [Record(None, b"x", partition=1) for _ in range(5)])
+        consumer.subscribe(["^ord.*"])
+        eventually(lambda: consumer.poll(0.1) is None and len(consumer.assignment()) == 2, "the consumer has both partitions")
+
+        equal(group("list"), [{"group": "newer", "state": "Stable", "type": "consumer", "protocol_type": "consumer"}], "the list")
+        described = group("describe", "newer")
+        member = described["members"][0]
+        equal((described["state"], described["assignor"], described["epoch"] >= member["epoch"] > 0), ("Stable", "uniform", True), described)
+        equal((member["protocol"], member["assignment"], member["target"]), ("consumer", {"orders": [0, 1]}, {"orders": [0, 1]}), member)
+        check("ord.*" in member["topic_regex"], member)
+
+        check("has 1 member" in group("seek", "newer", "--to-offset", "3", "--topic", "orders:1")["error"]["message"], "seek is not refused")
+        equal(group("delete", "newer", "-y")["error"]["name"], "NON_EMPTY_GROUP", "the answer to delete")
+        consumer.close()
+        equal(group("seek", "newer", "--to-offset", "3", "--topic", "orders:1")["offsets"][0]["after"], 3, "the new offset")
+        described = group("describe", "newer")
+        equal((described["state"], described["members"], described["partitions"][0]["lag"]), ("Empty", [], 2), described)
+        equal(group("delete", "newer", "-y"), {"group": "newer", "deleted": True}, "the answer to delete")
+        equal(group("list"), [], "the list at the end")
+    finally:
+        kafka.kill()
