@@ -2,9 +2,10 @@
 # without optimization, which takes less than half the time. Packages optimize everything.
 option(MOLDAU_OPTIMIZE_COLD "Optimize the cold sources too" ON)
 
-# Regular expressions for paths below src/, without `.cc`. A source is cold if it matches the first list and not the second.
+# Regular expressions for paths below src/ or generated/, without `.cc`. A source is cold if it matches the first list and not the second.
 set(moldau_cold_sources
-  admin/.* cli/.* client/.* controller/.* doctor/.* oauth/.* quorum/.* telemetry/.* metadata/config/.*
+  admin/.* cli/.* client/.* controller/.* doctor/.* oauth/.* quorum/.* sasl/.* telemetry/.*
+  metadata/config/.* protocol/messages/cold
   "broker/handlers/(alter|create|delete|describe|list|unregister)_.*"
   "broker/handlers/(acls|client_quotas|client_telemetry|delegation_tokens|elect_leaders|elections|envelope|fetch_metadata_log)"
   "broker/handlers/(incremental_alter_configs|offset_delete|raft_voters|requests_of_nodes|share_groups|streams_groups)"
@@ -22,10 +23,14 @@ function(moldau_split_cold sources_name cold_name)
   if(NOT MOLDAU_OPTIMIZE_COLD)
     list(JOIN moldau_cold_sources "|" included)
     list(JOIN moldau_hot_exceptions "|" excluded)
-    set(cold ${${sources_name}})
-    list(FILTER cold INCLUDE REGEX "/src/(${included})\\.cc$")
-    list(FILTER cold EXCLUDE REGEX "/src/(${excluded})\\.cc$")
-    list(REMOVE_ITEM ${sources_name} "" ${cold})
+    foreach(source ${${sources_name}})
+      string(REPLACE ${CMAKE_SOURCE_DIR}/src/ "" name ${source})
+      string(REPLACE ${CMAKE_BINARY_DIR}/generated/ "" name ${name})
+      if(name MATCHES "^(${included})\\.cc$" AND NOT name MATCHES "^(${excluded})\\.cc$")
+        list(APPEND cold ${source})
+        list(REMOVE_ITEM ${sources_name} ${source})
+      endif()
+    endforeach()
   endif()
   set(${sources_name} ${${sources_name}} PARENT_SCOPE)
   set(${cold_name} ${cold} PARENT_SCOPE)

@@ -4,7 +4,7 @@
 # unit, rename one of the two.
 
 # Larger units save little more time, and take longer to compile again after a change.
-set(moldau_max_unit_sources 32)
+set(moldau_max_unit_sources 64)
 
 # moldau_join(TARGET SOURCES...): compiles the sources, in the order of their names, in units of the same number of them.
 function(moldau_join target)

@@ -6,7 +6,11 @@ moldau_module(protocol LIBRARIES moldau_base ZLIB::ZLIB moldau_zstd moldau_lz4 m
                        TEST_LIBRARIES moldau_protocol_json
                        SOURCES ${moldau_message_sources} EXCLUDE "/protocol/json/")
 moldau_protocol_json()
-moldau_module(runtime LIBRARIES moldau_base Threads::Threads)
+moldau_module(runtime LIBRARIES moldau_base Threads::Threads EXCLUDE "/runtime/simulated/")
+# The simulated runtime, which only test programs link.
+file(GLOB simulated CONFIGURE_DEPENDS runtime/simulated/*.cc)
+list(FILTER simulated EXCLUDE REGEX "_test\\.cc$")
+moldau_library(simulated moldau_runtime "${simulated}")
 moldau_module(sasl LIBRARIES moldau_base moldau_re2 OpenSSL::Crypto Boost::json)
 moldau_module(tls LIBRARIES moldau_runtime OpenSSL::SSL)
 moldau_module(oauth LIBRARIES moldau_tls moldau_sasl)

@@ -12,7 +12,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 from protocol_generator import codec, header, json_codec, registry, tables  # noqa: E402
 from protocol_generator.notation import SchemaError, parse_message  # noqa: E402
-from protocol_generator.grouping import GROUP_COUNT, JSON_GROUP_COUNT, group_of  # noqa: E402
+from protocol_generator.grouping import JSON_GROUP_COUNT, is_hot, json_group_of  # noqa: E402
 
 
 def write_if_changed(path: Path, text: str) -> None:
@@ -27,15 +27,14 @@ def main(schema: Path, out: Path) -> None:
     errors = tables.parse_errors(schema / "errors.table")
     for message in messages:
         write_if_changed(out / f"messages/{message.file_stem}.h", header.message_header(message))
-    for group in range(GROUP_COUNT):
-        members = [m for m in messages if group_of(m.file_stem) == group]
-        write_if_changed(out / f"messages/group_{group:02}.cc", codec.source(members))
+    write_if_changed(out / "messages/hot.cc", codec.source([m for m in messages if is_hot(m.file_stem)]))
+    write_if_changed(out / "messages/cold.cc", codec.source([m for m in messages if not is_hot(m.file_stem)]))
     records = [m for m in messages if m.kind not in ("request", "response", "header")]
     others = [m for m in messages if m not in records]
     write_if_changed(out / "json/records.cc", json_codec.source(records))
     write_if_changed(out / "json/record_types.cc", registry.source("record_types", records))
     for group in range(JSON_GROUP_COUNT):
-        members = [m for m in others if group_of(m.file_stem, JSON_GROUP_COUNT) == group]
+        members = [m for m in others if json_group_of(m.file_stem) == group]
         write_if_changed(out / f"json/group_{group:02}.cc", json_codec.source(members))
     write_if_changed(out / "json/message_types.cc", registry.source("message_types", messages))
     write_if_changed(out / "api_key.h", tables.api_key_header(apis))

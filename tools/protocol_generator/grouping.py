@@ -1,12 +1,27 @@
-"""Which generated source a message goes to. A request and its response share one, so that touching an API rebuilds
-one source; the hash keeps every other message where it was when one is added."""
+"""Which generated source a message goes to. A request and its response share one."""
 
 import zlib
 
-GROUP_COUNT = 28
 JSON_GROUP_COUNT = 3
 
+# What records, offset commits and transactions pass through. All other messages are cold (cmake/cold.cmake).
+HOT = {
+    "request_header", "response_header", "produce", "fetch", "list_offsets", "metadata", "share_fetch", "share_acknowledge",
+    "offset_commit", "offset_commit_key", "offset_commit_value", "offset_fetch", "heartbeat", "consumer_group_heartbeat",
+    "add_offsets_to_txn", "add_partitions_to_txn", "end_txn", "txn_offset_commit", "write_txn_markers", "end_txn_marker",
+    "transaction_log_key", "transaction_log_value", "aborted_txn", "producer_snapshot", "write_share_group_state",
+    "share_snapshot_key", "share_snapshot_value", "share_update_key", "share_update_value",
+}
 
-def group_of(file_stem: str, group_count: int = GROUP_COUNT) -> int:
-    stem = file_stem.removesuffix("_request").removesuffix("_response")
-    return zlib.crc32(stem.encode()) % group_count
+
+def api_of(file_stem: str) -> str:
+    return file_stem.removesuffix("_request").removesuffix("_response")
+
+
+def is_hot(file_stem: str) -> bool:
+    return api_of(file_stem) in HOT
+
+
+def json_group_of(file_stem: str) -> int:
+    """The hash keeps every other message where it was when one is added."""
+    return zlib.crc32(api_of(file_stem).encode()) % JSON_GROUP_COUNT
