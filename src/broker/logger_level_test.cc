@@ -19,7 +19,7 @@ constexpr int8_t broker_logger = 8;
 constexpr int8_t op_set = 0;
 constexpr int8_t op_delete = 1;
 
-task<ErrorCode> alter(TestBroker& broker, int8_t operation, std::string level, bool validate_only = false) {
+task<ErrorCode> alter_level(TestBroker& broker, int8_t operation, std::string level, bool validate_only = false) {
   IncrementalAlterConfigsRequest request;
   request.validate_only = validate_only;
   auto& resource = request.resources.emplace_back();
@@ -44,16 +44,16 @@ task<std::string> described(TestBroker& broker) {
 task<void> story(TestBroker& broker) {
   const LogLevel before = log_level();
   EXPECT_EQ(co_await described(broker), "INFO");
-  EXPECT_EQ(co_await alter(broker, op_set, "ERROR", true), ErrorCode::none);
+  EXPECT_EQ(co_await alter_level(broker, op_set, "ERROR", true), ErrorCode::none);
   EXPECT_EQ(co_await described(broker), "INFO") << "only validated";
-  EXPECT_EQ(co_await alter(broker, op_set, "ERROR"), ErrorCode::none);
+  EXPECT_EQ(co_await alter_level(broker, op_set, "ERROR"), ErrorCode::none);
   EXPECT_EQ(log_level(), LogLevel::error);
   EXPECT_EQ(co_await described(broker), "ERROR");
-  EXPECT_EQ(co_await alter(broker, op_set, "FATAL"), ErrorCode::none);
+  EXPECT_EQ(co_await alter_level(broker, op_set, "FATAL"), ErrorCode::none);
   EXPECT_EQ(log_level(), LogLevel::off);
   EXPECT_EQ(co_await described(broker), "FATAL");
-  EXPECT_EQ(co_await alter(broker, op_set, "LOUD"), ErrorCode::invalid_config);
-  EXPECT_EQ(co_await alter(broker, op_delete, ""), ErrorCode::invalid_request);
+  EXPECT_EQ(co_await alter_level(broker, op_set, "LOUD"), ErrorCode::invalid_config);
+  EXPECT_EQ(co_await alter_level(broker, op_delete, ""), ErrorCode::invalid_request);
   EXPECT_EQ(co_await described(broker), "FATAL");
   set_log_level(before);
 }

@@ -22,7 +22,7 @@ using runtime::task;
 
 constexpr int group_count = 100;
 
-std::string group(int i) { return "group-" + std::to_string(i); }
+std::string group_name(int i) { return "group-" + std::to_string(i); }
 
 task<void> commit_in_each(TestBroker& broker) {
   co_await replicas::create(broker, "t", 1);
@@ -31,7 +31,7 @@ task<void> commit_in_each(TestBroker& broker) {
   (void)co_await broker.ask<protocol::FindCoordinatorResponse>(std::move(find));  // creates __consumer_offsets
   for (int i = 0; i < group_count; ++i) {
     protocol::OffsetCommitRequest request;
-    request.group_id = group(i);
+    request.group_id = group_name(i);
     auto& topic = request.topics.emplace_back();
     topic.name = "t";
     topic.partitions.emplace_back().committed_offset = 1;
@@ -42,7 +42,7 @@ task<void> commit_in_each(TestBroker& broker) {
 
 std::vector<std::string> all_and_an_unknown_one() {
   std::vector<std::string> groups{"unknown"};
-  for (int i = 0; i < group_count; ++i) groups.push_back(group(i));
+  for (int i = 0; i < group_count; ++i) groups.push_back(group_name(i));
   return groups;
 }
 

@@ -19,8 +19,8 @@ struct GroupAlterOptions {
   bool is_dry_run = false;
 };
 
-task<ExitCode> alter(const Context& context, const GroupAlterOptions& options,
-                     std::vector<client::ConfigChange> changes, client::Cluster& cluster) {
+task<ExitCode> alter_group(const Context& context, const GroupAlterOptions& options,
+                           std::vector<client::ConfigChange> changes, client::Cluster& cluster) {
   const size_t count = changes.size();
   const auto altered =
       co_await client::alter_group_configs(cluster, options.name, std::move(changes), options.is_dry_run);
@@ -50,8 +50,8 @@ void add_group_alter(Command group, Context& context) {
       complain(context, "nothing to change", "Give --set key=value or --unset key");
       return ExitCode::usage;
     }
-    return run_with_cluster(context,
-                            [&](client::Cluster& cluster) { return alter(context, *options, *changes, cluster); });
+    return run_with_cluster(
+        context, [&](client::Cluster& cluster) { return alter_group(context, *options, *changes, cluster); });
   });
 }
 
