@@ -148,9 +148,10 @@ def test_shortened(world):
 
         write(0, 2000)
         target = other_directory(world, node, "short-0")
-        throttle(world, node, 10_000)
+        throttle(world, node, 100_000)
         reassign(world, node, {"short-0": target}, "execute").ok()
-        eventually(lambda: any(p[2] for p in log_dirs(world, node)[target.name]["partitions"].values()), "the copy is under way")
+        eventually(lambda: log_dirs(world, node)[target.name]["partitions"].get("short-0*", [0])[0] > 250_000, "100 records are copied")
+        throttle(world, node, 10_000)
         # Both offsets are inside a segment: one is copied already, the other is not.
         for number, before in enumerate((100, 1100)):
             plan = node.folder / "delete.json"
@@ -163,8 +164,9 @@ def test_shortened(world):
         wait_until_done(world, node)
         equal(place_of(world, node, "short-0"), target.name, "the log's directory")
         check_contents(1100, 2100, "after the move")
-        checkpoint = target / "log-start-offset-checkpoint"
-        eventually(lambda: checkpoint.exists() and "short 0 1100" in checkpoint.read_text(), "the log start offset is in the checkpoint")
+        # The checkpoint names a log only if it starts inside a segment.
+        checkpoint, segment = target / "log-start-offset-checkpoint", target / "short-0" / f"{1100:020}.log"
+        eventually(lambda: segment.exists() or (checkpoint.exists() and "short 0 1100" in checkpoint.read_text()), "the log start is on disk")
         node.kill()
         node.start()
         check_contents(1100, 2100, "after the move and a kill")

@@ -63,7 +63,8 @@ class MovingNode(NodeOnVolumes):
 
     def write(self, count):
         failed = []
-        producer = Producer({"bootstrap.servers": self.node.bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": 5, "log_level": 0})
+        producer = Producer({"bootstrap.servers": self.node.bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": 5, "log_level": 0,
+                             "batch.num.messages": 5})  # a move pauses after each batch
         for _ in range(count):
             value = b"%06d " % len(self.values) + b"x" * 4000
             producer.produce(TOPIC, value, partition=0, on_delivery=lambda e, m: e and failed.append(e))
@@ -71,7 +72,7 @@ class MovingNode(NodeOnVolumes):
         equal((producer.flush(TIMEOUT), failed), (0, []), "records that were refused")
 
     def begin_slow_move(self, target):
-        self.set_rate(5_000)
+        self.set_rate(10_000)
         equal(self.move(target).returncode, 0, "asking for the move")
         eventually(lambda: self.directories()[target][2] == [0], "the partition is on its way")
 
