@@ -17,8 +17,8 @@
 #include "protocol/messages/request_header.h"
 #include "protocol/writer.h"
 #include "runtime/environment.h"
-#include "runtime/real/environment.h"
 #include "runtime/signal.h"
+#include "runtime/simulated/world.h"
 
 namespace moldau::client {
 
@@ -118,19 +118,24 @@ class ScriptedConnection : public runtime::Connection {
   runtime::Address address_{"script", 9092};
 };
 
-// The real environment's shards and clocks with a network of scripts: every connect gives a new connection to
+// A simulated machine's shard and clock with a network of scripts: every connect gives a new connection to
 // `handler`.
 class ScriptedEnvironment : public runtime::Environment, public runtime::Network {
  public:
-  explicit ScriptedEnvironment(ScriptedConnection::Handler handler)
-      : real_(runtime::make_real_environment({})), handler_(std::move(handler)) {}
+  explicit ScriptedEnvironment(ScriptedConnection::Handler handler) : handler_(std::move(handler)) {}
 
-  void run(std::move_only_function<runtime::task<void>()> main) { real_->run(std::move(main)); }
+  // Runs `main` to its end, which must come within a simulated minute.
+  void run(std::move_only_function<runtime::task<void>()> main) {
+    bool done = false;
+    world_.boot(world_.add_node("client"),
+                [&](runtime::Environment& machine) { return run_on(machine, main(), done); });
+    EXPECT_TRUE(world_.run_until([&] { return done; }, 60'000'000)) << "the script does not end";
+  }
   int connections = 0;
 
-  const std::vector<runtime::Shard*>& shards() const override { return real_->shards(); }
-  runtime::Shard& quorum_shard() const override { return real_->quorum_shard(); }
-  runtime::FileSystem& files() override { return real_->files(); }
+  const std::vector<runtime::Shard*>& shards() const override { return machine_->shards(); }
+  runtime::Shard& quorum_shard() const override { return machine_->quorum_shard(); }
+  runtime::FileSystem& files() override { return machine_->files(); }
   runtime::Network& network() override { return *this; }
   int64_t wall_clock_ms() const override { return 1'750'000'000'000; }
   int64_t uptime_ms() const override { return 0; }
@@ -154,7 +159,14 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   }
 
  private:
-  std::unique_ptr<runtime::RealEnvironment> real_;
+  runtime::task<void> run_on(runtime::Environment& machine, runtime::task<void> main, bool& done) {
+    machine_ = &machine;
+    co_await std::move(main);
+    done = true;
+  }
+
+  runtime::simulated::World world_{1};
+  runtime::Environment* machine_ = nullptr;
   ScriptedConnection::Handler handler_;
   uint64_t random_ = 0;
 };
