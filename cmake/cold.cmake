@@ -36,10 +36,14 @@ function(moldau_split_cold sources_name cold_name)
   set(${cold_name} ${cold} PARENT_SCOPE)
 endfunction()
 
-# moldau_link_hot_first(PROGRAM MODULES...): the linker takes each inline function and template from the first object that
-# has it. This makes that an optimized one, so that hot code never calls the copy of a cold source.
+# moldau_link_hot_first(PROGRAM MODULES...): links the objects of a node's folders, and of MODULES, before all others. The linker takes
+# each inline function and template from the first object that has it, and hot code must not call the copy of a cold source.
 function(moldau_link_hot_first program)
-  foreach(module ${ARGN})
+  if(NOT CMAKE_BUILD_TYPE MATCHES "Rel")
+    return()
+  endif()
+  foreach(module base protocol runtime tls storage client raft metadata quotas replication groups transactions share delivery
+                 security replicas coordinators broker server ${ARGN})
     if(TARGET moldau_${module}_hot)
       target_sources(${program} PRIVATE $<TARGET_OBJECTS:moldau_${module}_hot>)
     endif()

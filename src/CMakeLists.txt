@@ -38,6 +38,9 @@ moldau_module(coordinators LIBRARIES moldau_replicas moldau_groups moldau_transa
                            TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(broker LIBRARIES moldau_coordinators moldau_telemetry moldau_re2 TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(server LIBRARIES moldau_broker TEST_LIBRARIES moldau_protocol_json)
+foreach(module quorum replicas coordinators broker server)
+  moldau_link_hot_first(${module}_test simulated)
+endforeach()
 moldau_module(admin LIBRARIES moldau_broker prometheus-cpp::core)
 # A sanitizer's build has no use for the command line's clients, which are many sources and read what the layers below checked.
 moldau_module(doctor NOT_SANITIZED LIBRARIES moldau_client moldau_groups moldau_re2)
@@ -48,7 +51,6 @@ moldau_module(cli NOT_SANITIZED
                   SOURCES ${page_generated})
 
 add_executable(moldau cli/main.cc)
-moldau_link_hot_first(moldau base protocol runtime sasl tls storage client raft metadata quotas controller replication groups
-                      transactions share delivery security quorum replicas coordinators broker server cli)
+moldau_link_hot_first(moldau cli)
 target_link_libraries(moldau PRIVATE moldau_cli)
 set_target_properties(moldau PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
