@@ -213,6 +213,18 @@ TEST(Log, a_segment_of_bytes_that_are_no_record_is_an_error_to_roll_and_nothing_
   EXPECT_EQ(rolled.error().code, protocol::ErrorCode::corrupt_message);
 }
 
+TEST(Log, retention_by_size_leaves_at_least_that_size) {
+  LogWorld world;
+  const auto batch_bytes = static_cast<int64_t>(batch_of(1).size());
+  world.config.segment_bytes = 100;  // one batch
+  world.config.retention_bytes = 2 * batch_bytes + 1;
+  world.open();
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(append(world, batch_of(1)));
+  world.log->update_high_watermark(world.log->log_end_offset());
+  EXPECT_EQ(*now(world.log->delete_old_segments()), 2);
+  EXPECT_EQ(world.log->log_start_offset(), Offset(2));
+}
+
 TEST(Log, retention_leaves_records_that_wait_for_their_time) {
   LogWorld world;
   world.config.segment_bytes = 100;

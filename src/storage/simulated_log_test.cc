@@ -40,6 +40,33 @@ struct FlushedLogWorld : SimulatedLogWorld {
   explicit FlushedLogWorld(uint64_t seed) : SimulatedLogWorld(seed) { options.config.flush_messages = 1; }
 };
 
+TEST(SimulatedLog, a_record_outlives_a_kill_right_after_its_acknowledgement) {
+  SimulatedLogWorld world(1);
+  world.tell([](Log& log) { return append_at(log, first_ms); });
+  world.kill();
+  world.run([](Log& log) -> task<void> {
+    EXPECT_EQ(log.log_end_offset(), Offset(1));
+    co_return;
+  });
+}
+
+// A power cut may spare what was not synced, so this looks at the medium itself.
+TEST(SimulatedLog, with_flush_messages_an_acknowledged_record_and_its_file_are_on_the_medium) {
+  FlushedLogWorld world(1);
+  world.node.disk_faults.later = 1;
+  world.options.config.segment_bytes = 100;  // one batch
+  world.run([&](Log& log) -> task<void> {
+    for (int i = 0; i < 3; ++i) {
+      co_await append_at(log, first_ms + i);
+      runtime::simulated::InodePtr directory;
+      EXPECT_EQ(world.node.disk.find("/data/t-0", directory), 0);
+      const auto segment = directory->kept_entries.find(file_name(Offset(i), FileKind::log));
+      const size_t kept_bytes = segment == directory->kept_entries.end() ? 0 : segment->second->kept.size();
+      EXPECT_EQ(kept_bytes, batch_at(first_ms).size()) << "record " << i;
+    }
+  });
+}
+
 // Five records a millisecond apart, flushed one by one, and a roll; then perhaps a sixth record.
 TEST(SimulatedLog, a_rolled_segment_is_found_by_time_after_a_power_cut) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
