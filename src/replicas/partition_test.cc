@@ -277,6 +277,20 @@ TEST(Partition, a_term_begins_after_the_last_write_of_the_one_before) {
   });
 }
 
+// Its fetches name that epoch. If they named the new one, the leader could not tell that the last record is not its
+// own.
+TEST(Partition, the_log_of_a_new_follower_ends_in_the_epoch_of_its_last_record) {
+  with_partition([](PartitionWorld& world) -> task<void> {
+    world.append(-1);
+    co_await world.clients.join();
+    metadata::Partition next;
+    next.leader = 2;
+    next.leader_epoch = next.partition_epoch = 1;
+    EXPECT_EQ(world.partition->take_state(next), Partition::Change::became_follower);
+    EXPECT_EQ(world.partition->log().latest_epoch(), LeaderEpoch(0));
+  });
+}
+
 // Its records would stand between those of its successor.
 TEST(Partition, a_leader_that_was_replaced_writes_nothing_more) {
   with_partition([](PartitionWorld& world) -> task<void> {
