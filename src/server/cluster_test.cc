@@ -164,6 +164,79 @@ TEST(Cluster, nothing_acknowledged_is_lost_when_leaders_are_killed) {
   });
 }
 
+constexpr auto first_segment = "/data/orders-0/00000000000000000000.log";
+
+runtime::simulated::InodePtr first_segment_of(TestCluster& cluster, int broker) {
+  runtime::simulated::InodePtr file;
+  MOLDAU_ASSERT(cluster.machine(broker).disk.find(first_segment, file) == 0);
+  return file;
+}
+
+// Ten records on both of two brokers, each of which may be elected after both have gone. Returns the leader.
+int32_t write_to_both(TestCluster& cluster, Sent& sent) {
+  int32_t leader = -1;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await make_topic(client, 2, 1, {{"min.insync.replicas", "2"}});
+    co_await produce(client, 0, 10, sent);
+    leader = co_await leader_of(client);
+  });
+  EXPECT_EQ(sent.acknowledged.size(), 10U);
+  return leader;
+}
+
+// Once the controller has missed both brokers, the one that lacks records has a head start in the election.
+void expect_no_loss_if_first_back(TestCluster& cluster, int32_t lacking, const Sent& sent) {
+  cluster.world.run_for(15 * TestCluster::second_us);
+  cluster.start(lacking);
+  cluster.world.run_for(10 * TestCluster::second_us);
+  cluster.start(3 - lacking);
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await wait_for_isr(client, 2);
+    EXPECT_EQ(co_await read_all(client, sent.acknowledged.size()), sent.acknowledged);
+  });
+}
+
+// KIP-966: the controller waits for the last leader.
+TEST(Cluster, a_broker_that_lost_unflushed_records_is_not_elected) {
+  TestCluster cluster(2);
+  ASSERT_TRUE(cluster.run_until_ready());
+  Sent sent;
+  const int32_t leader = write_to_both(cluster, sent);
+  const int32_t follower = 3 - leader;
+  cluster.world.crash(cluster.machine(follower));
+  const auto file = first_segment_of(cluster, follower);
+  file->seen = file->kept = {};  // the power cut has spared nothing
+  file->least_size_bytes = 0;
+  cluster.world.run_for(15 * TestCluster::second_us);
+  cluster.kill(leader);
+  expect_no_loss_if_first_back(cluster, follower, sent);
+}
+
+TEST(Cluster, with_durable_acks_a_log_that_recovery_has_cut_is_completed_before_it_leads) {
+  TestCluster cluster(2, 1, "moldau.durable.acks=true\n");
+  ASSERT_TRUE(cluster.run_until_ready());
+  Sent sent;
+  const int32_t leader = write_to_both(cluster, sent);
+  for (const int id : {1, 2}) cluster.world.crash(cluster.machine(id));
+  // Damage in the last batch looks like a write that the power cut has torn.
+  cluster.machine(leader).disk.flip_bit(first_segment, first_segment_of(cluster, leader)->kept.size() - 2, 0);
+  expect_no_loss_if_first_back(cluster, leader, sent);
+}
+
+// A power cut may spare what was not synced, so this looks at the medium itself.
+TEST(Cluster, with_durable_acks_a_follower_confirms_only_what_is_on_its_medium) {
+  TestCluster cluster(2, 1, "moldau.durable.acks=true\n");
+  ASSERT_TRUE(cluster.run_until_ready());
+  Sent sent;
+  const int32_t leader = write_to_both(cluster, sent);
+  const int32_t follower = 3 - leader;
+  cluster.machine(follower).disk_faults = {.later = 1, .slow = 1};
+  cluster.spawn_client([&](Cluster& client) -> task<void> { co_await produce(client, 10, 1, sent); });
+  ASSERT_TRUE(cluster.world.run_until([&] { return sent.acknowledged.size() == 11; }, 10 * TestCluster::second_us));
+  EXPECT_EQ(first_segment_of(cluster, follower)->kept.size(), first_segment_of(cluster, leader)->seen.size());
+}
+
 TEST(Cluster, a_controlled_shutdown_moves_leadership_first) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());

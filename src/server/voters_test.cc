@@ -130,6 +130,22 @@ TEST(Voters, all_may_lose_power_at_once) {
       [&](Cluster& client) -> task<void> { EXPECT_EQ(co_await topics_of(client), std::set<std::string>{"kept"}); });
 }
 
+// A power cut may spare what was not synced, so this looks at the medium itself.
+TEST(Voters, a_change_is_on_the_media_of_a_majority_before_it_is_confirmed) {
+  TestCluster cluster = three();
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await create(client, "confirmed");
+    int holders = 0;
+    for (int id = 1; id <= 3; ++id) {
+      runtime::simulated::InodePtr log;
+      EXPECT_EQ(cluster.machine(id).disk.find("/data/__cluster_metadata-0/00000000000000000000.log", log), 0);
+      if (as_text(log->kept).contains("confirmed")) ++holders;
+    }
+    EXPECT_GE(holders, 2);
+  });
+}
+
 TEST(Voters, a_node_with_a_new_disk_comes_back) {
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
