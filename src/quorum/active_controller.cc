@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "base/mutant.h"
 #include "controller/delegation_tokens.h"
 #include "metadata/metadata_record.h"
 
@@ -53,7 +54,8 @@ task<Done> ActiveController::lead() {
   }
   if (!leads(epoch)) co_return Done{};
   is_active_ = true;
-  background_.spawn(take_lost_brokers_and_fence());  // usually one has died with the last active controller
+  task<void> fencing = take_lost_brokers_and_fence();  // usually one has died with the last active controller
+  if (!MOLDAU_MUTANT("predecessor-fenced-late")) background_.spawn(std::move(fencing));
   begin_work();
   co_return Done{};
 }

@@ -1,0 +1,147 @@
+// How long producers wait when one of three equal nodes with default timeouts goes away. Each node has its turn, so the
+// active controller is among them.
+#include <array>
+
+#include "client/connection.h"
+#include "client/topics.h"
+#include "protocol/batch_builder.h"
+#include "protocol/messages/produce_request.h"
+#include "protocol/messages/produce_response.h"
+#include "server/cluster_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+using client::Cluster;
+using runtime::task;
+
+// Writes with acks=all to every partition at every node all the time, so that no client's timeout or stale metadata
+// adds to what is measured.
+class FailoverWorld {
+ public:
+  FailoverWorld() {
+    cluster.world.wire().faults.off = 0;   // the machine outlives the process, and refuses connections
+    cluster.world.wire().faults.slow = 0;  // nor does a lost segment add to it
+    EXPECT_TRUE(cluster.run_until_ready());
+    cluster.spawn_client([this](Cluster& client) { return write_everywhere(client); });
+    await_writes();
+    cluster.world.run_for(TestCluster::second_us);
+    for (Progress& partition : partitions_) partition.longest_pause_us = 0;
+  }
+
+  void kill(int id) {
+    // The kernel closes a killed process's connections at once; the simulated network may take five seconds.
+    cluster.world.wire().break_connections(cluster.machine(id).host);
+    cluster.kill(id);
+  }
+
+  // Runs until each partition has taken a new write. Returns the longest time that one went without any.
+  int64_t longest_pause_ms() {
+    await_writes();
+    return std::ranges::max(partitions_, {}, &Progress::longest_pause_us).longest_pause_us / 1000;
+  }
+
+  TestCluster cluster{3, 1, "min.insync.replicas=2\n", TestCluster::Controllers::every_broker};
+
+ private:
+  // Of the last write that was acknowledged.
+  struct Progress {
+    int64_t sent_us = 0;
+    int64_t acknowledged_us = 0;
+    int64_t longest_pause_us = 0;
+  };
+  static constexpr int32_t partition_count = 3;  // each node leads one
+
+  void await_writes() {
+    const int64_t from_us = cluster.world.now_us();
+    const auto is_written = [from_us](const Progress& partition) { return partition.sent_us > from_us; };
+    EXPECT_TRUE(cluster.world.run_until([&] { return std::ranges::all_of(partitions_, is_written); },
+                                        60 * TestCluster::second_us))
+        << "a partition takes no writes";
+  }
+
+  task<void> write_everywhere(Cluster& client) {
+    EXPECT_TRUE(
+        co_await client::create_topic(client, {.name = "t", .partitions = partition_count, .replication_factor = 3}));
+    runtime::Scope writers;
+    for (int id = 1; id <= 3; ++id)
+      for (int32_t partition = 0; partition < partition_count; ++partition)
+        writers.spawn(write_on(client.environment(), id, partition));
+    co_await writers.join();
+  }
+
+  task<void> write_on(runtime::Environment& environment, int id, int32_t partition) {
+    protocol::BatchBuilder builder({});
+    builder.append(1'750'000'000'000, std::nullopt, as_bytes("value"));
+    const Bytes batch = builder.finish();
+    protocol::ProduceRequest request;
+    request.acks = -1;
+    request.timeout_ms = 30'000;
+    auto& to = request.topic_data.emplace_back();
+    to.name = "t";
+    auto& data = to.partition_data.emplace_back();
+    data.index = partition;
+    data.records = protocol::Records(batch);
+    runtime::Scope reader;
+    const auto connection =
+        co_await client::BrokerConnection::open(environment, reader, {cluster.machine(id).host, 9092}, {});
+    EXPECT_TRUE(connection);
+    Progress& progress = partitions_.at(static_cast<size_t>(partition));
+    while (connection) {
+      const int64_t sent_us = cluster.world.now_us();
+      const auto answer = co_await (*connection)->call<protocol::ProduceResponse>(request, request.timeout_ms, 12);
+      if (!answer) break;
+      if (answer->message.responses.at(0).partition_responses.at(0).error_code == protocol::ErrorCode::none) {
+        const int64_t now_us = cluster.world.now_us();
+        progress = {sent_us, now_us, std::max(progress.longest_pause_us, now_us - progress.acknowledged_us)};
+      }
+      co_await runtime::sleep_ms(50);
+    }
+    if (connection) (*connection)->close();
+    co_await reader.join();
+  }
+
+  std::array<Progress, partition_count> partitions_;
+};
+
+// So a new active controller must fence its predecessor at once: its first periodic check comes a second later.
+TEST(Failover, writes_go_on_within_a_second_of_a_kill) {
+  for (int id = 1; id <= 3; ++id) {
+    FailoverWorld world;
+    world.kill(id);
+    EXPECT_LT(world.longest_pause_ms(), 1'000) << "node " << id;
+  }
+}
+
+TEST(Failover, a_controlled_shutdown_takes_seconds_and_holds_writes_up_for_less_than_two) {
+  for (int id = 1; id <= 3; ++id) {
+    FailoverWorld world;
+    TestCluster& cluster = world.cluster;
+    cluster.ask_to_stop(id);
+    EXPECT_TRUE(cluster.world.run_until([&] { return !cluster.machine(id).is_running(); }, 5 * TestCluster::second_us))
+        << "node " << id;
+    EXPECT_LT(world.longest_pause_ms(), 2'000) << "node " << id;
+  }
+}
+
+TEST(Failover, writes_go_on_within_fifteen_seconds_while_a_node_is_frozen) {
+  for (int id = 1; id <= 3; ++id) {
+    FailoverWorld world;
+    world.cluster.world.pause(world.cluster.machine(id), 600 * TestCluster::second_us);
+    EXPECT_LT(world.longest_pause_ms(), 15'000) << "node " << id;
+  }
+}
+
+// Clients still reach it.
+TEST(Failover, writes_go_on_within_fifteen_seconds_while_a_node_is_cut_off_from_the_others) {
+  for (int id = 1; id <= 3; ++id) {
+    FailoverWorld world;
+    TestCluster& cluster = world.cluster;
+    for (int other = 1; other <= 3; ++other)
+      if (other != id) cluster.world.wire().block_both(cluster.machine(id).host, cluster.machine(other).host);
+    EXPECT_LT(world.longest_pause_ms(), 15'000) << "node " << id;
+  }
+}
+
+}  // namespace
+}  // namespace moldau::server
