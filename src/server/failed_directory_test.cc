@@ -1,0 +1,46 @@
+// A broker with a failed log directory stops only if it cannot tell the controller, which would otherwise leave it the
+// leader of partitions that it cannot serve (KIP-858).
+#include "replicas/directory_set.h"
+#include "server/cluster_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+struct TwoDirectoryWorld {
+  static constexpr int64_t timeout_us = 20 * TestCluster::second_us;
+
+  TwoDirectoryWorld() {
+    EXPECT_TRUE(cluster.world.run_until([this] { return cluster.starting_node(1) != nullptr; }, timeout_us));
+    node = cluster.starting_node(1);
+    EXPECT_TRUE(cluster.run_until_ready());
+  }
+  void fail_one() const {
+    replicas::Replicas& replicas = node->broker().replicas;
+    replicas.first_shard().shard.post(
+        [&replicas] { replicas.directories->find("/b")->files->health()->set_offline("the test says so"); });
+  }
+  [[nodiscard]] bool stops_within(int64_t limit_us) {
+    return cluster.world.run_until([this] { return !cluster.is_ready(1); }, limit_us);
+  }
+
+  TestCluster cluster{1, 1, "log.dirs=/a,/b\nmetadata.log.dir=/m\nlog.dir.failure.timeout.ms=20000\n"};
+  Node* node = nullptr;
+};
+
+TEST(FailedDirectory, that_the_controller_knows_of_does_not_stop_the_broker) {
+  TwoDirectoryWorld world;
+  world.fail_one();
+  EXPECT_FALSE(world.stops_within(3 * world.timeout_us));
+}
+
+TEST(FailedDirectory, that_cannot_be_reported_stops_the_broker_after_the_timeout) {
+  TwoDirectoryWorld world;
+  world.cluster.kill(TestCluster::controller_id);
+  world.fail_one();
+  EXPECT_FALSE(world.stops_within(world.timeout_us));
+  // The try that is under way still has its request.timeout.ms.
+  EXPECT_TRUE(world.stops_within(30 * TestCluster::second_us));
+}
+
+}  // namespace
+}  // namespace moldau::server
