@@ -253,6 +253,33 @@ TEST(ShareReaders, a_member_that_waits_gets_new_records_and_released_ones) {
   server::with_broker(story, 2, few_partitions);
 }
 
+TEST(ShareReaders, a_released_record_comes_again_when_its_backoff_has_passed) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker);
+    IncrementalAlterConfigsRequest request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = 32;  // group
+    resource.resource_name = "g";
+    auto& config = resource.configs.emplace_back();
+    config.name = "moldau.share.retry.backoff.ms";
+    config.value = "3000";
+    EXPECT_EQ((co_await broker.ask<IncrementalAlterConfigsResponse>(request)).responses.at(0).error_code,
+              ErrorCode::none);
+    co_await write(broker, 1);
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 0, 1)));
+    const int64_t released_ms = runtime::Shard::current().now_ms();
+    EXPECT_EQ(co_await member.acknowledge(0, 0, release), ErrorCode::none);
+    EXPECT_THAT(co_await member.fetch(20'000), ElementsAre(ElementsAre(0, 0, 2)));
+    const int64_t waited_ms = runtime::Shard::current().now_ms() - released_ms;
+    EXPECT_GE(waited_ms, 3'000);
+    EXPECT_LT(waited_ms, 3'300);
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
 TEST(ShareReaders, offsets_can_be_set_anew) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
