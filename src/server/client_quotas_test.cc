@@ -133,6 +133,28 @@ TEST(ClientQuotas, copies_between_brokers_have_none) {
   });
 }
 
+// KIP-599.
+TEST(ClientQuotas, who_has_made_too_many_partitions_is_served_again_after_its_throttle_time) {
+  TestCluster world(1);
+  world.world.wire().faults.slow = 0;
+  ASSERT_TRUE(world.run_until_ready());
+  world.run_client([](Cluster& cluster) -> task<void> {
+    co_await set_quota(cluster, "controller_mutation_rate", 1);
+    co_await make_quota_topic(cluster, 16);  // five more than may come at once
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({.name = "next", .num_partitions = 1, .replication_factor = 1});
+    const auto refused = co_await cluster.call_any<protocol::CreateTopicsResponse>(request);
+    const int64_t refused_ms = now_ms();
+    EXPECT_EQ(refused->message.topics.at(0).error_code, protocol::ErrorCode::throttling_quota_exceeded);
+    const int32_t throttle_ms = refused->message.throttle_time_ms;
+    EXPECT_NEAR(throttle_ms, 4'500, 500);
+    co_await runtime::sleep_ms(throttle_ms);
+    const auto served = co_await cluster.call_any<protocol::CreateTopicsResponse>(request);
+    EXPECT_EQ(served->message.topics.at(0).error_code, protocol::ErrorCode::none);
+    EXPECT_LT(now_ms() - refused_ms, throttle_ms + 500);
+  });
+}
+
 task<void> limit_producers(TestBroker& broker) {
   protocol::AlterClientQuotasRequest request;
   auto& entry = request.entries.emplace_back();
