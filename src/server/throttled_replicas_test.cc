@@ -1,0 +1,90 @@
+// Replication throttles between two brokers, in simulated time (KIP-73). The leader's and the follower's work alike.
+#include "client/producer.h"
+#include "client/reassignments.h"
+#include "client/topics.h"
+#include "protocol/messages/incremental_alter_configs_request.h"
+#include "protocol/messages/incremental_alter_configs_response.h"
+#include "server/cluster_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+using client::Cluster;
+using runtime::task;
+
+constexpr int64_t throttled_bytes_per_s = 100'000;
+constexpr int64_t throttled_copy_s = 20;  // how long the topic's records take at that rate
+
+// `side`: leader or follower.
+task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t replicas) {
+  EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "t",
+                                                      .partitions = 1,
+                                                      .replication_factor = replicas,
+                                                      .configs = {{side + ".replication.throttled.replicas", "*"}}}));
+  EXPECT_TRUE(co_await cluster.topic("t", true));
+  for (const int32_t id : {1, 2}) {
+    protocol::IncrementalAlterConfigsRequest request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = 4;  // broker
+    resource.resource_name = std::to_string(id);
+    auto& config = resource.configs.emplace_back();
+    config.name = side + ".replication.throttled.rate";
+    config.value = std::to_string(throttled_bytes_per_s);
+    const auto broker = co_await cluster.broker(id);
+    const auto answer = co_await (*broker)->call<protocol::IncrementalAlterConfigsResponse>(request);
+    EXPECT_EQ(answer->message.responses.at(0).error_code, protocol::ErrorCode::none);
+  }
+  co_await runtime::sleep_ms(1000);  // until both brokers know it
+}
+
+// With acks=all, in batches of half a second's worth.
+task<void> fill_throttled_topic(Cluster& cluster) {
+  client::Producer producer(cluster, {.linger_ms = 0});
+  for (int i = 0; i < 2 * throttled_copy_s; ++i) {
+    EXPECT_TRUE(
+        co_await producer.send({.topic = "t", .partition = 0, .value = Bytes(throttled_bytes_per_s / 2)},
+                               [](const client::client_result<client::Delivery>& delivery) { EXPECT_TRUE(delivery); }));
+    co_await producer.flush();
+  }
+  co_await producer.close();
+}
+
+task<size_t> replicas_in_sync(Cluster& cluster) {
+  const auto topics = co_await cluster.all_topics();
+  co_return topics ? topics->at(0).partitions.at(0).isr.size() : 0;
+}
+
+TEST(ThrottledReplicas, are_not_held_back_while_they_are_in_sync) {
+  for (const std::string side : {"leader", "follower"}) {
+    TestCluster world(2);
+    world.world.wire().faults.slow = 0;
+    ASSERT_TRUE(world.run_until_ready());
+    world.run_client([&](Cluster& cluster) -> task<void> {
+      co_await make_throttled_topic(cluster, side, 2);
+      const int64_t began_ms = runtime::Shard::current().now_ms();
+      co_await fill_throttled_topic(cluster);
+      EXPECT_LT(runtime::Shard::current().now_ms() - began_ms, 2'000) << side;
+      EXPECT_EQ(co_await replicas_in_sync(cluster), 2U) << side;
+    });
+  }
+}
+
+TEST(ThrottledReplicas, a_new_one_is_copied_at_the_rate) {
+  for (const std::string side : {"leader", "follower"}) {
+    TestCluster world(2, 1, "replica.fetch.max.bytes=60000\n");  // a fetch is never split, so it is one batch
+    ASSERT_TRUE(world.run_until_ready());
+    world.run_client([&](Cluster& cluster) -> task<void> {
+      co_await make_throttled_topic(cluster, side, 1);
+      co_await fill_throttled_topic(cluster);
+      const int64_t began_ms = runtime::Shard::current().now_ms();
+      const auto refused = co_await client::reassign(cluster, {{{"t", 0}, std::vector<int32_t>{1, 2}}});
+      EXPECT_TRUE(refused && refused->empty());
+      while (co_await replicas_in_sync(cluster) < 2) co_await runtime::sleep_ms(100);
+      EXPECT_NEAR(static_cast<double>(runtime::Shard::current().now_ms() - began_ms), throttled_copy_s * 1000, 5'000)
+          << side;
+    });
+  }
+}
+
+}  // namespace
+}  // namespace moldau::server
