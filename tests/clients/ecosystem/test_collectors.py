@@ -12,7 +12,7 @@ from tests.clients.ecosystem.daemons import daemon
 from tests.clients.ecosystem.outside import offsets
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Librdkafka
-from tests.harness.records import create_topics
+from tests.harness.records import committed_size, create_topics
 
 LINES = [f"apple {number}" for number in range(20)]
 
@@ -141,9 +141,9 @@ def test_pmacct(world):
             """)
         with daemon(folder, "/usr/sbin/nfacctd", "-f", folder / "nfacctd.conf", stop=signal.SIGINT), \
                 socket.socket(type=socket.SOCK_DGRAM) as sender:
-            for _ in range(10):  # UDP: nobody tells whether it listens yet
-                sender.sendto(netflow(4321), ("127.0.0.1", world.port + 10))
-                time.sleep(0.2)
+            # UDP: nobody tells whether it listens yet.
+            eventually(lambda: sender.sendto(netflow(4321), ("127.0.0.1", world.port + 10)) and committed_size(node, "flows"),
+                       "pmacct has written a flow")
             record = read(node, "flows", 1)[0]
     flow = json.loads(record.value)
     equal((flow["ip_src"], flow["ip_dst"], flow["port_dst"], flow["bytes"] % 4321),

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from tests.clients.packages.commands import run
-from tests.clients.packages.container import Container, certificates
+from tests.clients.packages.test_container import Container, certificates
 from tests.harness.checks import check, equal, eventually
 from tests.harness.node import ROOT
 

@@ -1,0 +1,83 @@
+"""MirrorMaker 2 between Moldau and Apache Kafka. It makes a row of the table of tests/clients/ecosystem."""
+from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
+from confluent_kafka.admin import AdminClient, ConfigResource
+
+from tests.clients.ecosystem.catalog import program
+from tests.harness.application import JavaApplication
+from tests.harness.checks import TIMEOUT, equal
+from tests.harness.node import Node
+from tests.harness.records import QUICK, committed, create_topics, write
+
+MIRROR = "4.3.2"  # of 4.4.0, Maven Central has no MirrorMaker
+MIRROR_PROPERTIES = """clusters=here,there
+here.bootstrap.servers={here}
+there.bootstrap.servers={there}
+here->there.enabled=true
+there->here.enabled=true
+topics=orders
+sync.group.offsets.enabled=true
+# Offsets of groups are translated exactly, instead of to at most 100 records before.
+offset.lag.max=0
+emit.checkpoints.interval.seconds=1
+sync.group.offsets.interval.seconds=1
+refresh.groups.interval.seconds=1
+replication.factor=1
+checkpoints.topic.replication.factor=1
+heartbeats.topic.replication.factor=1
+offset-syncs.topic.replication.factor=1
+offset.storage.replication.factor=1
+status.storage.replication.factor=1
+config.storage.replication.factor=1
+"""
+
+
+def read_as_member(node, group, topic, count):
+    """Returns the next `count` values that a group reads from a topic of one partition, and commits them."""
+    consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, "auto.offset.reset": "earliest",
+                         **QUICK})
+    consumer.subscribe([topic])
+    messages = consumer.consume(count, timeout=TIMEOUT)
+    consumer.close()
+    return [message.value().decode() for message in messages]
+
+
+def offset_of(node, group, topic):
+    """Returns what a group has committed for partition 0, or a negative number."""
+    admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
+    asked = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, 0)])
+    return admin.list_consumer_group_offsets([asked])[group].result(TIMEOUT).topic_partitions[0].offset
+
+
+def setting(node, topic, name):
+    admin, resource = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK}), ConfigResource("topic", topic)
+    return admin.describe_configs([resource])[resource].result(TIMEOUT)[name].value
+
+
+@program("MirrorMaker 2", MIRROR, "processing",
+         "mirrors a topic with its settings to Apache Kafka and another one back; a group goes on at the other cluster "
+         "where it was")
+def test_mirror_maker(world):
+    def orders(name, start, end):
+        return [f"{name} {number}" for number in range(start, end)]
+
+    with world.start_node() as here, Node("kafka", world.folder / "there", world.port + 20) as there, \
+            JavaApplication(world.folder / "mirror", "org.apache.kafka.connect.mirror.MirrorMaker",
+                            f"org.apache.kafka:connect-mirror:{MIRROR}") as mirror:
+        there.start()
+        clusters = [("here", here, there), ("there", there, here)]
+        for name, node, _ in clusters:
+            create_topics(node, "orders", partitions=1, config={"max.message.bytes": "123456"})
+            write(node, "orders", orders(name, 0, 100))
+            equal(read_as_member(node, f"group-{name}", "orders", 100), orders(name, 0, 100), f"what group-{name} read")
+        properties = mirror.folder / "mirror.properties"
+        properties.write_text(MIRROR_PROPERTIES.format(here=here.bootstrap, there=there.bootstrap))
+        mirror.start(properties)
+        for name, _, other in clusters:
+            mirror.expect(lambda: offset_of(other, f"group-{name}", f"{name}.orders") == 100,
+                          f"group-{name} has its offset at the other cluster")
+        for name, node, other in clusters:
+            write(node, "orders", orders(name, 100, 150))
+            equal(read_as_member(other, f"group-{name}", f"{name}.orders", 50), orders(name, 100, 150),
+                  f"what group-{name} read after it had moved to the other cluster")
+            equal([value for _, value in committed(other, f"{name}.orders")], orders(name, 0, 150), "the mirror")
+            equal(setting(other, f"{name}.orders", "max.message.bytes"), "123456", "max.message.bytes of the mirror")
