@@ -14,7 +14,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.harness import raw
 from tests.harness.checks import TIMEOUT, check, equal, shortened
-from tests.harness.node import BUILD, DATA, ROOT
+from tests.harness.node import BUILD, DATA
 from tests.harness.requests import metadata_of
 
 FIRST_TIMESTAMP = 1_750_000_000_000
