@@ -3,15 +3,15 @@ import gc
 import os
 import pathlib
 import random
-import re
-import shlex
 import subprocess
 import tempfile
+import urllib.request
 
 import pytest
 
 from tests.harness import apache_kafka, processes
 from tests.harness.node import ROOT
+from tests.harness.results import command_of, folder_of
 from tests.harness.tools import Tools
 from tests.harness.world import World
 
@@ -35,6 +35,12 @@ def pytest_addoption(parser):
         parser.getgroup("moldau").addoption(option, **arguments)
 
 
+def pytest_configure():
+    # Installers may need the environment's proxy, but requests to nodes must not take it.
+    urllib.request.install_opener(urllib.request.build_opener(urllib.request.ProxyHandler({})))
+    os.environ["no_proxy"] = ",".join(filter(None, ["127.0.0.1", "localhost", os.environ.get("no_proxy")]))
+
+
 def changed_options(config):
     """Yields the words of those OPTIONS that differ from their defaults."""
     for option, arguments in OPTIONS.items():
@@ -49,9 +55,9 @@ def pytest_collection_modifyitems(config, items):
     for item in items:
         for marker, applies in (("campaign", not config.option.campaign), ("moldau_only", config.option.target == "kafka")):
             if applies and (mark := item.get_closest_marker(marker)):
-                item.add_marker(pytest.mark.skip(reason=f"expected ({marker}): {mark.args[0]}"))
-        command = shlex.join(["./dev", "test", f"tests/{item.nodeid}", *changed_options(config)])
-        folder = results / re.sub(r"[^\w/.-]+", "-", item.nodeid.replace(".py::", "/")).strip("-")
+                item.add_marker(pytest.mark.skip(reason=f"{marker}: {mark.args[0]}"))
+                item.user_properties.append(("expected_skip", marker))
+        command, folder = command_of(item.nodeid, changed_options(config)), folder_of(results, item.nodeid)
         item.user_properties += [("command", command), ("folder", str(folder)), ("seed", config.option.seed)]
 
 
@@ -94,6 +100,8 @@ def world(request, world_class, tools, shards, program):
     subprocess.run(["rm", "-rf", kept], check=True)
     # Not below build/, which servers that run as another user may be unable to reach.
     folder = pathlib.Path(tempfile.mkdtemp(prefix="moldau-test-"))
+    kept.parent.mkdir(parents=True, exist_ok=True)
+    kept.symlink_to(folder)  # for tests/report, should this process crash
     random.seed(options.seed)
     has_failed = True
     try:
@@ -104,5 +112,5 @@ def world(request, world_class, tools, shards, program):
         gc.collect()  # clients that the case has not closed would keep connecting to its ports
         if has_failed:
             tools.close()  # a tool may still be running
-            kept.parent.mkdir(parents=True, exist_ok=True)
+        kept.unlink()
         subprocess.run(["mv", folder, kept] if has_failed else ["rm", "-rf", folder], check=True)

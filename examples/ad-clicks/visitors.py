@@ -15,6 +15,7 @@ import time
 
 from confluent_kafka import Producer
 
+random.seed(1)  # the same records each time
 TWO_DAYS = 2 * 24 * 3600
 
 

@@ -11,6 +11,7 @@ from confluent_kafka import Producer
 
 from kafka_topic import create_topic
 
+random.seed(1)  # the same records each time
 bootstrap, is_cured = sys.argv[1], "cured" in sys.argv[2:]
 create_topic(bootstrap, "clicks", partitions=6)
 producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True, "linger.ms": 20})

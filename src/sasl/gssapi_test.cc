@@ -20,15 +20,17 @@ extern "C" const char* __lsan_default_suppressions() { return "leak:libkrb5.so";
 namespace moldau::sasl {
 namespace {
 
-int free_port() {
-  const int socket_fd = socket(AF_INET, SOCK_STREAM, 0);
+// The socket stays open, so that the kernel gives the port to nobody else. The KDC can still listen on it.
+int reserve_port() {
+  const int socket_fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int on = 1;
+  EXPECT_EQ(setsockopt(socket_fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   socklen_t size = sizeof address;
   EXPECT_EQ(bind(socket_fd, reinterpret_cast<sockaddr*>(&address), size), 0);
   EXPECT_EQ(getsockname(socket_fd, reinterpret_cast<sockaddr*>(&address), &size), 0);
-  close(socket_fd);
   return ntohs(address.sin_port);
 }
 
@@ -41,7 +43,7 @@ struct Gssapi : testing::Test {
     folder = (std::filesystem::temp_directory_path() / "moldau-kdc-XXXXXX").string();
     ASSERT_NE(mkdtemp(folder.data()), nullptr);
     const std::string command = std::string("exec " MOLDAU_SOURCE_DIR "/tests/programs/kdc ") + folder + " " +
-                                std::to_string(free_port()) + " alice kafka/localhost kafka/other";
+                                std::to_string(reserve_port()) + " alice kafka/localhost kafka/other";
     kdc = popen(command.c_str(), "r");
     ASSERT_EQ(std::fscanf(kdc, "ready %d", &kdc_pid), 1) << "is krb5-kdc installed?";
     setenv("KRB5_CONFIG", (folder + "/krb5.conf").c_str(), 1);

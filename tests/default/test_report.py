@@ -7,6 +7,7 @@ import pytest
 from tests.harness.node import ROOT
 
 PLANTED = """
+import os
 import pytest
 
 def test_passes(world):
@@ -19,8 +20,12 @@ def test_node_crashes(world):
     world.node.process.send_signal(6)
     world.node.process.wait()
 
+def test_process_crashes(world):
+    world.node
+    os.kill(os.getpid(), 9)
+
 def test_skips():
-    pytest.skip("no reason")
+    pytest.skip("expected 3 nodes")
 
 @pytest.mark.campaign("too long")
 def test_long():
@@ -34,20 +39,22 @@ def report(*files):
 
 
 def test_pytest(tmp_path):
-    """A failure, a crashed node and an unexpected skip fail the run. Logs, configuration and seed stay."""
+    """A failure, a crashed node, a crashed test process and an unexpected skip fail the run. Logs, configuration and seed stay."""
     (tmp_path / "test_planted.py").write_text(PLANTED)
     results = tmp_path / "results"
     subprocess.run([sys.executable, "-m", "pytest", "-c", ROOT / "tests" / "pytest.ini", "--rootdir", tmp_path, "-p", "tests.conftest", "--seed=7",
-                    f"--junitxml={results}/default.pytest.xml", tmp_path], cwd=ROOT)
+                    "-n", "1", f"--junitxml={results}/default.pytest.xml", tmp_path], cwd=ROOT)
     code, said = report(results / "default.pytest.xml")
     assert code == 1
-    for text in ("planted failure", ": ready", "had crashed with code -6", "unexpected skip: no reason", "(seed 7)",
-                 "skipped tests/test_planted.py::test_long: expected (campaign): too long", "default: 1 passed, 3 failed, 1 skipped"):
+    for text in ("planted failure", ": ready", "had crashed with code -6", "unexpected skip: expected 3 nodes", "(seed 7)",
+                 "skipped tests/test_planted.py::test_long (campaign: too long)", "default: 1 passed, 4 failed, 1 skipped"):
         assert text in said
     assert said.endswith("  ./dev test tests/test_planted.py::test_skips --seed=7\n")
     kept = results / "test_planted"
-    assert sorted(path.name for path in kept.iterdir()) == ["test_fails", "test_node_crashes", "test_skips"]
-    assert {"node.log", "server.properties", "failure.txt"} <= {path.name for path in (kept / "test_fails").rglob("*")}
+    assert sorted(path.name for path in kept.iterdir()) == ["test_fails", "test_node_crashes", "test_process_crashes", "test_skips"]
+    for case in ("test_fails", "test_process_crashes"):
+        assert {"node.log", "server.properties", "failure.txt"} <= {path.name for path in (kept / case).rglob("*")}
+        assert f"./dev test tests/test_planted.py::{case}" in said
 
 
 def test_ctest(tmp_path):

@@ -7,6 +7,7 @@ import base64
 import contextlib
 import json
 import re
+import struct
 import subprocess
 
 import pytest
@@ -90,7 +91,12 @@ def exchange(world, frames, in_place_of):
         connection = world.enter_context(raw.Connection(world.node.port + (frame["listener"] == "controller")))
         with contextlib.suppress(ConnectionError):
             connection.send(bytes.fromhex(in_place_of(frame["sent"])))
-        if frame.get("end") == "silence":
+        if frame.get("end") == "silence" and frame["case"].startswith("produce-"):
+            # With acks=0. The response to the next request shows that it had none, and that its record is appended.
+            connection.send(raw.request(raw.API_VERSIONS, 0, correlation=-7))
+            response = outcome(connection, TIMEOUT)
+            outcomes.append("silence" if response[:4] == struct.pack(">i", -7) else response)
+        elif frame.get("end") == "silence":
             silent[len(outcomes)] = connection
             outcomes.append(None)
         else:

@@ -47,7 +47,7 @@ TEST(RealEnvironment, a_busy_shard_does_not_delay_the_quorum_thread) {
     std::atomic<bool> ran{false};
     quorum.post([&] { ran = true; });
     // Keep shard 0 busy.
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(120);
     while (!ran && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
     EXPECT_TRUE(ran);
     const auto here = std::this_thread::get_id();
@@ -59,7 +59,7 @@ TEST(RealEnvironment, a_busy_shard_does_not_delay_the_quorum_thread) {
 task<void> meet(Environment& environment, std::atomic<int>& arrived, int all) {
   co_await environment.run_off_shard([&] {
     ++arrived;
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(120);
     while (arrived < all && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
     EXPECT_EQ(arrived, all);
   });

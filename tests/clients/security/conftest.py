@@ -73,11 +73,11 @@ class SecuredWorld(World):
         return Security(protocol, ca=self.certificates.certificate if protocol.endswith("SSL") else None, mechanism=mechanism,
                         username=mechanism and user, password=mechanism and (password or PASSWORDS[user]))
 
-    def command(self, tool, *words, listener, security):
-        """Runs one of Kafka's tools as the client that `security` describes. One that is refused without a reason gives up after 10 s."""
+    def command(self, tool, *words, listener, security, seconds=TIMEOUT):
+        """Runs one of Kafka's tools as the client that `security` describes. It gives up after `seconds`."""
         properties = self.folder / "client.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in
-                                      {**security.for_java(), "default.api.timeout.ms": "10000", "request.timeout.ms": "9000"}.items()))
+                                      {**security.for_java(), "default.api.timeout.ms": seconds * 1000, "request.timeout.ms": seconds * 900}.items()))
         return self.tools.run(tool, "--bootstrap-server", self.at(listener), "--command-config", properties, *words)
 
     def moldau(self, *words, listener, settings):

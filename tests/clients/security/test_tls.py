@@ -30,7 +30,7 @@ def test_mutual(world):
         client.produce(world.at("TLS"), f"{client.name}-mutual", [Record(b"k", b"v" * 100_000)])
         got = client.consume(world.at("TLS"), f"{client.name}-mutual", 1)
         equal([len(r.value) for r in got], [100_000], client.name)
-    answer = world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"))
+    answer = world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"), seconds=10)
     check(answer.code != 0, "a client without a certificate was served")
 
 
@@ -64,8 +64,8 @@ def test_bad_settings(world):
     refused = alter("ssl.keystore.location=/no/such/store.p12")
     check(refused.code != 0 and "/no/such/store.p12" in refused.out + refused.err, f"a store that is not there was accepted: {refused.out}")
     equal(alter("ssl.client.auth=none").code, 0, "a change after the refused one")
-    eventually(lambda: world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL")).code == 0,
+    eventually(lambda: world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"), seconds=10).code == 0,
                "clients without a certificate are served")
     equal(alter("ssl.client.auth=required").code, 0, "the change back")
-    eventually(lambda: world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL")).code != 0,
+    eventually(lambda: world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"), seconds=10).code != 0,
                "clients without a certificate are refused again")

@@ -152,7 +152,7 @@ def test_silence(world):
 def test_upgrade(world):
     """Nothing is lost when an earlier version is upgraded, one node after the other, and then its features."""
     if not world.options.earlier:
-        pytest.skip("expected (campaign): it needs --earlier PROGRAM")
+        pytest.skip("it needs --earlier PROGRAM")
     with trial(world, earlier=world.options.earlier) as it:
         for node in it.cluster.brokers:
             node.program = moldau_binary()
