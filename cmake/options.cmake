@@ -25,7 +25,8 @@ target_compile_options(moldau_options INTERFACE
   -Wall -Wextra -Wpedantic -Werror -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wimplicit-fallthrough
   -Wno-missing-field-initializers
   ${moldau_hardening}
-  -fno-omit-frame-pointer)
+  -fno-omit-frame-pointer
+  -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)  # assertions name no folder of this clone, so the compiler cache serves others
 option(MOLDAU_LINE_TABLES "Let debuggers and profilers show source lines; it costs a tenth of the build's time" ON)
 if(MOLDAU_LINE_TABLES)
   target_compile_options(moldau_options INTERFACE -gline-tables-only)
