@@ -1,4 +1,5 @@
 """Installs the programs of the suite into build/programs. What is there already stays."""
+import contextlib
 import os
 import shutil
 import subprocess
@@ -29,7 +30,8 @@ def once(name, steps):
         partial.mkdir(parents=True)
         try:
             steps(partial)
-            partial.rename(folder)
+            with contextlib.suppress(OSError):  # another case was faster
+                partial.rename(folder)
         finally:
             shutil.rmtree(partial, ignore_errors=True)
     return folder

@@ -8,7 +8,7 @@ from tests.harness.network import only_loopback
 
 
 def test_franz_go(world):
-    """Its own test of transactions passes: groups that copy from topic to topic while members come and go."""
+    """franz-go's own test of transactions passes: groups that copy from topic to topic while members come and go."""
     with only_loopback(), world.start_node() as node:
         done = subprocess.run([BUILT / "franz-go-tests", "-test.run", "TestTxnEtl" if world.options.campaign else "^TestTxnEtl$", "-test.v"], capture_output=True, text=True,
                               env={**os.environ, "KGO_SEEDS": node.bootstrap, "KGO_TEST_RF": "1", "KGO_LOG_LEVEL": "none",

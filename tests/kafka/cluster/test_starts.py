@@ -64,14 +64,15 @@ def test_encrypted(cluster):
     """TLS without a certificate is refused."""
     address = f"SSL://127.0.0.1:{cluster.newcomer({}).port}"
     protocols = "SSL:SSL,CONTROLLER:PLAINTEXT"
-    check_refused(cluster, cluster.newcomer({"listeners": address, "inter.broker.listener.name": "SSL",
-            "listener.security.protocol.map": protocols}), "ssl.keystore.location")
+    broker = cluster.newcomer({"listeners": address, "inter.broker.listener.name": "SSL", "listener.security.protocol.map": protocols})
+    check_refused(cluster, broker, "ssl.keystore.location")
 
 
 def test_authenticated(cluster):
     """Controllers that ask for a login, and none to give, are refused."""
-    check_refused(cluster, cluster.newcomer({"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
-             "sasl.mechanism.controller.protocol": "PLAIN"}), "listener.name.controller.plain.sasl.jaas.config: not set")
+    broker = cluster.newcomer({"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+                               "sasl.mechanism.controller.protocol": "PLAIN"})
+    check_refused(cluster, broker, "listener.name.controller.plain.sasl.jaas.config: not set")
 
 
 def test_no_controller(cluster):
