@@ -19,7 +19,8 @@ task<void> show_settings_of_future_group(client::Cluster& cluster, std::string n
     print("Group " + printable(name) + ", once a member has joined it\n" + text);
 }
 
-task<ExitCode> describe(const Context& context, const std::vector<std::string>& names, client::Cluster& cluster) {
+task<ExitCode> describe_named_groups(const Context& context, const std::vector<std::string>& names,
+                                     client::Cluster& cluster) {
   ExitCode exit_code = ExitCode::ok;
   bool is_first = true;
   for (const std::string& name : names) {
@@ -54,7 +55,8 @@ void add_group_describe(Command group, Context& context) {
   Command command = group.add_command("describe", "Show members, settings, offsets, lag and records in flight");
   command.add_option("name", *names, "Groups to describe").required();
   command.runs([names, &context] {
-    return run_with_cluster(context, [&](client::Cluster& cluster) { return describe(context, *names, cluster); });
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return describe_named_groups(context, *names, cluster); });
   });
 }
 
