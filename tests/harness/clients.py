@@ -203,7 +203,8 @@ class KafkaPython:
         got = []
         deadline = time.monotonic() + TIMEOUT
         while len(got) < count and time.monotonic() < deadline:
-            for batch in consumer.poll(200, max_records=count - len(got)).values():
+            # One long poll: a member of kafka-python 3.0 has hung here, without partitions or heartbeats.
+            for batch in consumer.poll(TIMEOUT * 1000, max_records=count - len(got)).values():
                 got += [Record(r.key, r.value, r.headers, r.partition, r.timestamp, r.offset) for r in batch]
         if group:
             consumer.commit()
