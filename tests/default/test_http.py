@@ -13,6 +13,7 @@ from tests.harness import raw
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Record
 from tests.harness.node import moldau_binary
+from tests.harness.records import commit
 
 pytestmark = pytest.mark.moldau_only("Apache Kafka has no HTTP port")
 
@@ -76,7 +77,7 @@ def test_metrics(world):
     client.produce(world.bootstrap, "measured-here", [Record(b"k", b"v" * 100, partition=1, timestamp=an_hour_ago + i) for i in range(50)])
     client.produce(world.bootstrap, "measured-here", [Record(b"k", b"v", partition=1)])
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "measured-group"})
-    consumer.commit(offsets=[TopicPartition("measured-here", 0, 0), TopicPartition("measured-here", 1, 20)], asynchronous=False)
+    commit(consumer, [TopicPartition("measured-here", 0, 0), TopicPartition("measured-here", 1, 20)])
     consumer.close()
     client.consume(world.bootstrap, "measured-here", 51)
     after = scrape(world)

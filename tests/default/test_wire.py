@@ -16,6 +16,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from tests.harness import raw
 from tests.harness.checks import TIMEOUT, check, equal, shortened
 from tests.harness.node import BUILD, DATA
+from tests.harness.records import commit
 from tests.harness.requests import metadata_of
 
 FIRST_TIMESTAMP = 1_750_000_000_000
@@ -62,7 +63,7 @@ def prepare(world):
         if i == 0:  # the second producer id
             Producer({"bootstrap.servers": world.bootstrap, "transactional.id": "warm-up"}).init_transactions(TIMEOUT)
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "warm-up"})
-    consumer.commit(offsets=[TopicPartition("t", 0, 1)], asynchronous=False)
+    commit(consumer, [TopicPartition("t", 0, 1)])
     consumer.close()
     return re.search(r"topic_id: (\S+)", (world.node.data / "t-0" / "partition.metadata").read_text())[1]
 

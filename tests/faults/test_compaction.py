@@ -9,6 +9,7 @@ from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.log_files import faults_in_files
 from tests.harness.node import Node
 from tests.harness.reading import asked
+from tests.harness.records import commit
 
 TOPIC = "compacted"
 # Compact as soon as anything is dirty.
@@ -64,7 +65,7 @@ def test_group_offsets(world):
         groups = [Consumer({"bootstrap.servers": node.bootstrap, "group.id": f"group-{n}", "log_level": 0}) for n in range(5)]
         committed = {}
         for n in range(2_000):
-            groups[n % 5].commit(offsets=[TopicPartition(TOPIC, 0, n, metadata=f"{n}:" + "m" * 2_000)], asynchronous=False)
+            commit(groups[n % 5], [TopicPartition(TOPIC, 0, n, metadata=f"{n}:" + "m" * 2_000)])
             committed[n % 5] = n
         for group in groups:
             group.close()

@@ -3,10 +3,10 @@ import itertools
 import threading
 import time
 
-from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from tests.harness.checks import TIMEOUT
+from tests.harness.checks import TIMEOUT, eventually
 from tests.harness.reading import asked
 
 QUICK = {"log_level": 0, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100}
@@ -93,3 +93,15 @@ def committed_size(node, topic):
     size = sum(asked(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]) for p in partitions)
     consumer.close()
     return size
+
+
+def commit(consumer, offsets):
+    """Commits as soon as the group's coordinator has loaded its state: it may have started a moment ago."""
+
+    def is_committed():
+        try:
+            return consumer.commit(offsets=offsets, asynchronous=False)
+        except KafkaException as error:
+            if error.args[0].code() != KafkaError.COORDINATOR_LOAD_IN_PROGRESS:
+                raise
+    eventually(is_committed, "the coordinator has loaded the group")

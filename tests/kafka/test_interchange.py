@@ -4,26 +4,15 @@ import random
 import re
 import subprocess
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.harness import apache_kafka
 from tests.harness.captures import capture, unexpected
-from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.checks import TIMEOUT, check, equal
 from tests.harness.clients import EVERY_CODEC, Librdkafka, Record
 from tests.harness.log_files import faults_in_files
 from tests.harness.node import Node, moldau_binary
-
-
-def commit(consumer, offsets):
-    """Commits as soon as the group's coordinator has loaded its state: it may have started a moment ago."""
-
-    def is_committed():
-        try:
-            return consumer.commit(offsets=offsets, asynchronous=False)
-        except KafkaException as error:
-            if error.args[0].code() != KafkaError.COORDINATOR_LOAD_IN_PROGRESS:
-                raise
-    eventually(is_committed, "the coordinator has loaded the group")
+from tests.harness.records import commit
 
 
 def write(world, node, prefix):

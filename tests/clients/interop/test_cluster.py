@@ -6,6 +6,7 @@ from confluent_kafka import Consumer, TopicPartition
 from tests.harness.checks import equal
 from tests.harness.clients import Record
 from tests.harness.log_files import faults_in_files
+from tests.harness.records import commit
 from tests.harness.transcript import GOLDEN
 
 
@@ -43,7 +44,7 @@ def test_groups_listed(world):
     """kafka-groups lists a group as for Apache Kafka."""
     world.create("listed")
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "listed-group"})
-    consumer.commit(offsets=[TopicPartition("listed", 0, 0)], asynchronous=False)
+    commit(consumer, [TopicPartition("listed", 0, 0)])
     consumer.close()
     with world.transcript("groups_listed") as t:
         t.run("kafka-groups", "--list", keep="GROUP|listed-group")
@@ -56,7 +57,7 @@ def test_restart(world):
     client = world.client("librdkafka")
     client.produce(world.bootstrap, "kept", [Record(b"k%d" % i, b"v", partition=i % 2) for i in range(100)], codec="zstd", idempotent=True)
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "kept-group"})
-    consumer.commit(offsets=[TopicPartition("kept", 0, 11), TopicPartition("kept", 1, 22, metadata="m")], asynchronous=False)
+    commit(consumer, [TopicPartition("kept", 0, 11), TopicPartition("kept", 1, 22, metadata="m")])
     consumer.close()
 
     def seen():

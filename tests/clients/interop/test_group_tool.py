@@ -4,6 +4,7 @@ import datetime
 from confluent_kafka import Consumer, TopicPartition
 
 from tests.harness.clients import Record
+from tests.harness.records import commit
 
 START = 1_700_000_000_000
 
@@ -18,7 +19,7 @@ def test_group_tool(world):
     world.client("librdkafka").produce(world.bootstrap, "tool",
                                        [Record(None, b"x", partition=i % 2, timestamp=START + i * 1000) for i in range(40)])
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "tool-group"})
-    consumer.commit(offsets=[TopicPartition("tool", 0, 7), TopicPartition("tool", 1, 12)], asynchronous=False)
+    commit(consumer, [TopicPartition("tool", 0, 7), TopicPartition("tool", 1, 12)])
     consumer.close()
     with world.transcript("group_tool") as t:
         group = ("--group", "tool-group")

@@ -9,6 +9,7 @@ from confluent_kafka import Consumer, TopicPartition
 from tests.harness.checks import TIMEOUT, equal, eventually
 from tests.harness.clients import Record
 from tests.harness.members import Member
+from tests.harness.records import commit
 
 pytestmark = pytest.mark.parametrize("shards", [1, 4])
 
@@ -134,7 +135,7 @@ def test_fifty_groups(world):
     write(world, "fifty", 200, 2)
     for i in range(50):
         consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": f"fifty-{i:02}"})
-        consumer.commit(offsets=[TopicPartition("fifty", 0, i), TopicPartition("fifty", 1, 100 - i)], asynchronous=False)
+        commit(consumer, [TopicPartition("fifty", 0, i), TopicPartition("fifty", 1, 100 - i)])
         consumer.close()
     with world.transcript("groups_fifty") as t:
         t.run("kafka-consumer-groups", "--describe", "--all-groups", "--offsets", ordered=False, keep="^fifty-")

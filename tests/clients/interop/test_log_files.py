@@ -7,6 +7,7 @@ from confluent_kafka import Consumer, TopicPartition
 from tests.harness.checks import check, equal
 from tests.harness.clients import Record
 from tests.harness.log_files import java_hash
+from tests.harness.records import commit
 
 START = 1_700_000_000_000
 NAME = "00000000000000000000"
@@ -33,7 +34,7 @@ def test_decoded_logs(world):
     """kafka-dump-log decodes __consumer_offsets and the metadata log."""
     world.create("decoded", 1)
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "decoded-group"})
-    consumer.commit(offsets=[TopicPartition("decoded", 0, 42, metadata="note")], asynchronous=False)
+    commit(consumer, [TopicPartition("decoded", 0, 42, metadata="note")])
     consumer.close()
     partition = java_hash("decoded-group") % 50
     said = world.tools.run("kafka-dump-log", "--files", world.node.data / f"__consumer_offsets-{partition}" / f"{NAME}.log",

@@ -12,6 +12,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.log_files import faults_in_files, java_hash
 from tests.harness.node import moldau_binary
+from tests.harness.records import commit
 
 TOPIC, RECORDS = "old", 900
 
@@ -187,7 +188,7 @@ def test_groups(world):
         write(world, node)
         for n in range(8):
             consumer = member(f"group-{n}")
-            consumer.commit(offsets=[TopicPartition(TOPIC, 0, 10 + n)], asynchronous=False)
+            commit(consumer, [TopicPartition(TOPIC, 0, 10 + n)])
             consumer.close()
         node.stop()
         file = node.data / "__consumer_offsets-1" / f"{0:020}.log"

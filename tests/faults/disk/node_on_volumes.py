@@ -5,6 +5,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.harness.checks import TIMEOUT
+from tests.harness.records import commit
 from tests.harness.volume import Volume
 
 
@@ -67,7 +68,7 @@ class NodeOnVolumes:
         """Commits an offset for partition 0. Returns the committed offset, or the name of the error."""
         consumer = Consumer({"bootstrap.servers": self.node.bootstrap, "group.id": group, "log_level": 0})
         try:
-            consumer.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
+            commit(consumer, [TopicPartition(topic, 0, offset)])
             return consumer.committed([TopicPartition(topic, 0)], timeout=TIMEOUT)[0].offset
         except KafkaException as error:
             return error.args[0].name()
