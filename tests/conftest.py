@@ -112,5 +112,5 @@ def world(request, world_class, tools, shards, program):
         gc.collect()  # clients that the case has not closed would keep connecting to its ports
         if has_failed:
             tools.close()  # a tool may still be running
-        kept.unlink()
+        subprocess.run(["rm", "-rf", kept], check=True)  # the link, or what a second run of this case has left
         subprocess.run(["mv", folder, kept] if has_failed else ["rm", "-rf", folder], check=True)
