@@ -38,7 +38,7 @@ TEST(FailedDirectory, that_cannot_be_reported_stops_the_broker_after_the_timeout
   world.cluster.kill(TestCluster::controller_id);
   world.fail_one();
   EXPECT_FALSE(world.stops_within(world.timeout_us));
-  // The try that is under way still has its request.timeout.ms.
+  // The attempt in progress still has its request.timeout.ms.
   EXPECT_TRUE(world.stops_within(30 * TestCluster::second_us));
 }
 
