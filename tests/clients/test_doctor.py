@@ -26,6 +26,9 @@ PITFALLS = {
     "oversized records": ("oversized_records", {"topic": "photos"}, ["holiday-", "1.9 MiB"]),
 }
 
+# A busy machine can make these true of healthy clients, for a while.
+OF_SLOW_CONSUMERS = {"lag", "poison record", "rebalance storm"}
+
 
 def run_doctor(bootstrap, *options):
     """Returns the report."""
@@ -60,7 +63,10 @@ def check_pitfalls(world, target):
 
     def of_healthy_clients():
         report = run_doctor(node.bootstrap)
-        return report["findings"] or (report["examined"]["sampled_records"] <= 100 and "too few records")
+        if report["examined"]["sampled_records"] <= 100:
+            return "too few records"
+        equal([f for f in report["findings"] if f["pitfall"] not in OF_SLOW_CONSUMERS], [], "false alarms")
+        return report["findings"]
 
     start(sys.executable, PROGRAMS / "clients" / "healthy_clients.py", node.bootstrap)
     eventually(lambda: "Stable" in subprocess.run([moldau_binary(), "group", "list", "-b", node.bootstrap], stdout=subprocess.PIPE,
