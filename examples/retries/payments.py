@@ -19,7 +19,7 @@ def pay(customer, value, attempt):
     payment = json.loads(value)
     if attempt <= payment["fails"]:
         raise RuntimeError("the bank does not answer")
-    print(customer.decode(), payment["id"], flush=True)
+    print(f"{customer.decode()} {payment['id']}\n", end="", flush=True)  # one write: processes share the output
 
 
 def move(producer, message, topic, headers):
