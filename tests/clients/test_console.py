@@ -9,6 +9,7 @@ import pytest
 from tests.harness.browser import Browser
 from tests.harness.checks import check, equal
 from tests.harness.clients import Librdkafka, Record
+from tests.harness.network import only_loopback
 from tests.harness.node import ROOT
 from tests.harness.requests import create_topic
 from tests.harness.share_groups import begin_at_first, worker
@@ -16,6 +17,11 @@ from tests.harness.world import World
 
 
 class BrowserWorld(World):
+    def __init__(self, *args):
+        super().__init__(*args)
+        # Chromium aborts its requests, even to loopback, whenever any interface or address changes (ERR_NETWORK_CHANGED).
+        self.enter_context(only_loopback())
+
     @functools.cached_property
     def node(self):
         node, client = self.start_node(), Librdkafka()

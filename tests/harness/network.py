@@ -89,7 +89,7 @@ def ip(*words):
 
 @contextlib.contextmanager
 def only_loopback():
-    """What this thread starts or opens in the block is on a network that has only loopback. For the suites of others."""
+    """What this thread starts or opens in the block is on a network that has only loopback."""
     libc = ctypes.CDLL(None, use_errno=True)
     with open("/proc/thread-self/ns/net") as outside:
         if libc.unshare(CLONE_NEWNET):
