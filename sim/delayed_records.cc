@@ -1,4 +1,5 @@
 // Records with delivery times, in a topic of their own: each must come once, and none before its time.
+#include "client/fetcher.h"
 #include "client/offsets.h"
 #include "client/producer.h"
 #include "values.h"

@@ -2,6 +2,7 @@
 
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
+#include "broker/broker.h"
 #include "broker/metered_request.h"
 #include "broker/reply.h"
 #include "broker/take_sasl_token.h"

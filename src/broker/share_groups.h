@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/broker.h"
+#include "broker/request.h"
 #include "metadata/group_settings.h"
 
 namespace moldau::broker {

@@ -69,7 +69,7 @@ void ConsumerGroup::forget(const ConsumerMember& member) {
 
 void ConsumerGroup::hold(const PartitionEpochs& partitions, int32_t by) {
   for (const auto& [topic_id, epochs] : partitions) {
-    for (const auto& [partition, epoch] : epochs) {
+    for (const auto& [partition, assignment_epoch] : epochs) {
       const TopicIdPartition held{topic_id, partition};
       const int32_t* before = holders_.find(held);
       const int32_t holders = (before == nullptr ? 0 : *before) + by;

@@ -1,6 +1,8 @@
 // ConsumerGroupHeartbeat, versions 0 and 1: a member of a consumer group joins, reports, gets its partitions, or leaves
 // (KIP-848).
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 #include "base/log.h"

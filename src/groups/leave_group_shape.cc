@@ -4,6 +4,7 @@
 
 namespace moldau::groups {
 
+using protocol::ErrorCode;
 using protocol::LeaveGroupRequest;
 using protocol::LeaveGroupResponse;
 

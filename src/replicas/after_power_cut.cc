@@ -108,9 +108,9 @@ class Completion {
     for (const int32_t broker : others) {
       runtime::Scope scope;
       if (const auto other = co_await OtherReplica::connect(shard_, scope, broker)) {
-        log_result<> compared = co_await take_missing(*other);
-        if (compared && damaged_from_) compared = co_await replace_damaged_end(*other);
-        is_done = compared.has_value();
+        log_result<> outcome = co_await take_missing(*other);
+        if (outcome && damaged_from_) outcome = co_await replace_damaged_end(*other);
+        is_done = outcome.has_value();
         other->close();
       }
       co_await scope.join();

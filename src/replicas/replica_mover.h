@@ -11,6 +11,8 @@
 #include "base/metrics.h"
 #include "replicas/io_throttle.h"
 #include "replicas/shard_mover.h"
+#include "replicas/subscriber.h"
+#include "runtime/per_shard.h"
 
 namespace moldau::replicas {
 

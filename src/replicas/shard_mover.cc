@@ -52,7 +52,7 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
     const auto future = shard_.futures.find(key);
     if (future != shard_.futures.end() && future->second->log_dir() == target.path() && !found->second.has_failed)
       co_return ErrorCode::none;
-    if (const auto future = co_await end(key)) co_await directories.delete_log(shard_, future);
+    if (const auto ended = co_await end(key)) co_await directories.delete_log(shard_, ended);
     neighbors_.cleaner.of(shard_).resume(key);
   }
   if (partition->log().log_dir() == target.path()) co_return ErrorCode::none;

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
+#include <span>
+
 #include "base/letter_case.h"
 
 namespace moldau::security {

@@ -14,7 +14,7 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using enum RecordState;
 
-constexpr int8_t gap = 0, accept = 1, release = 2, reject = 3, renew = 4;
+constexpr int8_t accept = 1, release = 2, reject = 3, renew = 4;
 
 HolderPtr member(const std::string& id, uint64_t connection = 1) {
   return std::make_shared<const Holder>(Holder{id, connection});

@@ -1,6 +1,7 @@
 #include "tls/doubts.h"
 
 #include <fmt/format.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <openssl/asn1.h>
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 
