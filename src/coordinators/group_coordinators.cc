@@ -115,7 +115,8 @@ static task<void> for_each_share(const std::string& group, const groups::Partiti
 task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked) {
   groups::Partitions initialized;
   const auto initialize_one = [&](share::StateKey key) -> task<void> {
-    const share::InitializeState request{key, 0, share::no_start_offset};
+    const share::InitializeState request{key, 0,
+                                         asked.known_topics.contains(key.topic_id) ? 0 : share::no_start_offset};
     share::StateAnswer answer = co_await shares_.ask(request);
     if (answer.error == ErrorCode::fenced_state_epoch) {  // left over from a deleted group of this name
       (void)co_await shares_.ask(share::DeleteState{key});

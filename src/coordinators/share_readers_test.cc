@@ -6,6 +6,8 @@
 #include "protocol/batch_builder.h"
 #include "protocol/messages/alter_share_group_offsets_request.h"
 #include "protocol/messages/alter_share_group_offsets_response.h"
+#include "protocol/messages/create_partitions_request.h"
+#include "protocol/messages/create_partitions_response.h"
 #include "protocol/messages/delete_records_request.h"
 #include "protocol/messages/delete_records_response.h"
 #include "protocol/messages/describe_producers_request.h"
@@ -276,6 +278,29 @@ TEST(ShareReaders, a_released_record_comes_again_when_its_backoff_has_passed) {
     const int64_t waited_ms = runtime::Shard::current().now_ms() - released_ms;
     EXPECT_GE(waited_ms, 3'000);
     EXPECT_LT(waited_ms, 3'300);
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+TEST(ShareReaders, an_added_partition_begins_at_its_first_record) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    Member member{broker};
+    co_await member.join();
+    CreatePartitionsRequest add;
+    add.timeout_ms = 1000;
+    auto& topic = add.topics.emplace_back();
+    topic.name = "t";
+    topic.count = 2;
+    topic.assignments.reset();
+    EXPECT_EQ((co_await broker.ask<CreatePartitionsResponse>(add)).results.at(0).error_code, ErrorCode::none);
+    co_await member.join();  // until it has the new assignment
+    DescribeShareGroupOffsetsRequest describe;
+    describe.groups.emplace_back().group_id = "g";
+    describe.groups.back().topics.reset();
+    const auto described = (co_await broker.ask<DescribeShareGroupOffsetsResponse>(describe)).groups.at(0);
+    EXPECT_EQ(described.topics.at(0).partitions.at(0).start_offset, share::no_start_offset);
+    EXPECT_EQ(described.topics.at(0).partitions.at(1).start_offset, 0);
   };
   server::with_broker(story, 2, few_partitions);
 }

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -190,6 +191,8 @@ struct Append {
 struct InitializeShareState {
   std::string group;
   Partitions partitions;
+  // Partitions that were added to these begin at offset 0 (KAFKA-20742), others where share.auto.offset.reset says.
+  std::set<Uuid> known_topics;
 };
 // A share group was deleted: its state in these partitions is superfluous.
 struct DeleteShareState {

@@ -23,7 +23,7 @@ struct ShareWorld : TestWorld {
     if (!topics.empty()) request.subscribed_topic_names = std::move(topics);
     const Call call{++last_token, 1, "client", "/127.0.0.1"};
     Output output = shard().step(call, request, now_ms);
-    const auto asked = std::exchange(output.initialize, {});
+    asked = std::exchange(output.initialize, {});
     take(std::move(output));
     for (const InitializeShareState& one : asked)
       if (!is_silent) take(shard().on_initialized(one.group, one.partitions, now_ms));
@@ -31,6 +31,7 @@ struct ShareWorld : TestWorld {
   }
   ReplyToken last_token = 1'000'000;
   bool is_silent = false;
+  std::vector<InitializeShareState> asked;  // by the last heartbeat
 };
 
 size_t partitions_of(const ShareGroupHeartbeatResponse& response) {
@@ -68,6 +69,32 @@ TEST(ShareGroup, AsksAgainIfTheOutcomeWasLost) {
   world.advance(16'000);
   (void)world.beat("a", epoch);
   EXPECT_EQ(partitions_of(world.beat("a", epoch)), 4U);
+}
+
+TEST(ShareGroup, KnowsAddedPartitionsAlsoAfterItWasEmptyAndHasMoved) {
+  ShareWorld world;
+  world.put_topic("t", 1);
+  (void)world.beat("a", 0, {"t"});
+  EXPECT_THAT(world.asked.at(0).known_topics, IsEmpty());
+  const Uuid topic = world.asked.at(0).partitions.begin()->first;
+  (void)world.beat("a", -1);
+  world.put_topic("t", 3);
+  world.put_topic("new", 1);
+  world.restart();
+  (void)world.beat("b", 0, {"t", "new"});
+  EXPECT_THAT(world.asked.at(0).partitions.at(topic), ElementsAre(1, 2));
+  EXPECT_THAT(world.asked.at(0).known_topics, ElementsAre(topic));
+}
+
+TEST(ShareGroup, ATopicIsNewUntilAllItsPartitionsHaveAState) {
+  ShareWorld world;
+  world.put_topic("t", 2);
+  world.is_silent = true;
+  const int32_t epoch = world.beat("a", 0, {"t"}).member_epoch;
+  const Uuid topic = world.asked.at(0).partitions.begin()->first;
+  world.take(world.shard().on_initialized("g", {{topic, {0}}}, world.now_ms));
+  (void)world.beat("a", epoch);
+  EXPECT_THAT(world.asked.at(0).known_topics, IsEmpty());
 }
 
 TEST(ShareGroup, MembersSharePartitions) {

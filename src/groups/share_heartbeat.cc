@@ -5,8 +5,10 @@
 // (Output::initialize).
 
 #include <algorithm>
+#include <set>
 
 #include "base/log.h"
+#include "base/mutant.h"
 #include "groups/consumer_rebalance.h"
 #include "groups/group_kinds.h"
 #include "groups/operations.h"
@@ -82,6 +84,14 @@ Partitions initialized_ones(const ShareGroup& group, const Partitions& partition
         some[topic_id].push_back(index);
   }
   return some;
+}
+
+InitializeShareState ask_for_state(const ShareGroupChange& change, Partitions partitions) {
+  std::set<Uuid> known_topics;
+  for (const auto& [topic_id, indexes] : partitions)
+    if (change.group().initialized.contains(topic_id) && !MOLDAU_MUTANT("added-share-partition-begins-at-latest"))
+      known_topics.insert(topic_id);
+  return {change.id(), std::move(partitions), std::move(known_topics)};
 }
 
 void update_share_epoch(Turn& turn, ShareGroupChange& change, bool must_rise) {
@@ -189,7 +199,7 @@ result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareG
   const bool is_waiting = !missing.empty();
   if (is_waiting && turn.now_ms >= change.group().initializing_until_ms) {
     change.note(change.group().checked_topics, turn.now_ms + initializing_ms);
-    turn.output.initialize.push_back({request.group_id, std::move(missing)});
+    turn.output.initialize.push_back(ask_for_state(change, std::move(missing)));
   }
   update_share_target(turn, change, partitions);
   const PartitionsPtr target = change.group().target_of(member.id);
@@ -257,6 +267,9 @@ void note_initialized(Turn& turn, const std::string& group_id, const Partitions&
     const metadata::Topic* topic = turn.shard.topics.image().find_topic(topic_id);
     if (topic == nullptr) continue;
     const SharedTopic* before = topics.find(topic_id);
+    // A new topic counts only as a whole, or the rest of its partitions would be taken for added ones.
+    if (before == nullptr && added.size() < topic->partitions.size() && !MOLDAU_MUTANT("half-a-share-topic-is-known"))
+      continue;
     SharedTopic next = before == nullptr ? SharedTopic{topic->name, {}} : *before;
     std::vector<int32_t> all;
     std::ranges::set_union(next.partitions, added, std::back_inserter(all));

@@ -29,6 +29,15 @@ bool has_letters(const std::vector<StateBatch>& batches) {
   return std::ranges::find(batches, RecordState::archiving, &StateBatch::state) != batches.end();
 }
 
+// A group's coordinator asks again if it has missed the answer, or has moved. The group must not begin anew then.
+bool is_repeated(const InitializeState& request, const GroupState& state) {
+  if (request.state_epoch != state.state_epoch) return false;
+  if (request.start_offset == no_start_offset) return true;
+  const bool is_for_added_partition = request.state_epoch == 0 && request.start_offset == 0;
+  return is_for_added_partition && state.start_offset != no_start_offset &&
+         !MOLDAU_MUTANT("added-share-partition-begins-twice");
+}
+
 StateAnswer uninitialized(const StateKey& key) {
   return {.error = ErrorCode::invalid_request,
           .message = fmt::format("The share group {} has no state for partition {} of topic {}.", key.group,
@@ -121,9 +130,7 @@ void StateCoordinator::serve(Turn& turn, const InitializeState& request) {
   const auto before = find(request.key);
   if (before != nullptr && before->state_epoch > request.state_epoch)
     return turn.reply({.error = ErrorCode::fenced_state_epoch, .message = {}, .state = {}});
-  // A repeated request must not begin anew.
-  if (before != nullptr && before->state_epoch == request.state_epoch && request.start_offset == no_start_offset)
-    return reply_when_settled(turn, {});
+  if (before != nullptr && is_repeated(request, *before)) return reply_when_settled(turn, {});
   GroupState state;
   state.state_epoch = request.state_epoch;
   state.start_offset = request.start_offset;

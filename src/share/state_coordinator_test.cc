@@ -82,6 +82,16 @@ TEST(StateCoordinator, KeepsWhatItsLeaderWrites) {
   EXPECT_EQ(world.machine->size(), 0U);
 }
 
+TEST(StateCoordinator, AnAddedPartitionBeginsOnlyOnce) {
+  CoordinatorWorld world;
+  (void)world.ask(InitializeState{orders, 0, 0});
+  EXPECT_EQ(world.write(12, {}), ErrorCode::none);
+  EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
+  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 12);
+  EXPECT_EQ(world.ask(InitializeState{orders, 1, 0}).error, ErrorCode::none);
+  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 0) << "an operator has set the offset";
+}
+
 TEST(StateCoordinator, RefusesFormerLeadersAndFormerStates) {
   CoordinatorWorld world;
   (void)world.ask(InitializeState{orders, 0, 0});
