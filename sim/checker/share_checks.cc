@@ -19,11 +19,11 @@ using Courses = std::map<std::pair<Partition, int64_t>, Course>;
 // The leader may give a record up after this delivery, without a word from any member.
 bool is_last(const ShareDelivery& delivery) { return delivery.delivery_count >= share_delivery_limit; }
 
-void check_record(const std::pair<Partition, int64_t>& where, const Course& course, int64_t stale_us, bool may_repeat,
+void check_record(const std::pair<Partition, int64_t>& where, const Course& course, int64_t stale_us,
                   Findings& findings) {
   const auto& [partition, offset] = where;
   for (const ShareDelivery* later : course.deliveries) {
-    if (later->asked_us - stale_us > course.ended_us && !may_repeat)
+    if (later->asked_us - stale_us > course.ended_us)
       findings.add(Anomaly::delivered_again, "offset {} of {} was done at {} us, but {} got it at {} us", offset,
                    partition, course.ended_us, later->member, later->got_us);
     if (stale_us > 0) continue;  // with its leader, a partition loses its locks
@@ -40,8 +40,6 @@ void check_share_group(const History& history, Findings& findings) {
   if (!history.has_share_group) return;
   // A power cut may bring back what retention had removed before the group got it.
   const bool has_retention = history.retention_ms >= 0 || history.retention_bytes >= 0;
-  // If a key's first record is removed, a new leader cannot tell which others are done.
-  const bool may_repeat = has_retention && history.share_keys > 0;
   Courses courses;
   for (const ShareDelivery& one : history.share_deliveries) {
     Course& course = courses[{one.partition, one.offset}];
@@ -54,7 +52,7 @@ void check_share_group(const History& history, Findings& findings) {
     course.may_end_us = std::min(course.may_end_us, one.invoked_us);
     course.ended_us = std::min(course.ended_us, one.stored_us);
   }
-  for (const auto& [where, course] : courses) check_record(where, course, history.stale_us, may_repeat, findings);
+  for (const auto& [where, course] : courses) check_record(where, course, history.stale_us, findings);
 
   for (const History::FinalRead& log : history.final_reads) {
     std::map<int, int64_t> free_us;  // by key: when the last of its records so far may have been done

@@ -143,13 +143,7 @@ struct AskPeer {
           partition.leader_epoch = one.update.leader_epoch;
           partition.start_offset = one.update.start_offset;
           partition.delivery_complete_count = one.update.delivery_complete_count;
-          for (const share::StateBatch& batch : one.update.batches) {
-            auto& written = partition.state_batches.emplace_back();
-            written.first_offset = batch.first_offset;
-            written.last_offset = batch.last_offset;
-            written.delivery_state = static_cast<int8_t>(batch.state);
-            written.delivery_count = batch.delivery_count;
-          }
+          share::put_batches(partition, one.update.batches);
         });
   }
   task<StateAnswer> operator()(const share::DeleteState& one) const {

@@ -13,7 +13,7 @@ using runtime::task;
 
 uint64_t hash_of_key(ByteView key) {
   static const storage::KeyHasher hasher(0, 0);
-  return std::max<uint64_t>(hasher(key).high, 1);
+  return std::max<uint64_t>(hasher(key).high, share::no_key + 1);
 }
 
 static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHeader& header, ByteView batch) {

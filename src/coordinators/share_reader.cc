@@ -193,8 +193,7 @@ task<ShareRead> ShareReader::read(share::HolderPtr holder, share::Wish wish, uin
   while (records_ && !is_over_) {
     const Settings settings = settings_();
     const int64_t load = loads_;
-    if (const int64_t start = partition_->log().log_start_offset().value(); start > records_->start_offset()) {
-      records_->forget_before(start);
+    if (records_->forget_before(partition_->log().log_start_offset().value())) {
       store();  // records that waited for those that are gone go out once that is stored
       continue;
     }

@@ -35,9 +35,7 @@ inline share::StateRequest state_request(share::StateKey key,
   write.update.leader_epoch = asked.leader_epoch;
   write.update.start_offset = asked.start_offset;
   write.update.delivery_complete_count = asked.delivery_complete_count;
-  for (const auto& batch : asked.state_batches)
-    write.update.batches.push_back({batch.first_offset, batch.last_offset,
-                                    static_cast<share::RecordState>(batch.delivery_state), batch.delivery_count});
+  write.update.batches = share::batches_in(asked);
   return write;
 }
 
@@ -72,15 +70,7 @@ void put_answer(Result& result, const share::StateAnswer& answer) {
     result.leader_epoch = state.leader_epoch;
     result.delivery_complete_count = state.delivery_complete_count;
   }
-  if constexpr (requires { result.state_batches; }) {
-    for (const share::StateBatch& batch : state.batches) {
-      auto& written = result.state_batches.emplace_back();
-      written.first_offset = batch.first_offset;
-      written.last_offset = batch.last_offset;
-      written.delivery_state = static_cast<int8_t>(batch.state);
-      written.delivery_count = batch.delivery_count;
-    }
-  }
+  if constexpr (requires { result.state_batches; }) share::put_batches(result, state.batches);
 }
 
 template <class Response>
@@ -99,11 +89,7 @@ share::StateAnswer answer_of(const Response& response) {
     answer.state.leader_epoch = result.leader_epoch;
     answer.state.delivery_complete_count = result.delivery_complete_count;
   }
-  if constexpr (requires { result.state_batches; }) {
-    for (const auto& batch : result.state_batches)
-      answer.state.batches.push_back({batch.first_offset, batch.last_offset,
-                                      static_cast<share::RecordState>(batch.delivery_state), batch.delivery_count});
-  }
+  if constexpr (requires { result.state_batches; }) answer.state.batches = share::batches_in(result);
   return answer;
 }
 

@@ -24,10 +24,9 @@ int64_t SharePartition::learning_end() const {
   return 0;
 }
 
-// A record is gone before all keys are known, so any may have waited for it. Those that are not known are delivered,
-// perhaps once more.
+// A record is gone, and its key was not stored: Apache Kafka's share coordinator keeps none. Any record may have waited
+// for it, so those that are not known are delivered, perhaps once more.
 void SharePartition::stop_learning() {
-  if (learning_end() == 0) return;
   must_store_all_ = true;
   for (auto run = split(std::max(examined_, start_)); run != runs_.end(); ++run) {
     if (run->second.state != RecordState::by_key) continue;
@@ -35,6 +34,13 @@ void SharePartition::stop_learning() {
     run->second.write = 0;
     done_ -= run->second.last - run->first + 1;
   }
+}
+
+// Of a run that is available or acquired.
+uint64_t SharePartition::key_to_store(const Run& run) const {
+  if (MOLDAU_MUTANT("share-keys-not-stored")) return unknown_key;
+  if (run.key != 0) return run.key;
+  return run.last < examined_ ? no_key : run.stored_key;
 }
 
 bool SharePartition::acquire_in_order(const HolderPtr& holder, int64_t from, std::span<const ReadBatch> batches,
@@ -88,7 +94,7 @@ SharePartition::Runs::iterator SharePartition::examine(const ReadRecord& record,
     has_changed_ = true;  // an earlier write may have counted the record as done
   }
   if (is_final(run->second.state) || run->second.state == RecordState::archiving) return runs_.end();
-  if (is_known || key == 0) return run;
+  if (is_known || key == 0 || run->second.stored_key == no_key) return run;
   run = isolate(offset);
   run->second.key = key;
   const bool is_first = keys_.enter(key, offset);
@@ -99,7 +105,7 @@ SharePartition::Runs::iterator SharePartition::examine(const ReadRecord& record,
   return runs_.end();
 }
 
-// Nobody can get these: there are no such records, or their transaction was aborted.
+// Nobody can get these: there are no such records, they have expired, or their transaction was aborted.
 void SharePartition::leave_out(int64_t first, int64_t last) {
   if (last < first) return;
   examined_ = std::max(examined_, last + 1);
@@ -108,7 +114,17 @@ void SharePartition::leave_out(int64_t first, int64_t last) {
     if (run->second.last < first || run->second.state != RecordState::available || run->second.write != 0) continue;
     if (run->first < first) run = split(first);
     if (run->second.last > last) (void)split(last + 1);
-    stop_learning();
+    const uint64_t key = run->second.stored_key;
+    if (key != no_key && learning_end() > 0) {
+      if (key != unknown_key) {  // it holds its key until those that wait for it are known
+        run = isolate(run->first);
+        run->second.key = key;
+        run->second.locked_until_ms = 0;
+        (void)keys_.enter(key, run->first);
+        continue;
+      }
+      stop_learning();
+    }
     finish(run, RecordState::archived);
   }
   if (last >= end_) append_by_key(std::max(first, end_), last);

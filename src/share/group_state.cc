@@ -20,14 +20,7 @@ std::string StateKey::to_string() const { return fmt::format("{}:{}:{}", group, 
 // `newer` must be ascending and not overlap.
 static std::vector<StateBatch> overlay(std::vector<StateBatch> older, std::span<const StateBatch> newer) {
   std::vector<StateBatch> combined;
-  const auto put = [&combined](const StateBatch& batch) {
-    StateBatch* const last = combined.empty() ? nullptr : &combined.back();
-    if (last != nullptr && last->last_offset + 1 == batch.first_offset && last->state == batch.state &&
-        last->delivery_count == batch.delivery_count)
-      last->last_offset = batch.last_offset;
-    else
-      combined.push_back(batch);
-  };
+  const auto put = [&combined](const StateBatch& batch) { append_batch(combined, batch); };
   auto old = older.begin();
   for (const StateBatch& added : newer) {
     for (; old != older.end() && old->last_offset < added.first_offset; ++old) put(*old);
@@ -73,28 +66,13 @@ static Bytes key_bytes(const StateKey& key) {
                                Key{.group_id = key.group, .topic_id = key.topic_id, .partition = key.partition}, 0);
 }
 
-template <class Value>
-static void put_batches(Value& value, const std::vector<StateBatch>& batches) {
-  for (const StateBatch& batch : batches) {
-    auto& written = value.state_batches.emplace_back();
-    written.first_offset = batch.first_offset;
-    written.last_offset = batch.last_offset;
-    written.delivery_state = static_cast<int8_t>(batch.state);
-    written.delivery_count = batch.delivery_count;
-  }
-}
-
 // A state that a newer release has written counts as available: the records are delivered once more.
-static RecordState state_of(int8_t stored) {
-  const bool is_known = stored >= 0 && stored <= static_cast<int8_t>(RecordState::archived);
-  return is_known ? static_cast<RecordState>(stored) : RecordState::available;
-}
-
 template <class Value>
 static std::vector<StateBatch> batches_of(const Value& value) {
-  std::vector<StateBatch> batches;
-  for (const auto& batch : value.state_batches)
-    batches.push_back({batch.first_offset, batch.last_offset, state_of(batch.delivery_state), batch.delivery_count});
+  std::vector<StateBatch> batches = batches_in(value);
+  for (StateBatch& batch : batches)
+    if (batch.state < RecordState::available || batch.state > RecordState::archived)
+      batch.state = RecordState::available;
   std::erase_if(batches, [](const StateBatch& batch) { return !is_valid(batch); });
   return batches;
 }

@@ -17,6 +17,8 @@ using testing::IsEmpty;
 
 enum Answer : int8_t { accepts = 1, releases = 2, rejects = 3 };
 
+uint64_t hash_of(int key) { return key == 0 ? 0 : no_key + static_cast<uint64_t>(key); }
+
 // A log whose records have the given keys, in batches of five; -1: there is no such record. Its state is stored.
 struct Ordered {
   explicit Ordered(std::vector<int> record_keys) : keys(std::move(record_keys)) { limits.in_key_order = true; }
@@ -28,7 +30,7 @@ struct Ordered {
       ReadBatch batch{.first_offset = at, .last_offset = std::min(at + 4, end - 1), .records = {}};
       for (int64_t offset = at; offset <= batch.last_offset; ++offset)
         if (const int key = keys[static_cast<size_t>(offset)]; key >= 0)
-          batch.records.push_back({offset, static_cast<uint64_t>(key)});
+          batch.records.push_back({offset, hash_of(key)});
       batches.push_back(std::move(batch));
     }
     return batches;
@@ -39,7 +41,10 @@ struct Ordered {
     const auto holder = std::make_shared<const Holder>(Holder{member, 1});
     const Wish wish{.max_records = most};
     int64_t least = 0;
-    while (const auto from = partition.next_offset(limits, least)) {
+    while (true) {
+      partition.forget_before(log_start);
+      const auto from = partition.next_offset(limits, least);
+      if (!from) break;
       const std::vector<ReadBatch> batches = read(*from);
       if (batches.empty()) break;
       if (!partition.acquire_in_order(holder, *from, batches, wish, limits, now_ms, acquired)) break;
@@ -55,9 +60,22 @@ struct Ordered {
     const Acknowledgement one{offset, offset, {&type, 1}};
     return partition.acknowledge(member, {&one, 1}, limits, now_ms).has_value();
   }
+  // Accepts records until none comes, and returns their offsets.
+  std::vector<int64_t> accept_all() {
+    std::vector<int64_t> accepted;
+    for (int fruitless = 0; fruitless < 2; store()) {  // a fetch may only find that a record is gone
+      const std::vector<int64_t> got = fetch("z");
+      fruitless = got.empty() ? fruitless + 1 : 0;
+      for (const int64_t offset : got) EXPECT_TRUE(acknowledge("z", offset, accepts));
+      accepted.insert(accepted.end(), got.begin(), got.end());
+    }
+    return accepted;
+  }
   // Returns whether all was stored. After a failure, the coordinator may have the write or not.
   bool store(bool succeeds = true, bool arrives = true) {
-    while (const auto write = partition.take_write()) {
+    while (auto write = partition.take_write()) {
+      if (!stores_keys)
+        for (StateBatch& batch : write->batches) batch.key = unknown_key;
       if (succeeds || arrives)
         apply(stored, {.start_offset = write->start_offset,
                        .delivery_complete_count = write->delivery_complete_count,
@@ -82,7 +100,8 @@ struct Ordered {
     for (int64_t before = stored.start_offset; before < offset; ++before) {
       const StateBatch other = find(before);
       const int other_key = keys[static_cast<size_t>(before)];
-      const bool may_be_same = other_key == -1 || (key > 0 && other_key == key);  // -1: it has left the log
+      const bool may_be_same =
+          other.key != unknown_key ? other.key == hash_of(key) : other_key == -1 || (key > 0 && other_key == key);
       if (may_be_same && other.state == RecordState::available && other.delivery_count != known_by_key) return false;
     }
     return true;
@@ -99,6 +118,7 @@ struct Ordered {
 
   std::vector<int> keys;
   int64_t log_start = 0;
+  bool stores_keys = true;  // Apache Kafka's share coordinator does not
   GroupState stored = [] {
     GroupState state;
     state.start_offset = 0;
@@ -194,31 +214,54 @@ TEST(KeyOrder, a_record_that_left_the_log_holds_its_key_no_longer) {
     world.store();
     EXPECT_THAT(world.fetch("a", 1), ElementsAre(1));
     if (restarts) world.restart();
-    world.partition.forget_before(1);  // by retention
-    world.keys[1] = -1;                // by compaction
+    world.remove_before(1);  // by retention
+    world.keys[1] = -1;      // by compaction
     if (!restarts) world.partition.release_member("a", world.limits);
     world.store();
-    std::set<int64_t> got;
-    for (std::vector<int64_t> next = world.fetch("b"); !next.empty(); next = world.fetch("b")) {
-      for (const int64_t offset : next) {
-        EXPECT_TRUE(world.acknowledge("b", offset, accepts));
-        got.insert(offset);
-      }
-      world.store();
-    }
-    // A new leader cannot know which records waited for those that are gone, so it delivers one again.
-    if (restarts)
-      EXPECT_THAT(got, ElementsAre(2, 3, 4, 5, 6, 7, 8));
-    else
-      EXPECT_THAT(got, ElementsAre(3, 4, 5, 6, 7, 8));
+    EXPECT_THAT(world.accept_all(), testing::UnorderedElementsAre(3, 4, 5, 6, 7, 8));
   }
 }
 
-// The records behind one that is gone are no longer done because of their keys. The next leader must know that, too.
+// The first record was never acknowledged, and has a key or none. Leaders change before and after it leaves the log.
+TEST(KeyOrder, no_accepted_record_returns_when_one_before_it_has_left_the_log) {
+  for (const int first_key : {1, 0}) {
+    for (const bool is_compacted : {false, true}) {
+      for (const bool fetches_between : {false, true}) {
+        Ordered world({first_key, 2, 1, 3, 1});
+        (void)world.fetch("a");
+        EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+        EXPECT_TRUE(world.acknowledge("a", 3, accepts));
+        world.store();
+        world.restart();
+        world.keys[0] = -1;
+        if (!is_compacted) world.remove_before(1);
+        if (fetches_between) (void)world.fetch("b");
+        world.store();
+        world.restart();
+        EXPECT_THAT(world.accept_all(), ElementsAre(2, 4));
+      }
+    }
+  }
+}
+
+TEST(KeyOrder, stores_keys_again_after_a_failure) {
+  Ordered world({1, 2});
+  EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
+  EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+  EXPECT_FALSE(world.store(false, false));
+  EXPECT_TRUE(world.acknowledge("a", 1, accepts));
+  world.store();
+  world.keys[0] = -1;
+  world.restart();
+  EXPECT_THAT(world.accept_all(), IsEmpty());
+}
+
+// Without its key, the records behind one that is gone no longer count as done. The next leader must know that, too.
 TEST(KeyOrder, loses_no_record_if_leaders_change_after_one_has_left_the_log) {
   for (const bool is_compacted : {false, true}) {
     for (const bool fails_first : {false, true}) {
       Ordered world({1, 2, 1, 2, 1});
+      world.stores_keys = false;
       EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
       EXPECT_TRUE(world.acknowledge("a", 1, accepts));
       world.store();
@@ -301,6 +344,8 @@ TEST(KeyOrder, holds_whatever_happens) {
     world.limits.locks = 1 + pick(30);
     world.limits.has_dead_letters = pick(2) == 0;
     const bool removes = seed % 2 == 1;
+    world.stores_keys = seed % 8 < 6;
+    const bool may_repeat = removes && !world.stores_keys;
     std::map<int64_t, std::string> holders;
     std::set<int64_t> done;
     std::map<int64_t, std::string> ending;  // acknowledged, but not stored
@@ -318,6 +363,7 @@ TEST(KeyOrder, holds_whatever_happens) {
         case 2:
           for (const int64_t offset : world.fetch(id, 1 + pick(20))) {
             ASSERT_FALSE(holders.contains(offset)) << offset;
+            ASSERT_TRUE(may_repeat || !done.contains(offset)) << offset << " comes again";
             const int key = world.keys[static_cast<size_t>(offset)];
             ASSERT_NE(key, -1);
             holders[offset] = id;
@@ -351,7 +397,7 @@ TEST(KeyOrder, holds_whatever_happens) {
           for (int64_t offset = 0; offset < records; ++offset) {
             if (world.keys[static_cast<size_t>(offset)] == -1) continue;
             const bool is_done = world.is_stored_as_done(offset);
-            ASSERT_TRUE(is_done || removes || !done.contains(offset)) << offset << " would come again";
+            ASSERT_TRUE(is_done || may_repeat || !done.contains(offset)) << offset << " would come again";
             ASSERT_TRUE(!is_done || ended.contains(offset)) << offset << " would be lost";
             if (is_done) done.insert(offset);
           }

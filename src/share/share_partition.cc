@@ -57,7 +57,8 @@ SharePartition::SharePartition(const StoredState& stored)
     RecordState state = batch.state == RecordState::acquired ? RecordState::available : batch.state;
     if (state == RecordState::available && batch.delivery_count == known_by_key) state = RecordState::by_key;
     const auto deliveries = std::max<int16_t>(batch.delivery_count, 0);
-    const auto run = runs_.emplace(first, Run{.last = batch.last_offset, .state = state, .deliveries = deliveries});
+    const auto run = runs_.emplace(
+        first, Run{.last = batch.last_offset, .state = state, .deliveries = deliveries, .stored_key = batch.key});
     if (is_final(state)) done_ += length_of(*run.first);
     end_ = batch.last_offset + 1;
   }
@@ -103,7 +104,7 @@ void SharePartition::settle() {
     const bool is_same = a.write == 0 && b.write == 0 && a.key == 0 && b.key == 0 &&
                          ((is_done(a.state) && is_done(b.state)) ||
                           (a.state == b.state && a.state != RecordState::acquired && a.deliveries == b.deliveries &&
-                           a.locked_until_ms == b.locked_until_ms));
+                           a.locked_until_ms == b.locked_until_ms && a.stored_key == b.stored_key));
     if (!is_same) {
       run = next;
       continue;
@@ -373,17 +374,17 @@ void SharePartition::pause(const Limits& limits, int64_t now_ms, const SharePart
   count_pausing();
 }
 
-void SharePartition::forget_before(int64_t log_start_offset) {
-  if (log_start_offset <= start_) return;
+bool SharePartition::forget_before(int64_t log_start_offset) {
+  if (log_start_offset <= start_) return false;
+  if (learning_end() > 0) leave_out(std::max(examined_, start_), log_start_offset - 1);
+  // The write that moves the start must name the records that have waited for those that are gone.
+  if (learning_end() > 0 && !MOLDAU_MUTANT("share-start-moves-before-keys-are-learned")) return false;
   const auto behind = split(log_start_offset);
   std::set<uint64_t> keys;
-  bool had_waiting = false;
   for (auto run = runs_.begin(); run != behind; run = runs_.erase(run)) {
     if (is_final(run->second.write == 0 ? run->second.state : run->second.next)) done_ -= length_of(*run);
     if (run->second.key != 0) keys.insert(run->second.key);
-    had_waiting |= !is_final(run->second.state);
   }
-  if (had_waiting) stop_learning();
   start_ = log_start_offset;
   end_ = std::max(end_, start_);
   examined_ = std::max(examined_, start_);
@@ -393,6 +394,7 @@ void SharePartition::forget_before(int64_t log_start_offset) {
   }
   count_pausing();
   has_changed_ = true;
+  return true;
 }
 
 // --- storing ---
@@ -409,13 +411,14 @@ std::optional<SharePartition::Write> SharePartition::take_write() {
     if (run.key != 0 && may_end(run)) advancing.push_back(run.key);
   for (const uint64_t key : advancing) bring_next_forward(key);
   has_changed_ = false;
-  is_storing_all_ = std::exchange(must_store_all_, false);
+  const bool stores_all = std::exchange(must_store_all_, false);
+  must_repeat_write_ = stores_all;
   writing_ = next_write_++;
   Write write{.id = writing_, .start_offset = start_, .delivery_complete_count = 0, .batches = {}};
   int64_t complete = 0;
   bool is_front = true;
-  for (const auto& entry : runs_) {
-    const auto& [first, run] = entry;
+  for (auto& entry : runs_) {
+    auto& [first, run] = entry;
     const RecordState state = run.write == 0 ? run.state : run.next;
     if (is_front && is_final(state)) {
       write.start_offset = run.last + 1;
@@ -423,21 +426,20 @@ std::optional<SharePartition::Write> SharePartition::take_write() {
     }
     is_front = false;
     if (is_final(state)) complete += length_of(entry);
-    if (run.write == 0 && !is_storing_all_) continue;
+    const bool is_open = state == RecordState::available || state == RecordState::acquired;
+    const uint64_t key = is_open ? key_to_store(run) : unknown_key;
+    const bool has_new_key = std::exchange(run.stored_key, key) != key && is_open;
+    if (has_new_key && !MOLDAU_MUTANT("share-keys-not-stored-again")) must_repeat_write_ = true;
+    if (run.write == 0 && !has_new_key && !stores_all) continue;
     // Why a record is done no longer matters. So the state stays small however many follow one that is not.
-    StateBatch changed{first, run.last, state, run.deliveries};
+    StateBatch changed{first, run.last, state, run.deliveries, key};
     if (state == RecordState::acquired)  // a delivery counts once it has ended
-      changed = {first, run.last, RecordState::available, static_cast<int16_t>(run.deliveries - 1)};
+      changed = {first, run.last, RecordState::available, static_cast<int16_t>(run.deliveries - 1), key};
     else if (state == RecordState::by_key)
       changed = {first, run.last, RecordState::available, known_by_key};
     else if (is_final(state))
       changed = {first, run.last, RecordState::archived, 0};
-    StateBatch* const before = write.batches.empty() ? nullptr : &write.batches.back();
-    if (before != nullptr && before->last_offset + 1 == first && before->state == changed.state &&
-        before->delivery_count == changed.delivery_count)
-      before->last_offset = run.last;
-    else
-      write.batches.push_back(changed);
+    append_batch(write.batches, changed);
   }
   complete = std::max<int64_t>(complete - keys_.waiting(), 0);
   write.delivery_complete_count = static_cast<int32_t>(std::min<int64_t>(complete, INT32_MAX));
@@ -475,7 +477,7 @@ void SharePartition::written(bool is_stored, int64_t now_ms) {
     bring_next_forward(key);
   }
   if (!is_stored) {
-    must_store_all_ |= is_storing_all_;
+    must_store_all_ |= must_repeat_write_;
     must_try_again_ = true;
     next_lock_end_ms_ = std::min(next_lock_end_ms_.value_or(INT64_MAX), now_ms + retry_ms);
   }

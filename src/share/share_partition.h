@@ -14,7 +14,7 @@
 // before it with its key is available or acquired, and else it is done. The first of a key that is not done is never in
 // such a run. So the runs, also the stored ones, are at most three times as many as the records that members have or
 // may get, whatever waits behind them. After a start, nobody gets a record until the keys of these runs are learned
-// from the log once more.
+// from the log once more. The others are stored with their keys, because they may have left the log by then.
 #pragma once
 
 #include <algorithm>
@@ -141,8 +141,9 @@ class SharePartition {
   [[nodiscard]] std::vector<StateBatch> dead_letters() const;
   void dead_lettered(int64_t first_offset, int64_t last_offset);
 
-  // The log begins at this offset now: nobody can read what was before.
-  void forget_before(int64_t log_start_offset);
+  // The log begins at this offset now: nobody can read what was before. Returns whether start_offset() has moved, which
+  // it does not until all keys are learned.
+  bool forget_before(int64_t log_start_offset);
 
   // When to call tick() next; null if no record is locked or waits for another try.
   [[nodiscard]] std::optional<int64_t> next_deadline() const { return next_lock_end_ms_; }
@@ -175,8 +176,9 @@ class SharePartition {
     int64_t pause_ms = 0;         // after `write`
     WriteId write = 0;            // which makes `next` the state; 0: nothing is changing
     RecordState next = RecordState::available;
-    uint64_t key = 0;        // of a single record that is in `keys_`
-    bool is_unsure = false;  // a write has failed: the stored state may say that the record is done
+    uint64_t key = 0;                   // of a single record that is in `keys_`
+    uint64_t stored_key = unknown_key;  // as loaded or last written
+    bool is_unsure = false;             // a write has failed: the stored state may say that the record is done
   };
   using Runs = std::map<int64_t, Run>;  // by first offset; without gaps
 
@@ -204,6 +206,7 @@ class SharePartition {
   void append_by_key(int64_t first, int64_t last);
   [[nodiscard]] int64_t learning_end() const;
   void stop_learning();
+  [[nodiscard]] uint64_t key_to_store(const Run& run) const;
   void bring_forward(uint64_t key, int64_t offset);
   void bring_next_forward(uint64_t key);
 
@@ -220,7 +223,7 @@ class SharePartition {
   bool must_try_again_ = false;  // a write has failed
   // After stop_learning(), the stored runs are wrong as soon as the stored start moves, so all are stored with it.
   bool must_store_all_ = false;
-  bool is_storing_all_ = false;
+  bool must_repeat_write_ = false;  // if the one under way fails: it has more than the changes that are undone then
   std::optional<int64_t> next_lock_end_ms_;  // a lower bound
 };
 

@@ -82,6 +82,17 @@ TEST(StateCoordinator, KeepsWhatItsLeaderWrites) {
   EXPECT_EQ(world.machine->size(), 0U);
 }
 
+TEST(StateCoordinator, KeepsTheKeysOfRecords) {
+  for (const int32_t updates_per_snapshot : {0, 500}) {
+    CoordinatorWorld world(updates_per_snapshot);
+    (void)world.ask(InitializeState{orders, 0, 0});
+    const std::vector<StateBatch> batches{{0, 0, available, 0, UINT64_MAX}, {1, 1, available, 0, 7}};
+    EXPECT_EQ(world.write(0, batches), ErrorCode::none);
+    world.restart();
+    EXPECT_EQ(world.ask(ReadState{orders, 0}).state.batches, batches);
+  }
+}
+
 TEST(StateCoordinator, AnAddedPartitionBeginsOnlyOnce) {
   CoordinatorWorld world;
   (void)world.ask(InitializeState{orders, 0, 0});
