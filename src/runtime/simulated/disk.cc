@@ -255,6 +255,7 @@ int Disk::write(Inode& file, uint64_t position, ByteView bytes, int64_t now_ms) 
 }
 
 int Disk::truncate(Inode& file, uint64_t size_bytes, int64_t now_ms) {
+  size_bytes = std::min(size_bytes, std::max<uint64_t>(file.seen.size(), preallocation_max_bytes));
   if (size_bytes > file.seen.size()) {
     if (size_bytes - file.seen.size() > free_bytes()) return ENOSPC;
     file.dirty.add_bytes(file.seen.size(), size_bytes);

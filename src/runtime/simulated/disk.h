@@ -100,6 +100,9 @@ class Disk {
   [[nodiscard]] std::vector<std::string> files(const std::string& path = "") const;
 
   uint64_t capacity_bytes = UINT64_MAX;
+  // truncate() makes a file grow to this size at most. Files are not sparse here, and the indexes of a metadata log
+  // would take 40 MB of memory for each process.
+  uint64_t preallocation_max_bytes = UINT64_MAX;
   [[nodiscard]] uint64_t used_bytes() const;
   [[nodiscard]] uint64_t free_bytes() const;
 
