@@ -1,0 +1,227 @@
+#include "damage/damage.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <iterator>
+#include <set>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+#include "base/assert.h"
+#include "protocol/record_batch.h"
+#include "runtime/simulated/simulated_environment.h"
+
+namespace moldau::sim {
+
+using runtime::simulated::Disk;
+using runtime::simulated::InodePtr;
+
+namespace {
+
+struct Range {
+  size_t begin = 0;
+  size_t end = 0;
+
+  [[nodiscard]] size_t middle() const { return (begin + end) / 2; }
+};
+
+struct HeaderField {
+  const char* name;
+  Range range;
+};
+constexpr HeaderField header_fields[] = {{"base offset", {0, 8}},
+                                         {"length", {8, 12}},
+                                         {"leader epoch", {12, 16}},
+                                         {"magic", {16, 17}},
+                                         {"CRC", {17, 21}},
+                                         {"attributes", {21, 23}},
+                                         {"last offset delta", {23, 27}},
+                                         {"base timestamp", {27, 35}},
+                                         {"max timestamp", {35, 43}},
+                                         {"producer id", {43, 51}},
+                                         {"producer epoch", {51, 53}},
+                                         {"base sequence", {53, 57}},
+                                         {"count", {57, 61}}};
+constexpr size_t unchecked_header_bytes = 16;  // neither the CRC nor a constant covers them
+constexpr size_t sector_bytes = 512;
+
+// Collects the damages of one file. Leaves out those that change nothing, or the same as an earlier one.
+class FileDamages {
+ public:
+  FileDamages(const std::string& path, const Bytes& bytes) : path_(path), bytes_(bytes) {}
+
+  void flip(std::string detail, size_t position, int bit) {
+    if (!is_new("flip", position, static_cast<size_t>(bit))) return;
+    add("flip", std::move(detail), [=](Bytes& bytes) { bytes.at(position) ^= static_cast<std::byte>(1 << bit); });
+  }
+  void zero(std::string detail, Range range) {
+    if (as_text(bytes_).find_first_not_of('\0', range.begin) >= range.end) return;
+    if (!is_new("zero", range.begin, range.end)) return;
+    add("zero", std::move(detail),
+        [=](Bytes& bytes) { std::fill(bytes.data() + range.begin, bytes.data() + range.end, std::byte{0}); });
+  }
+  void shorten(std::string detail, size_t size) {
+    if (size == 0 || !is_new("shorten", size, 0)) return;
+    add("shorten", std::move(detail), [=](Bytes& bytes) { bytes.resize(size); });
+  }
+  void add(std::string fault, std::string detail, std::function<void(Bytes&)> change) {
+    all.push_back({std::move(fault), std::move(detail), path_,
+                   [path = path_, change = std::move(change)](Files& files) { change(files.at(path)); }});
+  }
+
+  std::vector<Damage> all;
+
+ private:
+  bool is_new(std::string_view fault, size_t a, size_t b) { return known_.emplace(fault, a, b).second; }
+
+  const std::string& path_;
+  const Bytes& bytes_;
+  std::set<std::tuple<std::string_view, size_t, size_t>> known_;
+};
+
+Damage deletion_of(const std::string& path) {
+  return {.fault = "delete", .detail = "", .path = path, .change = [](Files& files) { files.clear(); }};
+}
+
+std::vector<Range> batches_of(const Bytes& bytes) {
+  std::vector<Range> batches;
+  protocol::BatchCursor cursor(bytes);
+  while (true) {
+    const size_t begin = cursor.position();
+    const auto batch = cursor.next();
+    if (!batch || !*batch || (*batch)->magic != 2) return batches;
+    batches.push_back({begin, cursor.position()});
+  }
+}
+
+void damage_batch(FileDamages& damages, std::string_view which, Range batch) {
+  for (const auto& [name, field] : header_fields) {
+    const auto detail = [&](const char* bit) { return fmt::format("{} bit of the {} batch's {}", bit, which, name); };
+    damages.flip(detail("low"), batch.begin + field.end - 1, 0);
+    damages.flip(detail("high"), batch.begin + field.begin, 6);  // below the sign, which is easy to refuse
+    if (field.end <= unchecked_header_bytes) damages.flip(detail("ninth"), batch.begin + field.end - 2, 0);
+  }
+  damages.flip(fmt::format("a record of the {} batch", which), batch.end - 2, 0);
+  damages.zero(fmt::format("the {} batch", which), batch);
+  damages.shorten(fmt::format("before the {} batch", which), batch.begin);
+}
+
+// The names, numbers and ids of a text; none if the bytes are no text.
+std::vector<Range> words_of(const Bytes& bytes) {
+  std::vector<Range> words;
+  for (size_t at = 0; at < bytes.size(); ++at) {
+    const int letter = static_cast<int>(bytes[at]);
+    if (letter != '\n' && !std::isprint(letter)) return {};
+    if (std::string_view("\n \",:=[]{}").contains(static_cast<char>(letter))) continue;
+    if (words.empty() || words.back().end != at) words.push_back({at, at});
+    ++words.back().end;
+  }
+  return words;
+}
+
+// Most of these flips turn a digit into another digit, so that the file still parses.
+void damage_text(FileDamages& damages, const Bytes& bytes, const std::vector<Range>& words) {
+  for (size_t i = 0; i < words.size(); ++i) {
+    const Range word = words[i];
+    if (!std::isdigit(static_cast<int>(bytes[word.begin]))) {
+      damages.flip(fmt::format("a letter of word {}", i + 1), word.middle(), 0);
+      continue;
+    }
+    damages.flip(fmt::format("the last digit of word {}", i + 1), word.end - 1, 0);
+    damages.flip(fmt::format("the first digit of word {}", i + 1), word.begin, 2);
+  }
+}
+
+// Index entries have 8 or 12 bytes, so these are the low bytes of the fields of the first and the last one.
+void damage_binary(FileDamages& damages, size_t size) {
+  for (const size_t at : {size_t{0}, size_t{3}, size_t{7}, size_t{11}})
+    if (at < size) damages.flip(fmt::format("byte {}", at), at, 1);
+  damages.flip("the middle byte", size / 2, 6);
+  for (const size_t back : {size_t{1}, size_t{5}, size_t{9}})
+    if (back <= size) damages.flip(fmt::format("byte {} from the end", back), size - back, 1);
+}
+
+// Removes what is at and below `path`, except for the files that remain and their directories.
+void remove_others(Disk& disk, const std::string& path, const Files& remains) {
+  std::vector<runtime::DirectoryEntry> entries;
+  disk.list(path, entries);
+  for (const runtime::DirectoryEntry& entry : entries) remove_others(disk, path + "/" + entry.name, remains);
+  const bool is_mount_point = path.rfind('/') == 0;
+  if (!remains.contains(path) && !is_mount_point) disk.remove(path);
+}
+
+}  // namespace
+
+Files copy_files(const Disk& disk, const std::string& path) {
+  Files files;
+  InodePtr found;
+  if (disk.find(path, found) != 0) return files;
+  if (!found->is_directory) files[path] = found->seen;
+  for (const auto& [name, inode] : found->entries) files.merge(copy_files(disk, path + "/" + name));
+  return files;
+}
+
+std::vector<Damage> damages_of_file(const std::string& path, const Bytes& bytes, const Files& older) {
+  FileDamages damages(path, bytes);
+  damages.all.push_back(deletion_of(path));
+  if (const auto copy = older.find(path); copy != older.end() && !equal(copy->second, bytes))
+    damages.add("older copy", "", [&old = copy->second](Bytes& changed) { changed = old; });
+  if (!bytes.empty()) damages.add("empty", "", [](Bytes& changed) { changed.clear(); });
+  const size_t size = as_text(bytes).find_last_not_of('\0') + 1;  // an open index is preallocated
+  if (size == 0) return std::move(damages.all);
+  damages.zero("all", {0, size});
+  damages.zero("the last sector", {(size - 1) / sector_bytes * sector_bytes, size});
+  damages.shorten("by a byte", size - 1);
+  damages.shorten("by half", size / 2);
+
+  const bool has_batches = path.ends_with(".log") || path.ends_with(".checkpoint");
+  if (const std::vector<Range> batches = has_batches ? batches_of(bytes) : std::vector<Range>(); !batches.empty()) {
+    damage_batch(damages, "last", batches.back());
+    damage_batch(damages, "first", batches.front());
+    damage_batch(damages, "middle", batches[batches.size() / 2]);
+  } else if (const std::vector<Range> words = words_of(bytes); !words.empty()) {
+    damage_text(damages, bytes, words);
+  } else {
+    damage_binary(damages, size);
+  }
+  return std::move(damages.all);
+}
+
+std::vector<Damage> damages_of_directory(const std::string& path, const Files& older, const Files& foreign) {
+  std::vector<Damage> damages{deletion_of(path)};
+  const auto is_inside = [prefix = path + "/"](const auto& file) { return file.first.starts_with(prefix); };
+  const auto add_copy = [&](const char* fault, const Files& volume) {
+    if (std::ranges::none_of(volume, is_inside)) return;
+    damages.push_back({fault, "", path, [&volume, is_inside](Files& files) {
+                         files.clear();
+                         std::ranges::copy_if(volume, std::inserter(files, files.end()), is_inside);
+                       }});
+  };
+  add_copy("older copy", older);
+  add_copy("foreign copy", foreign);
+  return damages;
+}
+
+void inflict(const Damage& damage, runtime::simulated::Node& machine) {
+  Disk& disk = machine.disk;
+  const int64_t now_ms = machine.is_running() ? machine.environment()->wall_clock_ms() : 0;
+  int64_t newest_ms = now_ms;  // for files that are not there now
+  for (const InodePtr& file : disk.every_file()) newest_ms = std::max(newest_ms, file->modified_ms);
+  Files remains = copy_files(disk, damage.path);
+  damage.change(remains);
+  remove_others(disk, damage.path, remains);
+  for (const auto& [path, bytes] : remains) {
+    InodePtr file;
+    MOLDAU_ASSERT(disk.create_directories(path.substr(0, path.rfind('/'))) == 0);
+    MOLDAU_ASSERT(disk.open(path, runtime::OpenMode::create, newest_ms, file) == 0);
+    const int64_t time_ms = machine.is_running() ? now_ms : file->modified_ms;
+    MOLDAU_ASSERT(disk.truncate(*file, 0, time_ms) == 0 && disk.write(*file, 0, bytes, time_ms) == 0);
+    Disk::sync(*file);
+  }
+  disk.sync_all_directories();
+}
+
+}  // namespace moldau::sim

@@ -1,0 +1,68 @@
+#include "sweep/cases.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <set>
+#include <utility>
+
+#include "sweep/three_nodes.h"
+
+namespace moldau::sim {
+
+namespace {
+
+constexpr size_t offset_digits = 20;  // at the start of the names of segments and snapshots
+
+std::string directory_of(const std::string& path) { return path.substr(0, path.rfind('/')); }
+
+std::string owner_of(const std::string& directory) {
+  if (directory == volume_path) return "volume";
+  const std::string name = directory.substr(directory.rfind('/') + 1);
+  return name.substr(0, name.rfind('-'));
+}
+
+std::string kind_of(const std::string& path, const Files& files) {
+  const std::string directory = directory_of(path);
+  const std::string name = path.substr(directory.size() + 1);
+  if (name.find_first_not_of("0123456789") != offset_digits) return name;
+  const std::string extension = name.substr(name.find('.'));
+  if (extension == ".snapshot" || extension == ".checkpoint") return extension;
+  bool is_first = true;
+  bool is_last = true;
+  const std::string segment = fmt::format("{}/{}.log", directory, name.substr(0, offset_digits));
+  for (const auto& [other, bytes] : files) {
+    if (!other.ends_with(".log") || directory_of(other) != directory) continue;
+    is_first = is_first && segment <= other;
+    is_last = is_last && segment >= other;
+  }
+  // The loss of the first segment looks like retention.
+  return (is_last ? "active " : is_first && extension == ".log" ? "first " : "closed ") + extension;
+}
+
+}  // namespace
+
+std::string Case::name() const {
+  return fmt::format("{}, {}, {}{}{}", owner, kind, damage.fault, damage.detail.empty() ? "" : " ", damage.detail);
+}
+
+std::vector<Case> list_cases(const Files& files, const Files& older, const Files& foreign) {
+  std::set<std::string> directories;
+  std::map<std::pair<std::string, std::string>, std::string> newest;  // the path, by owner and kind
+  for (const auto& [path, bytes] : files) {
+    directories.insert(directory_of(path));
+    std::string& chosen = newest[{owner_of(directory_of(path)), kind_of(path, files)}];
+    if (chosen.empty() || !bytes.empty()) chosen = path;
+  }
+  std::vector<Case> cases;
+  for (const std::string& directory : directories)
+    for (Damage& damage : damages_of_directory(directory, older, foreign))
+      cases.push_back({owner_of(directory), directory == volume_path ? "volume" : "directory", std::move(damage)});
+  for (const auto& [key, path] : newest)
+    for (Damage& damage : damages_of_file(path, files.at(path), older))
+      if (key.second != "first .log" || damage.fault != "flip")
+        cases.push_back({key.first, key.second, std::move(damage)});
+  return cases;
+}
+
+}  // namespace moldau::sim

@@ -1,0 +1,182 @@
+#include "sweep/installation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "client/nodes.h"
+#include "client/reassignments.h"
+#include "client/topics.h"
+
+namespace moldau::sim {
+
+using Role = Situation::Role;
+using State = Situation::State;
+
+static int after(int id) { return id % static_cast<int>(node_ids.size()) + 1; }
+
+// --- the past ---
+
+void Installation::prepare(int restarts) {
+  for (const int id : node_ids) nodes_.start(id);
+  await_all();
+  ledger_.open();
+  write_rounds(1);
+  for (const char* topic : {"__consumer_offsets", "__transaction_state", "__share_group_state"})
+    configure(topic, {"internal.segment.bytes", "700"});
+  write_rounds(5);
+  ledger_.write_once();
+  for (int i = 0; i < restarts; ++i)
+    for (const int id : node_ids) {
+      nodes_.stop(id);
+      older_[id] = copy_files(nodes_.machine(id).disk, volume_path);
+      nodes_.start(id);
+      await_all();
+      write_rounds(2);
+    }
+  ledger_.delete_records_before(25);
+  // The cleaner removes the tombstones so far. Later ones stay.
+  nodes_.run_for(8 * second_us);
+  configure(compacted_topic, {"delete.retention.ms", std::nullopt});
+  controller_ = active_controller();
+  leader_ = after(controller_);
+  for (const int id : {after(leader_), leader_}) {
+    make_leader(id);
+    write_rounds(2);
+  }
+  ledger_.check_leaders();
+  ledger_.check_replicas();
+  // Checkpoints and cleaners catch up. The last round is newer than what they have written.
+  nodes_.run_for(12 * second_us);
+  write_rounds(1);
+  ledger_.leave_transaction_open();
+  nodes_.run_for(second_us / 10);
+}
+
+std::map<int, Files> Installation::retire() {
+  std::map<int, Files> volumes;
+  for (const int id : node_ids) {
+    nodes_.stop(id);
+    volumes[id] = copy_files(nodes_.machine(id).disk, volume_path);
+  }
+  return volumes;
+}
+
+// --- an operator's work ---
+
+void Installation::configure(const std::string& topic, client::ConfigChange change) {
+  nodes_.insist("a new setting",
+                [&] { return problem_of(client_.call(client::alter_topic_configs, topic, {change}, false)); });
+}
+
+void Installation::write_rounds(int count) {
+  for (int i = 0; i < count; ++i) ledger_.write_round();
+}
+
+void Installation::await_all() {
+  for (const int id : node_ids)
+    nodes_.insist("a node to be in sync or to say what to do",
+                  [&] { return nodes_.stays_out(id) ? "" : nodes_.lag_of(id); });
+}
+
+void Installation::restart(int id) {
+  nodes_.stop(id);
+  nodes_.start(id);
+  await_all();
+}
+
+int Installation::active_controller() {
+  int id = -1;
+  nodes_.insist("an active controller", [&] {
+    const auto quorum = client_.call(client::describe_quorum);
+    if (quorum) id = quorum->leader_id;
+    return problem_of(quorum);
+  });
+  return id;
+}
+
+// Of every partition.
+void Installation::make_leader(int id) {
+  nodes_.insist("a preferred election", [&]() -> std::string {
+    if (nodes_.stays_out(id)) return "";
+    if (std::string lag = nodes_.lag_of(id); !lag.empty()) return lag;
+    std::vector<client::NewReplicas> orders;
+    std::vector<client::TopicPartition> partitions;
+    const metadata::MetadataImagePtr image = nodes_.metadata();
+    for (const auto& [name, topic] : image->topics_by_name) {
+      if (topic->partitions.front().leader == id) continue;
+      partitions.push_back({topic->name, 0});
+      orders.push_back({partitions.back(), std::vector{id, after(id), after(after(id))}});
+    }
+    if (partitions.empty()) return "";
+    if (const auto ordered = client_.call(client::reassign, orders); !ordered) return problem_of(ordered);
+    const auto elected = client_.call(client::elect_leaders, client::Election::preferred, partitions);
+    return fmt::format("node {} does not lead {} {}", id, partitions.front().topic, problem_of(elected));
+  });
+}
+
+// Gives the node two chances. It need not take them: it may have lost its vote.
+void Installation::make_active_controller(int id) {
+  for (int chance = 0; chance < 2 && !nodes_.stays_out(id); ++chance) {
+    const int active = active_controller();
+    if (active == id) return;
+    restart(active);
+  }
+}
+
+// --- a case ---
+
+void Installation::reach(Situation situation) {
+  situation_ = situation;
+  victim_ = situation.role == Role::follower            ? after(leader_)
+            : situation.role == Role::active_controller ? controller_
+                                                        : leader_;
+  nodes_.suspect(victim_);
+  const auto end = [&](int id) { situation.state == State::killed ? nodes_.kill(id) : nodes_.stop(id); };
+  if (situation.role == Role::last_to_stop)
+    for (const int id : {after(victim_), after(after(victim_))}) end(id);
+  if (situation.state != State::running) end(victim_);
+  // A node that was killed returns at once, while it still has its roles. One that was stopped misses something.
+  if (situation.state != State::stopped || situation.role == Role::last_to_stop) return;
+  ledger_.create_topic("meanwhile", 2);
+  write_rounds(1);
+}
+
+// Lets the victim lead if the cluster thinks that it may, and checks everything.
+void Installation::examine_victim() {
+  await_all();
+  make_leader(victim_);
+  ledger_.glance();
+  ledger_.repeat_batches();
+  ledger_.work_off();
+  ledger_.abort_open_transaction();
+  ledger_.check_leaders();
+  write_rounds(1);
+  ledger_.check_replicas();
+}
+
+std::string Installation::suffer(const Damage* damage) {
+  if (damage != nullptr) inflict(*damage, nodes_.machine(victim_));
+  nodes_.start(victim_);
+  if (situation_.role == Role::last_to_stop) nodes_.run_for(second_us);
+  for (const int id : node_ids) nodes_.start(id);
+  if (situation_.state == State::running) {
+    ledger_.glance();
+    examine_victim();
+    // Many files are read only by the next process.
+    if (!nodes_.stays_out(victim_)) restart(victim_);
+  }
+  examine_victim();
+  const bool is_of_partition = damage != nullptr && damage->path.contains("-0") && !damage->path.contains("__cluster");
+  if (!is_of_partition) {
+    make_active_controller(victim_);
+    write_rounds(1);
+    ledger_.check_replicas();
+  }
+  nodes_.insist("a complaint to end or to last", [&] { return nodes_.stays_out(victim_) ? "" : nodes_.complaint(); });
+  return nodes_.complaint();
+}
+
+}  // namespace moldau::sim

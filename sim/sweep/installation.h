@@ -1,0 +1,70 @@
+// Installation: a cluster with a past, and the course of one case of the sweep in it.
+//
+// prepare() fills the cluster, reach() brings it to the moment of the damage, and suffer() inflicts the damage
+// and checks the promise. The caller forks between these steps, so that all cases share the earlier ones. Each throws
+// BrokenPromise. Never destroyed.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "client/topics.h"
+#include "damage/damage.h"
+#include "sweep/blocking_client.h"
+#include "sweep/ledger.h"
+#include "sweep/three_nodes.h"
+
+namespace moldau::sim {
+
+struct Situation {
+  // The leader leads all partitions and is not the active controller. It is also the last to stop.
+  enum class Role : uint8_t { leader, follower, active_controller, last_to_stop };
+  enum class State : uint8_t { stopped, killed, running };
+  Role role;
+  State state;
+};
+
+class Installation {
+ public:
+  Installation(std::string name, uint64_t seed)
+      : nodes_(seed), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
+
+  // Each node is restarted `restarts` times on the way, which raises the epochs.
+  void prepare(int restarts);
+
+  [[nodiscard]] runtime::simulated::World& world() { return nodes_.world; }
+  // Stops the cluster, and returns the volume of each node.
+  [[nodiscard]] std::map<int, Files> retire();
+
+  void reach(Situation situation);
+  // The node that is to be damaged, its files, and its files of an earlier day.
+  [[nodiscard]] int victim() const { return victim_; }
+  [[nodiscard]] Files files() const { return copy_files(nodes_.machine(victim_).disk, volume_path); }
+  [[nodiscard]] const Files& older_files() const { return older_.at(victim_); }
+
+  // Returns what the victim says if it stays out, and nothing if it is in sync again. Null: no damage.
+  [[nodiscard]] std::string suffer(const Damage* damage);
+
+ private:
+  void configure(const std::string& topic, client::ConfigChange change);
+  void write_rounds(int count);
+  void await_all();
+  void restart(int id);
+  void make_leader(int id);
+  void make_active_controller(int id);
+  [[nodiscard]] int active_controller();
+  void examine_victim();
+
+  ThreeNodes nodes_;
+  BlockingClient client_;
+  Ledger ledger_;
+  std::map<int, Files> older_;
+  int leader_ = 0;
+  int controller_ = 0;
+  Situation situation_{};
+  int victim_ = 0;
+};
+
+}  // namespace moldau::sim

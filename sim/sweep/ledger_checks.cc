@@ -1,0 +1,180 @@
+// The part of Ledger that reads the cluster.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+#include "client/fetcher.h"
+#include "client/groups.h"
+#include "client/offsets.h"
+#include "protocol/messages/fetch_request.h"
+#include "protocol/messages/fetch_response.h"
+#include "protocol/messages/list_offsets_request.h"
+#include "protocol/messages/list_offsets_response.h"
+#include "protocol/record_batch.h"
+#include "replicas/other_replica.h"
+#include "sweep/ledger.h"
+
+namespace moldau::sim {
+
+namespace {
+
+constexpr auto committed_only = client::Isolation::read_committed;
+
+// Followers answer it too.
+protocol::FetchRequest fetch_request(const std::string& topic, Uuid topic_id, int64_t offset) {
+  protocol::FetchRequest request;
+  request.replica_id = request.replica_state.replica_id = replicas::debugging_consumer_id;
+  request.max_bytes = 1 << 20;
+  request.session_epoch = -1;  // no session
+  request.isolation_level = static_cast<int8_t>(committed_only);
+  auto& wanted = request.topics.emplace_back();
+  wanted.topic = topic;
+  wanted.topic_id = topic_id;
+  wanted.partitions.emplace_back().fetch_offset = offset;
+  wanted.partitions.back().partition_max_bytes = 1 << 20;
+  return request;
+}
+
+std::optional<std::string> text_of(const std::optional<Bytes>& bytes) {
+  if (!bytes) return std::nullopt;
+  return std::string(reinterpret_cast<const char*>(bytes->data()), bytes->size());
+}
+
+}  // namespace
+
+// Whether a later record has the same key, so that compaction may have removed this one.
+bool Ledger::is_replaced(const std::string& topic, int64_t offset) const {
+  const std::map<int64_t, Record>& records = logs_.at(topic).records;
+  return topic == compacted_topic && std::any_of(records.upper_bound(offset), records.end(), [&](const auto& later) {
+           return later.second.key == records.at(offset).key;
+         });
+}
+
+std::string Ledger::read(int broker, const std::string& topic, int64_t from, Batches& batches) {
+  const Log& log = logs_.at(topic);
+  const auto place = [&](int64_t offset) { return fmt::format("offset {} of {} on node {}", offset, topic, broker); };
+  std::map<int64_t, Record> unread(log.records.lower_bound(from), log.records.end());
+  std::map<std::string, int64_t> outdated;  // keys whose newest record so far is not their last one
+  for (int64_t offset = from; offset < log.end_offset;) {
+    const auto reply = client_.ask<protocol::FetchResponse>(broker, fetch_request(topic, topic_ids_.at(topic), offset));
+    if (!reply) return fmt::format("{}: {}", place(offset), problem_of(reply));
+    if (reply->message.responses.empty()) return fmt::format("{}: no answer", place(offset));
+    const auto& answer = reply->message.responses.front().partitions.at(0);
+    // A consumer would go on elsewhere.
+    if (answer.error_code == protocol::ErrorCode::offset_out_of_range && broker == nodes_.leader_of(topic))
+      throw BrokenPromise{fmt::format("a record is lost: {} is out of range", place(offset))};
+    if (answer.error_code != protocol::ErrorCode::none)
+      return fmt::format("{}: {}", place(offset), problem_of(answer.error_code));
+
+    const client::FetchedPartition fetched = client::read_fetched(answer, {topic, 0}, offset, committed_only);
+    for (const client::FetchedRecord& record : fetched.records) {
+      const auto written = unread.find(record.offset);
+      if (written == unread.end() || written->second.key != text_of(record.key) ||
+          written->second.value != text_of(record.value))
+        throw BrokenPromise{fmt::format("a reader gets a wrong record: {} is {}={}", place(record.offset),
+                                        text_of(record.key).value_or(""), text_of(record.value).value_or("null"))};
+      outdated.erase(written->second.key);
+      if (written->second.value && is_replaced(topic, record.offset)) outdated[written->second.key] = record.offset;
+      unread.erase(written);
+    }
+    for (const auto& [passed, record] : unread)
+      if (passed < fetched.next_offset && record.value && !is_replaced(topic, passed))
+        throw BrokenPromise{fmt::format("a reader skips a record: {}", place(passed))};
+    if (fetched.next_offset > log.end_offset)
+      throw BrokenPromise{fmt::format("a reader passes the end: it goes on at {}", place(fetched.next_offset))};
+    if (fetched.error) return fmt::format("{}: {}", place(offset), fetched.error->message);
+    if (fetched.next_offset == offset) return fmt::format("{}: nothing comes", place(offset));
+    protocol::BatchCursor cursor(answer.records.bytes);
+    for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
+      batches[(*batch)->base_offset.value()] = to_bytes((*batch)->bytes);
+    offset = fetched.next_offset;
+  }
+  for (const auto& [key, offset] : outdated)
+    throw BrokenPromise{fmt::format("a deleted key is back: {} at {}", key, place(offset))};
+  return "";
+}
+
+void Ledger::glance() {
+  for (const auto& [topic, log] : logs_) {
+    Batches batches;
+    nodes_.world.trace("glance", read(nodes_.leader_of(topic), topic, log.start_offset, batches));
+  }
+}
+
+// --- leaders ---
+
+std::string Ledger::look_up(const std::string& topic, int64_t timestamp_ms, int64_t least, int64_t most) {
+  protocol::ListOffsetsRequest request;
+  request.replica_id = -1;
+  request.timeout_ms = 2000;
+  request.topics.emplace_back().name = topic;
+  request.topics.back().partitions.emplace_back().timestamp = timestamp_ms;
+  const auto reply = client_.ask<protocol::ListOffsetsResponse>(nodes_.leader_of(topic), request);
+  if (!reply) return problem_of(reply);
+  const auto& answer = reply->message.topics.at(0).partitions.at(0);
+  if (answer.error_code != protocol::ErrorCode::none)
+    return fmt::format("{}: {}", topic, problem_of(answer.error_code));
+  if (answer.offset >= least && answer.offset <= most) return "";
+  const std::string found = fmt::format("{} instead of {} for time {} in {}", answer.offset, most, timestamp_ms, topic);
+  // The high watermark of a new leader may still be behind.
+  if (answer.offset < 0) return found;
+  throw BrokenPromise{"a lookup finds a wrong offset: " + found};
+}
+
+void Ledger::check_leaders() {
+  nodes_.insist("the group's offset", [&] {
+    const auto offsets = client_.call(client::committed_offsets, group_name, committed_only);
+    if (offsets && (offsets->size() != 1 || offsets->front().offset != committed_offset_))
+      throw BrokenPromise{fmt::format("a committed offset is lost: {} instead of {}",
+                                      offsets->empty() ? -1 : offsets->front().offset, committed_offset_)};
+    return problem_of(offsets);
+  });
+  for (const auto& [topic, log] : logs_)
+    nodes_.insist("a lookup", [&] { return look_up(topic, client::earliest_offset, 0, log.start_offset); });
+  // Readers that start in the middle depend on the indexes.
+  constexpr int64_t stride = 11;
+  for (const std::string topic : {plain_topic, transactional_topic})
+    for (const auto& [offset, record] : logs_.at(topic).records) {
+      if (offset % stride != 0) continue;
+      nodes_.insist("a lookup", [&] { return look_up(topic, record.timestamp_ms, offset, offset); });
+      Batches batches;
+      nodes_.insist("a read", [&] { return read(nodes_.leader_of(topic), topic, offset, batches); });
+    }
+}
+
+// --- replicas ---
+
+std::string Ledger::compare_replicas(const std::string& topic) {
+  std::optional<Batches> first;
+  for (const int id : node_ids) {
+    if (nodes_.stays_out(id)) continue;
+    if (std::string lag = nodes_.lag_of(id); !lag.empty()) return lag;
+    Batches batches;
+    if (std::string problem = read(id, topic, logs_.at(topic).start_offset, batches); !problem.empty()) return problem;
+    if (!first) first = batches;
+    // Each replica compacts by itself.
+    if (topic != compacted_topic && batches != *first) return fmt::format("{} has other batches on node {}", topic, id);
+  }
+  return "";
+}
+
+std::string Ledger::compare_metadata() const {
+  const metadata::MetadataImagePtr newest = nodes_.metadata();
+  if (!newest) return "no sound node is ready";
+  for (const auto& [name, id] : topic_ids_)
+    if (const metadata::Topic* topic = newest->find_topic(name); topic == nullptr || topic->id != id)
+      throw BrokenPromise{fmt::format("a topic is lost: {}", name)};
+  for (const int id : node_ids)
+    if (const auto image = nodes_.metadata(id); !nodes_.stays_out(id) && !(image && same_content(*image, *newest)))
+      return fmt::format("node {} has other metadata", id);
+  return "";
+}
+
+void Ledger::check_replicas() {
+  for (const auto& [topic, log] : logs_) nodes_.insist("equal replicas", [&] { return compare_replicas(topic); });
+  nodes_.insist("equal metadata", [&] { return compare_metadata(); });
+  nodes_.check_segments();
+}
+
+}  // namespace moldau::sim

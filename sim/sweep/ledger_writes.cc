@@ -1,0 +1,266 @@
+// The part of Ledger that changes the cluster.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "client/groups.h"
+#include "client/share_groups.h"
+#include "client/topics.h"
+#include "protocol/batch_builder.h"
+#include "protocol/messages/delete_records_request.h"
+#include "protocol/messages/delete_records_response.h"
+#include "protocol/messages/end_txn_request.h"
+#include "protocol/messages/end_txn_response.h"
+#include "protocol/messages/init_producer_id_request.h"
+#include "protocol/messages/init_producer_id_response.h"
+#include "protocol/messages/produce_request.h"
+#include "protocol/messages/produce_response.h"
+#include "protocol/messages/share_acknowledge_request.h"
+#include "protocol/messages/share_acknowledge_response.h"
+#include "protocol/messages/share_fetch_request.h"
+#include "protocol/messages/share_fetch_response.h"
+#include "sweep/ledger.h"
+
+namespace moldau::sim {
+
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr int32_t write_timeout_ms = 2000;
+constexpr int16_t produce_by_name_version = 12;  // the leader adds its partition to a transaction (KIP-890)
+
+template <class Response>
+runtime::task<client::client_result<client::Reply<Response>>> ask_coordinator(client::Cluster& cluster,
+                                                                              std::string transactional_id,
+                                                                              client::AnyRequest request) {
+  const client::CoordinatorKey key(client::CoordinatorKey::Kind::transaction, std::move(transactional_id));
+  co_return co_await cluster.call_coordinator<Response>(key, std::move(request),
+                                                        [](const Response& response) { return response.error_code; });
+}
+
+}  // namespace
+
+void Ledger::open() {
+  create_topic(plain_topic, 3);
+  create_topic(transactional_topic, 3);
+  create_topic(compacted_topic, 3,
+               {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0.01"}, {"delete.retention.ms", "1000"}});
+  for (Producer* producer : {&steady_, &quiet_, &transactional_}) init(*producer);
+  nodes_.insist("the share group", [&] {
+    return problem_of(client_.call(client::set_share_group_offsets, share_group_name,
+                                   {{.partition = {plain_topic, 0}, .offset = 0}}));
+  });
+}
+
+void Ledger::create_topic(const std::string& name, int16_t replicas, Configs configs) {
+  configs.emplace_back("internal.segment.bytes", "1000");
+  nodes_.insist("a new topic", [&]() -> std::string {
+    const auto made = client_.call(client::create_topic,
+                                   {.name = name, .partitions = 1, .replication_factor = replicas, .configs = configs});
+    if (!made && made.error().code != ErrorCode::topic_already_exists) return made.error().message;
+    const metadata::MetadataImagePtr image = nodes_.metadata();
+    if (!image || image->find_topic(name) == nullptr) return "no node knows it";
+    topic_ids_[name] = image->find_topic(name)->id;
+    return "";
+  });
+}
+
+void Ledger::init(Producer& producer) {
+  protocol::InitProducerIdRequest request;
+  request.transactional_id = producer.transactional_id;
+  request.transaction_timeout_ms = 900'000;
+  nodes_.insist("a producer id", [&] {
+    using Response = protocol::InitProducerIdResponse;
+    const auto reply = producer.transactional_id
+                           ? client_.call(ask_coordinator<Response>, *producer.transactional_id, request)
+                           : client_.ask<Response>(nodes_.leader_of(plain_topic), request);
+    if (!reply) return problem_of(reply);
+    producer.id = reply->message.producer_id;
+    producer.epoch = reply->message.producer_epoch;
+    return problem_of(reply->message.error_code);
+  });
+}
+
+// --- records ---
+
+Ledger::Record Ledger::new_record(std::string key) {
+  nodes_.run_for(1000);  // each has a time of its own
+  return {std::move(key), fmt::format("{} {}", installation_, ++values_), client_.wall_clock_ms()};
+}
+
+// Returns the batch's offset.
+int64_t Ledger::send(const Producer& producer, const Batch& batch) {
+  protocol::ProduceRequest request;
+  request.transactional_id = producer.transactional_id;
+  request.acks = -1;
+  request.timeout_ms = write_timeout_ms;
+  auto& topic = request.topic_data.emplace_back();
+  topic.name = batch.topic;
+  topic.partition_data.emplace_back().records = ByteView(batch.bytes);
+  int64_t offset = -1;
+  nodes_.insist("an acknowledgement", [&]() -> std::string {
+    const auto reply =
+        client_.ask<protocol::ProduceResponse>(nodes_.leader_of(batch.topic), request, produce_by_name_version);
+    if (!reply) return fmt::format("{}: {}", batch.topic, problem_of(reply));
+    const auto& answer = reply->message.responses.at(0).partition_responses.at(0);
+    if (answer.error_code == ErrorCode::out_of_order_sequence_number)
+      throw BrokenPromise{fmt::format("a producer is forgotten: {} refuses its sequence number", batch.topic)};
+    offset = answer.base_offset;
+    return answer.error_code == ErrorCode::none ? ""
+                                                : fmt::format("{}: {}", batch.topic, problem_of(answer.error_code));
+  });
+  return offset;
+}
+
+void Ledger::write(Producer& producer, const std::string& topic, const std::vector<Record>& records, bool is_visible) {
+  int32_t& sequence = producer.sequences[topic];
+  protocol::BatchBuilder builder({.producer_id = ProducerId(producer.id),
+                                  .producer_epoch = ProducerEpoch(producer.epoch),
+                                  .base_sequence = sequence,
+                                  .is_transactional = producer.transactional_id.has_value()});
+  for (const Record& record : records)
+    builder.append(record.timestamp_ms, as_bytes(record.key),
+                   record.value ? std::optional(as_bytes(*record.value)) : std::nullopt);
+  sequence += builder.count();
+  Batch& batch = producer.last_batches[topic] = {.topic = topic, .bytes = builder.finish()};
+  batch.base_offset = send(producer, batch);
+  Log& log = logs_[topic];
+  if (batch.base_offset != log.end_offset)
+    throw BrokenPromise{
+        fmt::format("a write gets a wrong offset: {} instead of {} in {}", batch.base_offset, log.end_offset, topic)};
+  for (const Record& record : records) {
+    if (is_visible) log.records[log.end_offset] = record;
+    ++log.end_offset;
+  }
+}
+
+void Ledger::write_once() { write(quiet_, plain_topic, {new_record("once")}); }
+
+void Ledger::repeat_batches() {
+  for (const Producer* producer : {&quiet_, &steady_})
+    for (const auto& [topic, batch] : producer->last_batches)
+      if (const int64_t offset = send(*producer, batch); offset != batch.base_offset)
+        throw BrokenPromise{
+            fmt::format("a repeated batch is written twice: at {} and {} of {}", batch.base_offset, offset, topic)};
+}
+
+void Ledger::delete_records_before(int64_t offset) {
+  protocol::DeleteRecordsRequest request;
+  request.timeout_ms = write_timeout_ms;
+  auto& topic = request.topics.emplace_back();
+  topic.name = plain_topic;
+  topic.partitions.emplace_back().offset = offset;
+  nodes_.insist("the deletion of records", [&] {
+    const auto reply = client_.ask<protocol::DeleteRecordsResponse>(nodes_.leader_of(plain_topic), request);
+    return reply ? problem_of(reply->message.topics.at(0).partitions.at(0).error_code) : problem_of(reply);
+  });
+  Log& log = logs_[plain_topic];
+  log.start_offset = offset;
+  log.records.erase(log.records.begin(), log.records.lower_bound(offset));
+}
+
+// --- transactions ---
+
+void Ledger::leave_transaction_open() {
+  write(transactional_, transactional_topic, {new_record("aborted"), new_record("aborted")}, false);
+  is_transaction_open_ = true;
+}
+
+void Ledger::abort_open_transaction() {
+  if (is_transaction_open_) end_transaction(false);
+}
+
+void Ledger::end_transaction(bool commits) {
+  protocol::EndTxnRequest request;
+  request.transactional_id = *transactional_.transactional_id;
+  request.producer_id = transactional_.id;
+  request.producer_epoch = transactional_.epoch;
+  request.committed = commits;
+  nodes_.insist("the end of a transaction", [&] {
+    const auto reply = client_.call(ask_coordinator<protocol::EndTxnResponse>, request.transactional_id, request);
+    if (!reply) return problem_of(reply);
+    transactional_.epoch = reply->message.producer_epoch;
+    return problem_of(reply->message.error_code);
+  });
+  transactional_.sequences.clear();
+  is_transaction_open_ = false;
+  ++logs_[transactional_topic].end_offset;  // the marker
+}
+
+// --- groups ---
+
+std::string Ledger::fetch_and_accept() {
+  const int leader = nodes_.leader_of(plain_topic);
+  protocol::ShareFetchRequest fetch;
+  fetch.group_id = share_group_name;
+  fetch.member_id = Uuid{1, ++share_members_}.to_string();
+  fetch.max_wait_ms = 50;
+  fetch.max_bytes = 1 << 20;
+  fetch.max_records = fetch.batch_size = 500;
+  fetch.topics.emplace_back().topic_id = topic_ids_.at(plain_topic);
+  fetch.topics.back().partitions.emplace_back();
+  const auto fetched = client_.ask<protocol::ShareFetchResponse>(leader, fetch);
+  if (!fetched) return problem_of(fetched);
+  if (fetched->message.error_code != ErrorCode::none) return problem_of(fetched->message.error_code);
+
+  protocol::ShareAcknowledgeRequest accept;
+  accept.group_id = fetch.group_id;
+  accept.member_id = fetch.member_id;
+  accept.share_session_epoch = -1;  // ends the session
+  accept.topics.emplace_back().topic_id = topic_ids_.at(plain_topic);
+  auto& accepted = accept.topics.back().partitions.emplace_back().acknowledgement_batches;
+  std::string problem;
+  for (const auto& topic : fetched->message.responses) {
+    problem = problem_of(topic.partitions.at(0).error_code);
+    for (const auto& range : topic.partitions.at(0).acquired_records) {
+      if (range.first_offset < accepted_until_)
+        throw BrokenPromise{fmt::format("an accepted record returns: offset {}", range.first_offset)};
+      if (range.first_offset > delivered_until_)
+        throw BrokenPromise{fmt::format("the share group skips a record: offset {}", delivered_until_)};
+      delivered_until_ = std::max(delivered_until_, range.last_offset + 1);
+      auto& batch = accepted.emplace_back();
+      batch.first_offset = range.first_offset;
+      batch.last_offset = range.last_offset;
+      batch.acknowledge_types = {1};
+    }
+  }
+  const auto answered = client_.ask<protocol::ShareAcknowledgeResponse>(leader, accept);
+  return answered ? problem : problem_of(answered);
+}
+
+void Ledger::work_off() {
+  const int64_t end = logs_[plain_topic].end_offset;
+  nodes_.insist("the share group's progress", [&]() -> std::string {
+    if (std::string problem = fetch_and_accept(); !problem.empty()) return problem;
+    if (delivered_until_ < end) return fmt::format("it does not get offset {}", delivered_until_);
+    const auto offsets = client_.call(client::share_group_offsets, share_group_name);
+    if (!offsets) return problem_of(offsets);
+    return offsets->size() == 1 && offsets->front().left == 0 ? "" : "its state lacks accepted records";
+  });
+  accepted_until_ = end;
+}
+
+void Ledger::write_round() {
+  const int round = ++rounds_;
+  write(steady_, plain_topic, {new_record("a"), new_record("b"), new_record("c")});
+  write(steady_, plain_topic, {new_record("d")});
+  // One key stays, one is replaced in each round, and one is deleted two rounds later.
+  std::vector<Record> changes{new_record(fmt::format("kept-{}", round)), new_record("replaced"),
+                              new_record(fmt::format("deleted-{}", round)),
+                              new_record(fmt::format("deleted-{}", round - 2))};
+  changes.back().value.reset();
+  write(steady_, compacted_topic, changes);
+  if (!is_transaction_open_) leave_transaction_open();
+  abort_open_transaction();
+  write(transactional_, transactional_topic, {new_record("committed"), new_record("committed")});
+  end_transaction(true);
+  committed_offset_ = logs_[plain_topic].end_offset;
+  nodes_.insist("the commit of an offset", [&] {
+    return problem_of(client_.call(client::commit_offsets, group_name,
+                                   {{.partition = {plain_topic, 0}, .offset = committed_offset_}}, {}));
+  });
+  work_off();
+}
+
+}  // namespace moldau::sim

@@ -1,0 +1,240 @@
+// Damages the files of one node of three in every way, each time in a copy of the same simulated cluster, and checks
+// that nothing else suffers. See docs/internals/simulation.md.
+//
+//   sweep [--only REGEX] [--every 12] [--list] [--verbose] [--trace]
+//
+// A case is a damage in one of 12 situations. --every 1 runs all cases, --every 12 each damage in one situation, and
+// --every 120 a tenth of those. --only runs the cases whose names match (an extended regular expression); without
+// --every, all of them. --list only names the cases, --verbose also names those that pass, and --trace prints their
+// events and logs (without --only, also those of the preparation). The output ends with a table of outcomes. The exit
+// code is 1 if a case failed.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <regex.h>
+#include <sys/time.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <functional>
+#include <map>
+#include <ranges>
+#include <string>
+#include <vector>
+
+#include "base/crc32c.h"
+#include "base/log.h"
+#include "sweep/cases.h"
+#include "sweep/installation.h"
+
+namespace moldau::sim {
+namespace {
+
+constexpr const char* role_names[] = {"leader", "follower", "active controller", "last to stop"};
+constexpr const char* state_names[] = {"stopped", "killed", "running"};
+constexpr size_t situations = std::size(role_names) * std::size(state_names);
+constexpr int case_limit_seconds = 30;  // of CPU time
+
+struct Settings {
+  std::string only;
+  size_t every = 0;
+  bool lists = false;
+  bool is_verbose = false;
+  bool traces = false;
+};
+
+[[noreturn]] void usage() {
+  std::fputs("usage: sweep [--only REGEX] [--every 12] [--list] [--verbose] [--trace]\n", stderr);
+  std::exit(2);
+}
+
+Settings parse(int argc, char** argv) {
+  Settings settings;
+  for (int i = 1; i < argc; ++i) {
+    const std::string word = argv[i];
+    if (word == "--list")
+      settings.lists = true;
+    else if (word == "--verbose")
+      settings.is_verbose = true;
+    else if (word == "--trace")
+      settings.traces = true;
+    else if (word == "--only" && i + 1 < argc)
+      settings.only = argv[++i];
+    else if (word == "--every" && i + 1 < argc)
+      settings.every = std::strtoull(argv[++i], nullptr, 10);
+    else
+      usage();
+  }
+  if (settings.every == 0) settings.every = settings.only.empty() ? situations : 1;
+  return settings;
+}
+
+// --- processes ---
+
+// Runs `work` in a copy of this process. Returns what it returns, or "fails: ..." if it throws or crashes.
+std::string in_child(const std::function<std::string()>& work) {
+  int ends[2];
+  if (pipe(ends) != 0) std::exit(2);
+  std::fflush(stdout);
+  const pid_t child = fork();
+  if (child < 0) std::exit(2);
+  if (child == 0) {
+    dup2(ends[1], STDERR_FILENO);  // a failed assertion's message is part of the result
+    try {
+      std::fputs(work().c_str(), stderr);
+    } catch (const BrokenPromise& broken) {
+      fmt::print(stderr, "fails: {}", broken.what);
+    }
+    std::fflush(stdout);
+    _exit(0);
+  }
+  close(ends[1]);
+  std::string said;
+  char buffer[4096];
+  for (ssize_t n = 0; (n = read(ends[0], buffer, sizeof buffer)) > 0;) said.append(buffer, static_cast<size_t>(n));
+  close(ends[0]);
+  int status = 0;
+  waitpid(child, &status, 0);
+  if (status == 0) return said;
+  const char* how = WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "exit";
+  return fmt::format("fails: the process ends: {}: {}", how, said.substr(0, said.find('\n')));
+}
+
+void trace(runtime::simulated::World& world) {
+  world.set_trace_sink([](std::string line) { fmt::print("{}\n", line); });
+  set_log_level(LogLevel::info);
+  set_log_sink([&world](LogLevel, std::string_view line) {
+    const runtime::simulated::Node* of = world.current_node();
+    fmt::print("{:>12} log {}: {}\n", world.now_us(), of == nullptr ? "" : of->host, line);
+    std::fflush(stdout);  // an assertion may follow
+  });
+}
+
+// --- the table ---
+
+// Counts outcomes, by kind of file and fault.
+class Table {
+ public:
+  enum Outcome : uint8_t { in_sync, stays_out, fails };
+
+  static std::string line(const Case& tried, Outcome outcome) {
+    const std::string of = tried.owner == "__cluster_metadata" ? "metadata log: " : "partition: ";
+    return fmt::format("{}{}{}\t{}\n", static_cast<int>(outcome), tried.owner == "volume" ? "" : of, tried.kind,
+                       tried.damage.fault);
+  }
+  void add(std::string_view lines) {
+    for (const auto part : std::views::split(lines, '\n')) {
+      const std::string line(part.begin(), part.end());
+      if (line.empty()) continue;
+      const size_t tab = line.find('\t');
+      const auto outcome = static_cast<size_t>(line.front() - '0');
+      ++cells_[line.substr(1, tab - 1)][line.substr(tab + 1)].at(outcome);
+      ++total.at(outcome);
+    }
+  }
+  void print() {
+    static constexpr const char* faults[] = {"flip",   "zero",       "shorten",     "empty",
+                                             "delete", "older copy", "foreign copy"};
+    fmt::print("\n| file | {} |\n|---|---|---|---|---|---|---|---|\n", fmt::join(faults, " | "));
+    for (auto& [kind, row] : cells_) {
+      if (kind == "nothing") continue;
+      fmt::print("| {} |", kind);
+      for (const char* fault : faults) fmt::print(" {} |", cell(row[fault]));
+      fmt::print("\n");
+    }
+    fmt::print("\nsweep: {} in sync, {} out, {} failed\n", total[in_sync], total[stays_out], total[fails]);
+  }
+
+  using Counts = std::array<int, 3>;
+  Counts total{};
+
+ private:
+  static std::string cell(const Counts& counts) {
+    std::vector<std::string> parts;
+    if (counts[in_sync] > 0) parts.push_back(fmt::format("{} in sync", counts[in_sync]));
+    if (counts[stays_out] > 0) parts.push_back(fmt::format("{} out", counts[stays_out]));
+    if (counts[fails] > 0) parts.push_back(fmt::format("**{} failed**", counts[fails]));
+    return fmt::format("{}", fmt::join(parts, ", "));
+  }
+
+  std::map<std::string, std::map<std::string, Counts>> cells_;
+};
+
+// --- the sweep ---
+
+std::string run_case(Installation& installation, const Case& tried, const Settings& settings) {
+  const itimerval limit{.it_value = {.tv_sec = case_limit_seconds}};
+  setitimer(ITIMER_PROF, &limit, nullptr);
+  if (settings.traces) {
+    fmt::print("node {} suffers at {}\n", installation.victim(), tried.damage.path);
+    trace(installation.world());
+  }
+  const std::string complaint = installation.suffer(tried.damage.path.empty() ? nullptr : &tried.damage);
+  return complaint.empty() ? "in sync" : "out: " + complaint;
+}
+
+// Returns a line of the table for each case.
+std::string run_situation(Installation& installation, size_t number, const std::map<int, Files>& foreign,
+                          const Settings& settings) {
+  regex_t only;
+  if (regcomp(&only, settings.only.c_str(), REG_EXTENDED | REG_NOSUB) != 0) usage();
+  const size_t role = number / std::size(state_names);
+  const size_t state = number % std::size(state_names);
+  installation.reach({static_cast<Situation::Role>(role), static_cast<Situation::State>(state)});
+  std::vector<Case> cases =
+      list_cases(installation.files(), installation.older_files(), foreign.at(installation.victim()));
+  cases.insert(cases.begin(), {"volume", "nothing", {.fault = "no damage"}});
+
+  std::string lines;
+  for (const Case& each : cases) {
+    const std::string name = fmt::format("{}, {}: {}", role_names[role], state_names[state], each.name());
+    const bool is_sampled = each.damage.path.empty() || (crc32c(as_bytes(each.name())) + number) % settings.every == 0;
+    if (!is_sampled || regexec(&only, name.c_str(), 0, nullptr, 0) != 0) continue;
+    if (settings.lists) {
+      fmt::print("{}\n", name);
+      continue;
+    }
+    const std::string said = in_child([&] { return run_case(installation, each, settings); });
+    const auto outcome = said == "in sync"           ? Table::in_sync
+                         : said.starts_with("out: ") ? Table::stays_out
+                                                     : Table::fails;
+    if (outcome == Table::fails || settings.is_verbose) fmt::print("{} => {}\n", name, said);
+    lines += Table::line(each, outcome);
+  }
+  return lines;
+}
+
+int sweep(const Settings& settings) {
+  set_log_level(LogLevel::off);
+  Installation& other = *new Installation("foreign", 2);
+  Installation& installation = *new Installation("own", 1);
+  if (settings.traces && settings.only.empty()) trace(installation.world());
+  installation.prepare(1);
+  other.prepare(3);  // it has the same addresses, and higher epochs
+  const std::map<int, Files> foreign = other.retire();
+  Table table;
+  for (size_t number = 0; number < situations; ++number) {
+    const std::string lines = in_child([&] { return run_situation(installation, number, foreign, settings); });
+    if (lines.starts_with("fails: ")) throw BrokenPromise{lines};
+    table.add(lines);
+  }
+  if (settings.lists) return 0;
+  table.print();
+  if (table.total[Table::fails] > 0) fmt::print("repeat a case with: ./dev sim --sweep --only 'NAME$' --trace\n");
+  return table.total[Table::fails] == 0 && table.total != Table::Counts{} ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace moldau::sim
+
+int main(int argc, char** argv) {
+  try {
+    return moldau::sim::sweep(moldau::sim::parse(argc, argv));
+  } catch (const moldau::sim::BrokenPromise& broken) {
+    fmt::print("before any damage: {}\n", broken.what);
+    return 1;
+  }
+}

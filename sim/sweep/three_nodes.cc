@@ -1,0 +1,200 @@
+#include "sweep/three_nodes.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "server/node.h"
+
+namespace moldau::sim {
+
+namespace {
+
+constexpr uint64_t index_max_bytes = 1200;
+constexpr int64_t watch_every_us = 2000;
+constexpr int64_t lasting_complaint_us = 15 * second_us;
+
+// Small files and short times. All that bears on durability has its default.
+metadata::LoadedConfig config_of(int id) {
+  const std::string properties = fmt::format(
+      "process.roles=broker,controller\nnode.id={0}\nlog.dirs={1}\n"
+      "listeners=PLAINTEXT://10.0.0.{0}:9092,CONTROLLER://10.0.0.{0}:9093\ncontroller.listener.names=CONTROLLER\n"
+      "controller.quorum.voters=1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093\n"
+      "broker.session.timeout.ms=3000\nbroker.heartbeat.interval.ms=500\nreplica.lag.time.max.ms=3000\n"
+      "replica.socket.timeout.ms=3000\nauto.leader.rebalance.enable=false\n"
+      "offsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1\n"
+      "share.coordinator.state.topic.num.partitions=1\n"
+      "metadata.log.segment.ms=20000\nmetadata.log.max.record.bytes.between.snapshots=6000\n"
+      "log.index.interval.bytes=100\nlog.index.size.max.bytes={2}\nlog.flush.offset.checkpoint.interval.ms=5000\n"
+      "log.cleaner.backoff.ms=2000\nlog.cleaner.dedupe.buffer.size=1100000\n"
+      "log.retention.check.interval.ms=5000\nlog.segment.delete.delay.ms=500\n",
+      id, volume_path, index_max_bytes);
+  auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = properties});
+  if (!loaded) throw BrokenPromise{fmt::format("the configuration is refused: {}", loaded.error())};
+  return std::move(*loaded);
+}
+
+// "The node is opening its logs" and the like say what it does, not what to do.
+bool is_advice(const std::string& obstacle) { return !obstacle.starts_with("the node is ") || obstacle.contains(':'); }
+
+bool is_ever_compacted(const std::string& path) {
+  return path.contains("/compacted-") || (path.contains("/__") && !path.contains("/__cluster_metadata-"));
+}
+
+}  // namespace
+
+ThreeNodes::ThreeNodes(uint64_t seed) : world(seed) {
+  for (const int id : node_ids) members_.push_back({&world.add_node(fmt::format("10.0.0.{}", id)), config_of(id), {}});
+  for (const int id : node_ids) machine(id).disk.preallocation_max_bytes = index_max_bytes;
+}
+
+// --- processes ---
+
+runtime::task<void> ThreeNodes::serve(runtime::Environment& environment, const Member& member, Process& process) {
+  const auto node = std::make_unique<server::Node>(environment, member.config);
+  process.node = node.get();
+  node->on_fatal = [&process](const std::string& why) {
+    process.failure = why;
+    process.node->give_up_start();
+  };
+  const auto started = co_await node->start();
+  if (!started && process.failure.empty() && !process.is_asked_to_stop) process.failure = started.error();
+  while (process.failure.empty() && !process.is_asked_to_stop) co_await runtime::sleep_ms(100);
+  co_await node->stop();
+  process.node = nullptr;
+}
+
+void ThreeNodes::start(int id) {
+  Member& started = members_.at(static_cast<size_t>(id - 1));
+  if (started.machine->is_running()) return;
+  started.process = std::make_shared<Process>();
+  world.boot(*started.machine, [&started, process = started.process](runtime::Environment& environment) {
+    return serve(environment, started, *process);
+  });
+}
+
+void ThreeNodes::stop(int id) {
+  member(id).process->is_asked_to_stop = true;
+  if (node(id) != nullptr && !node(id)->is_ready()) node(id)->give_up_start();
+  insist("an orderly stop", [&] { return machine(id).is_running() ? fmt::format("node {} still runs", id) : ""; });
+}
+
+void ThreeNodes::kill(int id) { world.kill(machine(id)); }
+
+server::Node* ThreeNodes::node(int id) const { return machine(id).is_running() ? member(id).process->node : nullptr; }
+
+// --- the watch ---
+
+void ThreeNodes::suspect(int id) {
+  suspect_ = id;
+  for (const int sound : node_ids)
+    for (const std::string& path : machine(sound).disk.files(volume_path)) {
+      runtime::simulated::InodePtr file;
+      if (sound != id && path.ends_with(".log") && machine(sound).disk.find(path, file) == 0)
+        committed_.push_back({sound, path, file, file->seen.size()});
+    }
+}
+
+void ThreeNodes::check_segments() const {
+  for (const Segment& segment : committed_) {
+    runtime::simulated::InodePtr file;
+    const bool is_there = machine(segment.id).disk.find(segment.path, file) == 0 && file == segment.file;
+    if (!is_there && !is_ever_compacted(segment.path))
+      throw BrokenPromise{fmt::format("a sound node cuts committed data: {} removed {}", segment.id, segment.path)};
+  }
+}
+
+void ThreeNodes::watch_sound_nodes() const {
+  for (const int id : node_ids)
+    if (const auto& process = member(id).process; id != suspect_ && process && !process->failure.empty())
+      throw BrokenPromise{fmt::format("a sound node ends: {} says: {}", id, process->failure)};
+  for (const Segment& segment : committed_)
+    if (segment.file->seen.size() < segment.size_bytes)
+      throw BrokenPromise{fmt::format("a sound node cuts committed data: {} truncated {} from {} to {} bytes",
+                                      segment.id, segment.path, segment.size_bytes, segment.file->seen.size())};
+}
+
+void ThreeNodes::watch_suspect() {
+  const Process& process = *member(suspect_).process;
+  complaint_ = process.failure;
+  if (const server::Node* running = node(suspect_); running != nullptr && complaint_.empty()) {
+    complaint_ = fmt::format("{}", fmt::join(running->problems(), "; "));
+    if (!running->is_ready() && is_advice(running->obstacle())) complaint_ = running->obstacle();
+  }
+  if (complaint_.empty()) content_us_ = world.now_us();
+  if (machine(suspect_).is_running() || process.failure.empty() || restarts_left_ == 0) return;
+  --restarts_left_;
+  start(suspect_);
+}
+
+bool ThreeNodes::stays_out(int id) const {
+  if (id != suspect_ || complaint_.empty()) return false;
+  return machine(id).is_running() ? world.now_us() - content_us_ > lasting_complaint_us : restarts_left_ == 0;
+}
+
+// --- time ---
+
+void ThreeNodes::run_until(const std::function<bool()>& done) {
+  const int64_t deadline_us = world.now_us() + 2 * patience_us;
+  while (!done()) {
+    if (!world.step() || world.now_us() > deadline_us) throw BrokenPromise{"a request hangs"};
+    if (world.now_us() < watched_us_ + watch_every_us) continue;
+    watched_us_ = world.now_us();
+    watch_sound_nodes();
+    if (suspect_ != 0) watch_suspect();
+  }
+}
+
+void ThreeNodes::run_for(int64_t duration_us) {
+  bool is_over = false;
+  world.after(duration_us, [&is_over] { is_over = true; });
+  run_until([&] { return is_over; });
+}
+
+void ThreeNodes::insist(std::string_view goal, const std::function<std::string()>& attempt) {
+  const int64_t deadline_us = world.now_us() + patience_us;
+  for (int64_t pause_us = 20'000;; pause_us = std::min(2 * pause_us, second_us / 2)) {
+    const std::string obstacle = attempt();
+    if (obstacle.empty()) return;
+    world.trace("waits for", fmt::format("{}: {}", goal, obstacle));
+    if (world.now_us() > deadline_us) throw BrokenPromise{fmt::format("waited in vain for {}: {}", goal, obstacle)};
+    run_for(pause_us);
+  }
+}
+
+// --- metadata ---
+
+metadata::MetadataImagePtr ThreeNodes::metadata(int id) const {
+  return node(id) != nullptr && node(id)->is_ready() ? node(id)->broker().replicas.first_shard().image : nullptr;
+}
+
+metadata::MetadataImagePtr ThreeNodes::metadata() const {
+  metadata::MetadataImagePtr newest;
+  for (const int id : node_ids)
+    if (auto image = metadata(id); id != suspect_ && image && (!newest || image->offset > newest->offset))
+      newest = std::move(image);
+  return newest;
+}
+
+int ThreeNodes::leader_of(std::string_view topic) const {
+  const metadata::MetadataImagePtr image = metadata();
+  const metadata::Topic* found = image ? image->find_topic(topic) : nullptr;
+  return found == nullptr ? metadata::no_leader : found->partitions.front().leader;
+}
+
+std::string ThreeNodes::lag_of(int id) const {
+  if (node(id) == nullptr) return fmt::format("node {} is down", id);
+  if (!node(id)->is_ready()) return fmt::format("node {} says: {}", id, node(id)->obstacle());
+  const metadata::MetadataImagePtr image = metadata();
+  if (!image || !image->is_active(id) || image->find_broker(id)->epoch != node(id)->broker().replicas.broker_epoch)
+    return fmt::format("node {} is fenced", id);
+  for (const auto& [name, topic] : image->topics_by_name)
+    if (const metadata::Partition& partition = topic->partitions.front();
+        partition.has_replica(id) && std::ranges::find(partition.isr, id) == partition.isr.end())
+      return fmt::format("node {} is not in the ISR of {}", id, topic->name);
+  return "";
+}
+
+}  // namespace moldau::sim
