@@ -24,6 +24,7 @@ static void add_transactions(Plan& plan, Random& random) {
 static void choose_group_protocol(Plan& plan, Random& random) {
   using enum Plan::GroupProtocol;
   if (plan.members > 0 && random.chance(0.5)) plan.group_protocol = random.chance(0.5) ? consumer : mixed;
+  if (plan.members > 0 && plan.seed % 4 == 3) plan.group_protocol = streams;
 }
 
 // As few, for the same reason, and last of all.
@@ -54,7 +55,9 @@ std::string Plan::to_string() const {
       end_every_us / 1000, restart_every_us / 1000, reset_every_us / 1000, block_every_us / 1000, pause_every_us / 1000,
       clock_jump_every_us / 1000, clock_leap_every_us / 1000, full_disk_every_us / 1000, failed_sync_every_us / 1000,
       client_end_every_us / 1000, move_every_us / 1000, segment_reset);
-  if (group_protocol != GroupProtocol::classic)
+  if (group_protocol == GroupProtocol::streams)
+    text += "; members of a streams group";
+  else if (group_protocol != GroupProtocol::classic)
     text += group_protocol == GroupProtocol::consumer ? "; members of KIP-848" : "; members of both protocols";
   if (has_transactions())
     text += fmt::format("; {} writers with {} transactional ids and {} processors{}", writers, transactional_ids,

@@ -42,7 +42,7 @@ struct Plan {
   bool old_transactions = false;  // transaction.version 0 instead of 2
   bool has_delayed_records = false;
   // Which protocol the members use. If each chooses at its start, the group changes its own again and again.
-  enum class GroupProtocol : uint8_t { classic, consumer, mixed };
+  enum class GroupProtocol : uint8_t { classic, consumer, mixed, streams };
   GroupProtocol group_protocol = GroupProtocol::classic;
   int64_t duration_us = 10'000'000;  // of load and faults; afterwards everything heals
   int64_t roll_ms = 0;               // maximum age of an active segment; 0: a week

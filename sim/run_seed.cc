@@ -157,6 +157,8 @@ class Scenario {
           fmt::format("10.0.2.{}", 200 + i),
           [this, instance_id](Environment& environment) {
             using enum Plan::GroupProtocol;
+            if (plan_.group_protocol == streams)
+              return join_streams_group(environment, workload_, "team", instance_id, world_.random().next());
             const bool is_classic =
                 plan_.group_protocol == classic || (plan_.group_protocol == mixed && world_.random().chance(0.5));
             return (is_classic ? join_and_consume : join_consumer_group)(environment, workload_, "team", instance_id,

@@ -26,6 +26,10 @@ std::string broker_properties(const Plan& plan) {
       "group.consumer.min.session.timeout.ms=500\ngroup.consumer.session.timeout.ms=1500\n"
       "group.consumer.min.heartbeat.interval.ms=100\ngroup.consumer.heartbeat.interval.ms=300\n"
       "group.consumer.assignment.interval.ms=100\n"
+      "group.streams.min.session.timeout.ms=500\ngroup.streams.session.timeout.ms=1500\n"
+      "group.streams.min.heartbeat.interval.ms=100\ngroup.streams.heartbeat.interval.ms=300\n"
+      "group.streams.assignment.interval.ms=100\ngroup.streams.initial.rebalance.delay.ms=200\n"
+      "group.streams.num.standby.replicas=1\n"
       "transaction.state.log.num.partitions=2\nshare.coordinator.state.topic.num.partitions=2\n"
       "group.share.min.record.lock.duration.ms={}\ngroup.share.record.lock.duration.ms={}\n"
       "group.share.delivery.count.limit={}\n"
@@ -51,7 +55,7 @@ std::string cluster_properties(const Plan& plan, int id) {
   const ClusterPlan& cluster = *plan.cluster;
   const std::string common = fmt::format(
       "node.id={}\ncontroller.listener.names=CONTROLLER\nmin.insync.replicas=2\nbroker.session.timeout.ms={}\n"
-      "broker.heartbeat.interval.ms={}\n",
+      "broker.heartbeat.interval.ms={}\ndefault.replication.factor=3\n",
       id, cluster.session_timeout_ms, cluster.session_timeout_ms / 5);
   if (id == controller_id)
     return common + fmt::format(

@@ -3,9 +3,9 @@
 // Each client is a process on its own host. Producers (producers.cc) are idempotent and send unique values. When the
 // outcome of a record is unknown, a producer restarts as a new process in the history. Consumers (consumers.cc) read
 // every partition and commit to a group without joining it. Members (members.cc) join a group, read their assignment
-// and commit with their generation, or with their epoch in consumer groups (consumer_members.cc). The mover (mover.cc)
-// moves partitions between log directories, the operator (operator.cc) between the brokers of a cluster. Any client may
-// be killed at any time, so each operation is added to the history before it starts.
+// and commit with their generation, or with their epoch in consumer and streams groups (epoch_member.h). The mover
+// (mover.cc) moves partitions between log directories, the operator (operator.cc) between the brokers of a cluster. Any
+// client may be killed at any time, so each operation is added to the history before it starts.
 //
 // Some worlds have transactions. Writers (writers.cc) commit and abort them, processors (processors.cc) read the
 // topic and write to another one. Several clients share a transactional id, so each of them fences the others.
@@ -104,6 +104,9 @@ runtime::task<void> join_and_consume(runtime::Environment& environment, Workload
 // The same with the protocol of KIP-848.
 runtime::task<void> join_consumer_group(runtime::Environment& environment, Workload& workload, std::string group,
                                         std::string instance_id, uint64_t seed);
+// The same in a streams group (KIP-1071).
+runtime::task<void> join_streams_group(runtime::Environment& environment, Workload& workload, std::string group,
+                                       std::string instance_id, uint64_t seed);
 // Of the share group, if there is one.
 [[nodiscard]] runtime::task<bool> prepare_share_group(client::Cluster& cluster, const Workload& workload);
 runtime::task<void> work(runtime::Environment& environment, Workload& workload, uint64_t seed);
