@@ -109,6 +109,8 @@ Answer<protocol::BrokerHeartbeatResponse> Controller::handle(const BrokerHeartbe
     return answer;
   }
   sessions_.heartbeat(broker->id, context.now_ms, Offset(request.current_metadata_offset));
+  broken_links_.report(now, broker->id, request.unreachable_brokers, context.now_ms);
+  if (broker->fenced) answer.response.cut_off_from = peers_that_keep_fenced(*broker, context.now_ms);
   // A broker's epoch is the offset of its registration record.
   answer.response.is_caught_up = request.current_metadata_offset >= broker->epoch;
   answer.response.is_fenced = broker->fenced;
@@ -135,7 +137,8 @@ Answer<protocol::BrokerHeartbeatResponse> Controller::handle(const BrokerHeartbe
       add_controlled_shutdown(*broker, answer.records);
       sessions_.resign(broker->id, context.next_offset + static_cast<int64_t>(answer.records.size()) - 1);
     }
-  } else if (broker->fenced && !request.want_fence && answer.response.is_caught_up && knows_fencing) {
+  } else if (broker->fenced && !request.want_fence && answer.response.is_caught_up && knows_fencing &&
+             answer.response.cut_off_from.empty()) {
     add_unfencing(*broker, answer.records);
     answer.response.is_fenced = false;
   } else if (!broker->fenced && request.want_fence) {

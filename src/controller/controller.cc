@@ -44,6 +44,8 @@ static constexpr int32_t durable_min_insync_replicas = 2;
 MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t now_ms, size_t voters) {
   // Without a session, a broker that died with the last controller would lead forever.
   sessions_ = Sessions(options_.node_id, options_.broker_session_timeout_ms);
+  broken_links_ = BrokenLinks(options_.broker_session_timeout_ms / 2);
+  cut_off_epochs_.clear();
   for (const auto& [id, broker] : image()->brokers)
     if (!broker->fenced && !MOLDAU_MUTANT("new-controller-forgets-sessions")) sessions_.begin(id, now_ms);
   MetadataRecords records;

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,6 +17,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "controller/broken_links.h"
 #include "controller/broker_topics.h"
 #include "controller/mutation_quotas.h"
 #include "controller/sessions.h"
@@ -81,6 +83,14 @@ struct RequestContext {
   // What the shards of this process have applied. If it is a broker too, this counts instead of its heartbeats.
   Offset applied_here{INT64_MAX};
   const Requester* requester = nullptr;  // the client whose quotas count; null: a node asks
+};
+
+// A broker that sends heartbeats, but has no working connection with some others.
+struct CutOffBroker {
+  int32_t id = -1;
+  std::vector<int32_t> peers;
+  bool is_fenced = false;  // false: some partitions would stop without it
+  friend bool operator==(const CutOffBroker&, const CutOffBroker&) = default;
 };
 
 struct ControllerOptions {
@@ -170,10 +180,13 @@ class Controller {
 
   // What the owner sees of the brokers' processes, sooner than by their silence.
   void lose_broker(int32_t id) { sessions_.lose(id); }
-  void end_broker(int32_t id) { sessions_.end(id); }
+  void end_broker(int32_t id);
   // Fences one broker whose session has ended, and names it. Call it several times per session timeout, and again at
   // once after it has fenced a broker, so that each election knows of the fenced brokers before it.
   [[nodiscard]] Answer<std::optional<int32_t>> fence_a_silent_broker(int64_t now_ms);
+  // Names the broker with the most broken links to others, and fences it if no partition needs it. Call it several
+  // times per session timeout.
+  [[nodiscard]] Answer<std::optional<CutOffBroker>> fence_a_cut_off_broker(int64_t now_ms);
   // Gives leaderships back to the preferred replicas that are in sync.
   [[nodiscard]] metadata::MetadataRecords elect_preferred_leaders() const;
   // Elects any live replica where there is no other choice and the topic permits it.
@@ -186,6 +199,9 @@ class Controller {
   void add_offline_directories(const metadata::Broker& broker, const std::vector<Uuid>& offline,
                                metadata::MetadataRecords& records) const;
   [[nodiscard]] bool may_stop(const metadata::Broker& broker, const RequestContext& context);
+  [[nodiscard]] bool can_spare(int32_t broker, const std::vector<int32_t>& peers) const;
+  // Empty once a broker that was fenced for its broken links may return.
+  [[nodiscard]] std::vector<int32_t> peers_that_keep_fenced(const metadata::Broker& broker, int64_t now_ms);
   // `strict_since`: the first version of the API whose clients know THROTTLING_QUOTA_EXCEEDED.
   [[nodiscard]] MutationQuota mutation_quota(const RequestContext& context, int16_t strict_since) {
     return mutation_quotas_.of(context.requester, image()->client_quotas, context.now_ms,
@@ -196,6 +212,8 @@ class Controller {
   metadata::MetadataLoader loader_;
   BrokerTopics broker_topics_;
   Sessions sessions_;
+  BrokenLinks broken_links_{options_.broker_session_timeout_ms / 2};
+  std::map<int32_t, int64_t> cut_off_epochs_;  // of the brokers that stay fenced while they have broken links
   MutationQuotas mutation_quotas_;
   std::map<int32_t, Offset> fenced_at_;  // the record that fenced a broker last, if this controller has replayed it
 };

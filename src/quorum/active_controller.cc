@@ -1,6 +1,9 @@
 #include "quorum/active_controller.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <utility>
 
 #include "base/log.h"
 #include "base/mutant.h"
@@ -236,8 +239,9 @@ static task<void> remove_expired_tokens(ActiveController& active, int64_t now_ms
 
 void ActiveController::begin_work() {
   work_ = std::make_unique<runtime::PeriodicWork>();
-  work_->every(std::clamp<int64_t>(options_.broker_session_timeout_ms / 8, 1, 1000),
-               [this] { return fence_silent_brokers(); });
+  const int64_t check_interval_ms = std::clamp<int64_t>(options_.broker_session_timeout_ms / 8, 1, 1000);
+  work_->every(check_interval_ms, [this] { return fence_silent_brokers(); });
+  work_->every(check_interval_ms, [this] { return fence_cut_off_broker(); });
   work_->every(options_.leader_balance_interval_ms,
                [this] { return elect(&controller::Controller::elect_preferred_leaders); });
   work_->every(options_.unclean_election_interval_ms,
@@ -256,6 +260,25 @@ task<void> ActiveController::fence_silent_brokers() {
   while (co_await change(0, Until::committed, decide) == ErrorCode::none && fenced)
     log_warning("fenced broker {}: its process is gone, or it has sent no heartbeat for {} ms", *fenced,
                 options_.broker_session_timeout_ms);
+}
+
+task<void> ActiveController::fence_cut_off_broker() {
+  std::optional<controller::CutOffBroker> found;
+  const Decide decide = [&found](controller::Controller& controller, const controller::RequestContext& context) {
+    auto answer = controller.fence_a_cut_off_broker(context.now_ms);
+    found = std::move(answer.response);
+    return std::move(answer.records);
+  };
+  if (co_await change(0, Until::committed, decide) != ErrorCode::none) co_return;
+  if (std::exchange(last_cut_off_, found) == found || !found) co_return;
+  if (found->is_fenced)
+    log_warning("fenced broker {} until the network between it and broker {} works again", found->id,
+                fmt::join(found->peers, ", "));
+  else
+    log_error(
+        "the network between broker {0} and broker {1} does not work, so replication and transactions stall. Broker "
+        "{0} is not fenced, because some partitions would lose their leader or fall below min.insync.replicas",
+        found->id, fmt::join(found->peers, ", "));
 }
 
 task<void> ActiveController::elect(Elections elections) {

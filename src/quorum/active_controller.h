@@ -10,6 +10,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "quorum/broker_watch.h"
@@ -80,6 +81,7 @@ class ActiveController {
   void begin_work();
   runtime::task<void> take_lost_brokers_and_fence();
   [[nodiscard]] runtime::task<void> fence_silent_brokers();
+  [[nodiscard]] runtime::task<void> fence_cut_off_broker();
   using Elections = metadata::MetadataRecords (controller::Controller::*)() const;
   [[nodiscard]] runtime::task<void> elect(Elections elections);
 
@@ -92,9 +94,10 @@ class ActiveController {
   BrokerWatch broker_watch_;
   std::unique_ptr<runtime::PeriodicWork> work_;  // while it is active
   runtime::Scope background_;
-  runtime::Mutex changing_;   // one decision after the other
-  runtime::Signal progress_;  // of the high watermark, or the epoch is over
-  int awaiting_commit_ = 0;   // number of changes
+  runtime::Mutex changing_;                               // one decision after the other
+  runtime::Signal progress_;                              // of the high watermark, or the epoch is over
+  int awaiting_commit_ = 0;                               // number of changes
+  std::optional<controller::CutOffBroker> last_cut_off_;  // it is logged once
   std::atomic<bool> is_active_ = false;
   bool has_failed_ = false;
 };

@@ -51,6 +51,7 @@ BrokerHeartbeatRequest Lifecycle::heartbeat() const {
   request.broker_id = replicas_.config.node_id.value();
   request.broker_epoch = replicas_.broker_epoch;
   request.want_fence = wants_fence_;
+  request.unreachable_brokers = unreachable_brokers_;
   const metadata::MetadataImagePtr& image = replicas_.first_shard().image;
   if (image == nullptr) return request;
   request.current_metadata_offset =
@@ -74,6 +75,7 @@ task<BrokerHeartbeatResponse> Lifecycle::send(BrokerHeartbeatRequest request) {
 
 task<void> Lifecycle::beat() {
   const BrokerHeartbeatResponse response = co_await send(heartbeat());
+  cut_off_from_ = response.cut_off_from;
   if (std::exchange(last_error_, response.error_code) == response.error_code) co_return;
   if (response.error_code == ErrorCode::stale_broker_epoch)
     log_error(

@@ -4,6 +4,9 @@
 // Owned by the node, on shard 0.
 #pragma once
 
+#include <utility>
+#include <vector>
+
 #include "quorum/controller_channel.h"
 #include "replicas/replicas.h"
 #include "runtime/periodic_work.h"
@@ -34,6 +37,10 @@ class Lifecycle {
   // The heartbeat to send now. While a log directory is full, it has the broker fenced, so that other brokers take
   // over.
   [[nodiscard]] protocol::BrokerHeartbeatRequest heartbeat() const;
+  // For the next heartbeats.
+  void set_unreachable_brokers(std::vector<int32_t> brokers) { unreachable_brokers_ = std::move(brokers); }
+  // The controller keeps this broker fenced because its links with these brokers are broken.
+  [[nodiscard]] const std::vector<int32_t>& cut_off_from() const { return cut_off_from_; }
 
  private:
   using Done = result<void, std::string>;
@@ -47,6 +54,8 @@ class Lifecycle {
   quorum::ControllerChannel& controller_;
   bool wants_fence_ = true;                                     // until the logs are open
   protocol::ErrorCode last_error_ = protocol::ErrorCode::none;  // of a heartbeat
+  std::vector<int32_t> unreachable_brokers_;
+  std::vector<int32_t> cut_off_from_;
   runtime::PeriodicWork heartbeats_;
 };
 

@@ -104,15 +104,18 @@ task<void> ReplicaFetcher::run() {
     const bool has_partitions =
         std::ranges::any_of(copies_, [](const auto& one) { return one.second.in_session.has_value(); });
     if (!has_partitions && request.forgotten_topics_data.empty()) {
+      unanswered_.reset();
       int64_t until_ms = INT64_MAX;
       for (const auto& [key, copy] : copies_)
         if (!copy.awaits_metadata) until_ms = std::min(until_ms, copy.paused_until_ms);
       co_await wait_for_work(until_ms);
       continue;
     }
+    expect_response();
     auto reply = co_await connection_->call<FetchResponse>(request, request.max_wait_ms);
     if (stopping_) break;
     if (reply) {
+      unanswered_.reset();
       co_await take(std::move(*reply));
     } else {
       disconnect(reply.error());
@@ -146,12 +149,29 @@ task<void> ReplicaFetcher::enter_all() {
 
 // --- the connection ---
 
+bool ReplicaFetcher::awaits_response() const {
+  const metadata::Broker* broker = shard_.image->find_broker(leader_);
+  return unanswered_ && broker != nullptr && broker->epoch == unanswered_->broker_epoch;
+}
+
+void ReplicaFetcher::expect_response() {
+  const metadata::Broker* broker = shard_.image->find_broker(leader_);
+  if (broker != nullptr && !awaits_response()) unanswered_ = {Shard::current().now_ms(), broker->epoch};
+}
+
+int64_t ReplicaFetcher::unanswered_ms() const {
+  return awaits_response() ? Shard::current().now_ms() - unanswered_->since_ms : 0;
+}
+
 task<bool> ReplicaFetcher::connect() {
   if (connection_ != nullptr && connection_->is_open()) co_return true;
-  if (copies_.empty()) {
+  // A broker that was fenced for being unreachable leads nothing. Only further attempts tell when it may return.
+  if (copies_.empty() && (!awaits_response() || MOLDAU_MUTANT("fenced-leader-not-probed"))) {
+    unanswered_.reset();
     co_await wait_for_work(INT64_MAX);
     co_return false;
   }
+  expect_response();
   const metadata::NodeConfig& config = shard_.replicas.config;
   const metadata::Broker* broker = shard_.image->find_broker(leader_);
   const metadata::Endpoint* endpoint =

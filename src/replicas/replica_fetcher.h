@@ -32,8 +32,14 @@ class ReplicaFetcher {
   // Returns once no step of a removed partition is under way.
   [[nodiscard]] runtime::task<void> settle();
   [[nodiscard]] runtime::task<void> stop();
+  // For how long it has tried to get a response from the leader's current process. Its own disk does not count.
+  [[nodiscard]] int64_t unanswered_ms() const;
 
  private:
+  struct Unanswered {
+    int64_t since_ms = 0;
+    int64_t broker_epoch = -1;  // of the leader
+  };
   struct Copy {
     std::shared_ptr<Partition> partition;
     replication::FollowerReplica replica;
@@ -48,6 +54,8 @@ class ReplicaFetcher {
 
   runtime::task<void> run();
   [[nodiscard]] runtime::task<bool> connect();
+  [[nodiscard]] bool awaits_response() const;
+  void expect_response();
   void disconnect(const client::Error& error);
   runtime::task<void> enter_all();
   [[nodiscard]] protocol::FetchRequest next_request();
@@ -71,6 +79,7 @@ class ReplicaFetcher {
   Copies copies_;
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> forgotten_;  // in the leader's session, but not wanted
   std::shared_ptr<client::BrokerConnection> connection_;
+  std::optional<Unanswered> unanswered_;
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;
   std::string last_problem_;

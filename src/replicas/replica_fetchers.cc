@@ -1,6 +1,7 @@
 #include "replicas/replica_fetchers.h"
 
 #include <algorithm>
+#include <set>
 
 namespace moldau::replicas {
 
@@ -47,6 +48,18 @@ task<void> ReplicaFetchers::broker_settings_changed(const metadata::MetadataImag
   replicas_.leader_throttle.set_bytes_per_second(rate("leader.replication.throttled.rate"));
   replicas_.follower_throttle.set_bytes_per_second(rate("follower.replication.throttled.rate"));
   return runtime::ready();
+}
+
+task<std::vector<int32_t>> ReplicaFetchers::unreachable_leaders(int64_t timeout_ms) {
+  const auto of_shards = co_await shards_.on_all([timeout_ms](const OfShard& own) {
+    std::vector<int32_t> leaders;
+    for (const auto& [key, fetcher] : own.fetchers)
+      if (fetcher->unanswered_ms() >= timeout_ms) leaders.push_back(key.first);
+    return leaders;
+  });
+  std::set<int32_t> all;
+  for (const std::vector<int32_t>& leaders : of_shards) all.insert(leaders.begin(), leaders.end());
+  co_return std::vector(all.begin(), all.end());
 }
 
 task<void> ReplicaFetchers::stop() {

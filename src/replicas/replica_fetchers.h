@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "replicas/replica_fetcher.h"
 #include "replicas/replicas.h"
@@ -21,6 +22,8 @@ class ReplicaFetchers final : public Subscriber {
   runtime::task<void> became_follower(ReplicaShard& shard, Partition& partition) override;
   runtime::task<void> removed(ReplicaShard& shard, PartitionKey key) override;
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
+  // The brokers from which a fetcher has had no response for `timeout_ms`, sorted.
+  [[nodiscard]] runtime::task<std::vector<int32_t>> unreachable_leaders(int64_t timeout_ms);
   [[nodiscard]] runtime::task<void> stop();
 
  private:

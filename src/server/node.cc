@@ -213,6 +213,7 @@ task<Outcome> Node::start_broker() {
   co_await mover_.start();
   co_await directory_failures_.watch();
   cordoned_directories_.start();
+  link_watch_.start();
   check_min_insync_replicas(config_.given, *replicas_.first_shard().image);
   broker_.ready = true;
   co_return Outcome{};
@@ -334,6 +335,7 @@ std::vector<std::string> Node::problems() const {
   if (is_ready_ && replicas_.first_shard().shard.read_clock_us() - heard_us > session_us)
     all.push_back(
         "this node hears no active controller: start controllers until a majority runs, and check the network");
+  if (std::string problem = link_watch_.problem(); !problem.empty()) all.push_back(std::move(problem));
   for (std::string& problem : security_.problems(environment_.wall_clock_ms())) all.push_back(std::move(problem));
   return all;
 }
@@ -388,6 +390,7 @@ task<void> Node::stop() {
   co_await mover_.stop();
   co_await assignments_.stop();
   co_await cordoned_directories_.stop();
+  co_await link_watch_.stop();
   co_await repairer_.stop();
   co_await cleaner_.stop();
   co_await scrubber_.stop();

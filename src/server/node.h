@@ -29,6 +29,7 @@
 #include "replicas/directory_failures.h"
 #include "replicas/isr_updates.h"
 #include "replicas/lifecycle.h"
+#include "replicas/link_watch.h"
 #include "replicas/maintenance.h"
 #include "replicas/repairer.h"
 #include "replicas/replica_fetchers.h"
@@ -109,6 +110,7 @@ class Node final : private replicas::Subscriber {
   replicas::Lifecycle lifecycle_;
   replicas::IsrUpdates isr_updates_;
   replicas::ReplicaFetchers fetchers_;
+  replicas::LinkWatch link_watch_{replicas_, fetchers_, lifecycle_};
   replicas::CordonedDirectories cordoned_directories_;
   replicas::DirectoryAssignments assignments_;
   replicas::Cleaner cleaner_;

@@ -1,0 +1,46 @@
+// BrokenLinks: which brokers cannot reach each other, as their heartbeats report it. Kept in memory only, so a new
+// active controller starts without any.
+//
+// Part of the controller. Times are monotonic milliseconds. It decides nothing: see cut_off_brokers.cc.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <span>
+#include <vector>
+
+#include "metadata/image.h"
+
+namespace moldau::controller {
+
+class BrokenLinks {
+ public:
+  // Every running broker sends a heartbeat within `report_interval_ms`.
+  explicit BrokenLinks(int64_t report_interval_ms) : report_interval_ms_(report_interval_ms) {}
+
+  // Replaces the broker's last report.
+  void report(const metadata::MetadataImage& image, int32_t broker, std::span<const int32_t> unreachable,
+              int64_t now_ms);
+
+  // The active brokers that `broker` cannot reach, or that cannot reach it. A broker without a recent heartbeat has no
+  // broken links: it is probably down, and its session decides.
+  [[nodiscard]] std::vector<int32_t> peers_of(const metadata::MetadataImage& image, int32_t broker,
+                                              int64_t now_ms) const;
+  // The active brokers with the most broken links. Empty until they have been the same for so long that every broker
+  // has reported: the first report alone does not tell which end is at fault. Call it several times per interval.
+  [[nodiscard]] std::vector<int32_t> worst_connected(const metadata::MetadataImage& image, int64_t now_ms);
+
+ private:
+  struct Report {
+    int64_t time_ms = 0;
+    std::set<int32_t> unreachable;
+  };
+
+  int64_t report_interval_ms_;
+  std::map<int32_t, Report> reports_;
+  std::vector<int32_t> worst_;
+  int64_t worst_since_ms_ = 0;
+};
+
+}  // namespace moldau::controller

@@ -1,0 +1,95 @@
+// Brokers that reach the controller, but not each other. As long as both lead partitions, neither can verify
+// transactions or write markers for the other. So one of them is fenced until the link works again. Apache Kafka has no
+// such rule.
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/mutant.h"
+#include "controller/broker_lists.h"
+#include "controller/controller.h"
+#include "controller/min_insync_rules.h"
+
+namespace moldau::controller {
+
+using metadata::MetadataImage;
+using metadata::Partition;
+
+namespace {
+
+bool is_only_possible_leader(const MetadataImage& image, const Partition& partition, int32_t broker) {
+  const auto has_all_records = [&](int32_t id) {
+    return contains(partition.isr, id) || contains(partition.eligible_leader_replicas, id);
+  };
+  const auto can_take_over = [&](int32_t id) { return id != broker && has_all_records(id) && image.is_active(id); };
+  return has_all_records(broker) && std::ranges::none_of(partition.replicas, can_take_over);
+}
+
+// Whether acks=all works with this broker, which is cut off from `peers`, but not without it.
+bool completes_min_isr(const MetadataImage& image, const Partition& partition, int32_t broker, const Brokers& peers,
+                       int32_t min_insync_replicas) {
+  const auto required = std::min<int64_t>(min_insync_replicas, std::ssize(partition.replicas));
+  const auto is_other = [&](int32_t id) { return id != broker && image.is_active(id); };
+  const auto is_reachable = [&](int32_t id) { return is_other(id) && !contains(peers, id); };
+  return std::ranges::count_if(partition.replicas, is_other) < required &&
+         std::ranges::count_if(partition.replicas, is_reachable) + 1 >= required && required > 1;
+}
+
+}  // namespace
+
+// Fencing must not stop a partition that works.
+bool Controller::can_spare(int32_t broker, const Brokers& peers) const {
+  const MetadataImage& now = *image();
+  for (const auto& [id, count] : broker_topics_.with_replicas_on(broker)) {
+    const metadata::Topic& topic = *now.find_topic(id);
+    const int32_t min_isr = effective_min_insync_replicas(now, topic.name, options_.default_min_insync_replicas);
+    for (const Partition& partition : topic.partitions) {
+      if (!partition.has_replica(broker)) continue;
+      if (is_only_possible_leader(now, partition, broker) && !MOLDAU_MUTANT("cut-fences-last-replica")) return false;
+      if (completes_min_isr(now, partition, broker, peers, min_isr) && !MOLDAU_MUTANT("cut-fences-below-min-isr"))
+        return false;
+    }
+  }
+  return true;
+}
+
+Answer<std::optional<CutOffBroker>> Controller::fence_a_cut_off_broker(int64_t now_ms) {
+  std::vector<CutOffBroker> candidates;
+  for (const int32_t id : broken_links_.worst_connected(*image(), now_ms)) {
+    Brokers peers = broken_links_.peers_of(*image(), id, now_ms);
+    const bool is_fenced = can_spare(id, peers);
+    candidates.push_back({.id = id, .peers = std::move(peers), .is_fenced = is_fenced});
+  }
+  if (candidates.empty()) return {};
+  const CutOffBroker chosen = std::ranges::max(candidates, {}, [this](const CutOffBroker& one) {
+    int64_t leaderships = 0;
+    for (const auto& [topic, count] : broker_topics_.led_by(one.id)) leaderships += count;
+    return std::tuple(one.is_fenced, -leaderships, one.id);
+  });
+  Answer<std::optional<CutOffBroker>> answer{.response = chosen};
+  if (!chosen.is_fenced) return answer;
+  const metadata::Broker& broker = *image()->find_broker(chosen.id);
+  add_fencing(broker, answer.records);
+  cut_off_epochs_[broker.id] = broker.epoch;
+  return answer;
+}
+
+// Its port refuses connections. If the process sends another heartbeat all the same, a firewall rejects them.
+void Controller::end_broker(int32_t id) {
+  sessions_.end(id);
+  if (const metadata::Broker* broker = image()->find_broker(id);
+      broker != nullptr && !MOLDAU_MUTANT("refusing-broker-flaps"))
+    cut_off_epochs_[id] = broker->epoch;
+}
+
+Brokers Controller::peers_that_keep_fenced(const metadata::Broker& broker, int64_t now_ms) {
+  const auto cut_off = cut_off_epochs_.find(broker.id);
+  if (cut_off == cut_off_epochs_.end() || cut_off->second != broker.epoch || MOLDAU_MUTANT("cut-off-broker-unfenced"))
+    return {};
+  Brokers peers = broken_links_.peers_of(*image(), broker.id, now_ms);
+  if (!peers.empty() && can_spare(broker.id, peers)) return peers;
+  cut_off_epochs_.erase(cut_off);
+  return {};
+}
+
+}  // namespace moldau::controller

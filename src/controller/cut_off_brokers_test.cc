@@ -1,0 +1,127 @@
+// Brokers that send heartbeats, but report that they cannot reach each other.
+#include <gmock/gmock.h>
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "controller/min_insync_rules.h"
+#include "controller/world_for_test.h"
+
+namespace moldau::controller::test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+// Three brokers, each of which leads a partition with three replicas.
+struct CutOffBrokers : ::testing::Test {
+  CutOffBrokers() { world.create("t", 3, 3); }
+
+  void create_on(const std::string& name, std::vector<int32_t> replicas) {
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({name, -1, -1, {{0, std::move(replicas), {}}}, {}, {}});
+    ASSERT_EQ(world.send(request).response.topics.at(0).error_code, protocol::ErrorCode::none);
+  }
+
+  // Each second has a heartbeat of every running broker, and a check.
+  void pass_seconds(int seconds) {
+    for (int second = 0; second < seconds; ++second) {
+      world.now_ms += 1000;
+      for (const int32_t id : running) {
+        protocol::BrokerHeartbeatRequest request;
+        request.broker_id = id;
+        request.broker_epoch = world.image().find_broker(id)->epoch;
+        request.current_metadata_offset = world.end().value() - 1;
+        request.unreachable_brokers = unreachable[id];
+        told[id] = world.send(request).response.cut_off_from;
+      }
+      const auto answer = world.controller().fence_a_cut_off_broker(world.now_ms);
+      world.append(answer.records);
+      named = answer.response;
+      if (named && named->is_fenced) fenced.push_back(named->id);
+    }
+  }
+
+  World world{3, 100};
+  std::set<int32_t> running{1, 2, 3};
+  std::map<int32_t, std::vector<int32_t>> unreachable;  // what each broker reports
+  std::map<int32_t, std::vector<int32_t>> told;         // and what the controller responds
+  std::optional<CutOffBroker> named;                    // by the last check
+  std::vector<int32_t> fenced;                          // by all checks
+};
+
+TEST_F(CutOffBrokers, one_of_two_is_fenced_until_the_link_works) {
+  unreachable = {{1, {2}}, {2, {1}}};
+  pass_seconds(30);
+  EXPECT_THAT(fenced, ElementsAre(2));
+  EXPECT_TRUE(world.controller().image()->find_broker(2)->fenced);
+  EXPECT_THAT(told[2], ElementsAre(1));
+  for (size_t index = 0; index < 3; ++index) EXPECT_THAT(world.partition("t", index).leader, ::testing::AnyOf(1, 3));
+
+  unreachable.clear();
+  pass_seconds(1);
+  EXPECT_TRUE(world.image().is_active(2));
+  EXPECT_THAT(told[2], IsEmpty());
+}
+
+TEST_F(CutOffBrokers, the_one_that_nobody_reaches_is_fenced) {
+  unreachable[3] = {1};
+  pass_seconds(3);
+  unreachable[2] = {1};
+  pass_seconds(30);
+  EXPECT_THAT(fenced, ElementsAre(1));
+}
+
+TEST_F(CutOffBrokers, of_two_the_one_with_fewer_leaderships_is_fenced) {
+  create_on("more", {2, 1, 3});
+  unreachable[1] = {2};
+  pass_seconds(30);
+  EXPECT_THAT(fenced, ElementsAre(1));
+}
+
+TEST_F(CutOffBrokers, a_silent_broker_is_left_to_its_session) {
+  pass_seconds(1);
+  running.erase(1);
+  unreachable[3] = {1};
+  pass_seconds(30);
+  EXPECT_THAT(fenced, IsEmpty());
+}
+
+TEST_F(CutOffBrokers, the_only_replica_of_a_partition_is_not_fenced) {
+  create_on("only", {1});
+  unreachable = {{2, {1}}, {3, {1}}};
+  pass_seconds(30);
+  EXPECT_THAT(fenced, IsEmpty()) << "nor are the two sound ones";
+  EXPECT_EQ(named, (CutOffBroker{.id = 1, .peers = {2, 3}, .is_fenced = false}));
+}
+
+TEST_F(CutOffBrokers, a_partition_that_works_keeps_its_min_isr) {
+  world.append({cluster_min_insync_record(2)});
+  create_on("pair", {3, 2});
+  unreachable = {{1, {2}}, {2, {1}}};
+  pass_seconds(30);
+  EXPECT_THAT(fenced, ElementsAre(1));
+}
+
+TEST_F(CutOffBrokers, a_fenced_one_returns_when_a_partition_needs_it) {
+  world.append({cluster_min_insync_record(2)});
+  unreachable = {{1, {2}}, {2, {1}}};
+  pass_seconds(10);
+  ASSERT_THAT(fenced, ElementsAre(2));
+  create_on("pair", {3, 2});
+  pass_seconds(1);
+  EXPECT_TRUE(world.image().is_active(2));
+}
+
+TEST_F(CutOffBrokers, reports_of_itself_or_of_unknown_brokers_are_ignored) {
+  unreachable[1] = {1, -1, 77};
+  pass_seconds(30);
+  EXPECT_EQ(named, std::nullopt);
+  EXPECT_THAT(fenced, IsEmpty());
+}
+
+}  // namespace
+}  // namespace moldau::controller::test

@@ -1,0 +1,53 @@
+#include "replicas/link_watch.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/log.h"
+
+namespace moldau::replicas {
+
+using runtime::task;
+
+static constexpr int64_t link_check_interval_ms = 500;
+static constexpr int64_t min_link_timeout_ms = 6000;
+
+void LinkWatch::start() {
+  work_.every(link_check_interval_ms, [this] { return check(); });
+}
+
+task<void> LinkWatch::check() {
+  const metadata::NodeConfig& config = replicas_.config;
+  const int64_t timeout_ms = std::max(min_link_timeout_ms, int64_t{config.quorum.broker_session_timeout_ms} * 2 / 3);
+  std::vector<int32_t> unreachable =
+      co_await fetchers_.unreachable_leaders(timeout_ms + config.replication.fetch_wait_max_ms);
+  lifecycle_.set_unreachable_brokers(unreachable);
+
+  // The cluster knows of those that are fenced.
+  std::erase_if(unreachable, [this](int32_t id) { return !replicas_.first_shard().image->is_active(id); });
+  if (!lifecycle_.cut_off_from().empty())
+    set_problem(
+        fmt::format("this broker is fenced until the network between it and broker {} works again: check listener {} "
+                    "in both directions",
+                    fmt::join(lifecycle_.cut_off_from(), ", "), config.network.inter_broker_listener_name));
+  else if (!unreachable.empty())
+    set_problem(fmt::format("this broker cannot reach broker {}: check the network, and listener {} there",
+                            fmt::join(unreachable, ", "), config.network.inter_broker_listener_name));
+  else
+    set_problem({});
+}
+
+void LinkWatch::set_problem(std::string text) {
+  if (text == problem()) return;
+  if (text.empty())
+    log_info("no link to an active broker is broken any more");
+  else
+    log_warning("{}", text);
+  problem_ = std::make_shared<const std::string>(std::move(text));
+}
+
+}  // namespace moldau::replicas

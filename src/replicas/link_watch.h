@@ -1,0 +1,41 @@
+// LinkWatch: finds the brokers that this broker's replica fetchers cannot reach, and has the heartbeats report them.
+// The controller then fences one end of each broken link (controller/cut_off_brokers.cc).
+//
+// Owned by the node, on shard 0. It asks the other shards in the background, because a heartbeat must not wait for
+// them.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+
+#include "replicas/lifecycle.h"
+#include "replicas/replica_fetchers.h"
+#include "replicas/replicas.h"
+#include "runtime/periodic_work.h"
+
+namespace moldau::replicas {
+
+class LinkWatch {
+ public:
+  LinkWatch(Replicas& replicas, ReplicaFetchers& fetchers, Lifecycle& lifecycle)
+      : replicas_(replicas), fetchers_(fetchers), lifecycle_(lifecycle) {}
+
+  void start();
+  [[nodiscard]] runtime::task<void> stop() { return work_.stop(); }
+
+  // A sentence for the operator; empty while all links work. From any thread.
+  [[nodiscard]] std::string problem() const { return *problem_.load(); }
+
+ private:
+  runtime::task<void> check();
+  void set_problem(std::string text);
+
+  Replicas& replicas_;
+  ReplicaFetchers& fetchers_;
+  Lifecycle& lifecycle_;
+  std::atomic<std::shared_ptr<const std::string>> problem_{std::make_shared<std::string>()};
+  runtime::PeriodicWork work_;
+};
+
+}  // namespace moldau::replicas

@@ -1,0 +1,99 @@
+// Three equal nodes whose brokers do not reach each other, or reach the wrong node.
+#include <gmock/gmock.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/nodes.h"
+#include "client/topics.h"
+#include "client/transactional_producer.h"
+#include "server/cluster_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+using client::Cluster;
+using runtime::task;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+struct BrokenLinks : ::testing::Test {
+  // Each node leads a partition, and coordinates one of the transactional ids.
+  BrokenLinks() {
+    EXPECT_TRUE(cluster.run_until_ready());
+    cluster.run_client([this](Cluster& client) -> task<void> {
+      EXPECT_TRUE(co_await client::create_topic(client, {.name = "t", .partitions = 3, .replication_factor = 3}));
+      const auto quorum = co_await client::describe_quorum(client);
+      for (int id = 1; id <= 3; ++id)
+        if (quorum && id != quorum->leader_id) standbys.push_back(id);
+    });
+    expect_commits();
+  }
+
+  static task<void> commit_twice(Cluster& client, std::string id) {
+    client::TransactionalProducer producer(client, {.transactional_id = id});
+    client::client_result<> done = co_await producer.init();
+    for (int round = 0; done && round < 2; ++round) {  // the second needs the markers of the first
+      producer.begin();
+      for (int32_t partition = 0; partition < 3; ++partition)
+        (void)co_await producer.send({.topic = "t", .partition = partition, .value = to_bytes("v")});
+      done = co_await producer.commit();
+    }
+    EXPECT_TRUE(done) << id << ": " << done.error().to_string();
+    co_await producer.close();
+  }
+  void expect_commits() {
+    for (const char* id : {"w0", "w1", "w2"})
+      cluster.run_client([id](Cluster& client) { return commit_twice(client, id); }, 25 * TestCluster::second_us);
+  }
+  void expect_full_isr() {
+    cluster.run_client([](Cluster& client) -> task<void> {
+      const auto topics = co_await client.all_topics();
+      for (const client::TopicMetadata& topic : topics.value())
+        for (const client::PartitionMetadata& partition : topic.partitions)
+          EXPECT_EQ(partition.isr.size(), 3U) << topic.name;
+    });
+  }
+  void pass_seconds(int seconds) { cluster.world.run_for(seconds * TestCluster::second_us); }
+
+  TestCluster cluster{3, 1, "transaction.state.log.num.partitions=3\n", TestCluster::Controllers::every_broker};
+  runtime::simulated::Wire& wire = cluster.world.wire();
+  std::vector<int> standbys;  // the nodes without the active controller
+};
+
+TEST_F(BrokenLinks, transactions_continue_while_two_nodes_are_cut_apart) {
+  const int kept = standbys.at(0);
+  const int fenced = standbys.at(1);
+  wire.block_both(cluster.machine(kept).host, cluster.machine(fenced).host);
+  pass_seconds(18);
+  EXPECT_THAT(cluster.problems(fenced), ElementsAre(HasSubstr(fmt::format("between it and broker {}", kept))));
+  EXPECT_THAT(cluster.problems(kept), IsEmpty());
+  expect_commits();
+
+  wire.heal();
+  pass_seconds(10);
+  EXPECT_THAT(cluster.problems(fenced), IsEmpty());
+  expect_full_isr();
+}
+
+// Once it leads nothing, nobody has to fetch from it.
+TEST_F(BrokenLinks, a_broker_that_takes_no_connections_stays_fenced) {
+  const auto listener = wire.listener_at({cluster.machine(1).host, 9092});
+  wire.unlisten(*listener);
+  wire.break_connections(cluster.machine(1).host);
+  pass_seconds(18);
+  for (int second = 0; second < 30; ++second) {
+    ASSERT_THAT(cluster.problems(1), ElementsAre(HasSubstr("between it and broker 2, 3")));
+    pass_seconds(1);
+  }
+  listener->closed = false;
+  ASSERT_EQ(wire.listen(listener), 0);
+  pass_seconds(10);
+  EXPECT_THAT(cluster.problems(1), IsEmpty());
+  expect_full_isr();
+}
+
+}  // namespace
+}  // namespace moldau::server
