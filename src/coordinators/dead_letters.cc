@@ -107,7 +107,9 @@ task<ErrorCode> produce(const replicas::Replicas& replicas, PeerConnections& pee
       co_await peers.ask<protocol::ProduceResponse>(to.leader, std::move(request), produce_timeout_ms);
   if (!response || response->responses.size() != 1 || response->responses.front().partition_responses.size() != 1)
     co_return ErrorCode::network_exception;
-  co_return response->responses.front().partition_responses.front().error_code;
+  const ErrorCode error = response->responses.front().partition_responses.front().error_code;
+  peers.note_result(to.leader, error);
+  co_return error;
 }
 
 // The headers of a letter, and the texts that they refer to.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/log.h"
 #include "coordinators/coordinator_places.h"
 
 namespace moldau::coordinators {
@@ -21,17 +22,32 @@ task<result<std::shared_ptr<client::BrokerConnection>, std::string>> PeerConnect
   Connections& here = connections_.of(runtime::Shard::current());
   const runtime::Mutex::Held turn = co_await here.connecting.lock();
   const auto known = here.by_address.find(address->to_string());
-  if (known != here.by_address.end() && known->second->is_open()) co_return known->second;
+  if (known != here.by_address.end() && known->second.connection->is_open()) co_return known->second.connection;
   auto opened = co_await client::BrokerConnection::open(replicas_.environment, here.tasks, *address, options_);
   if (!opened) co_return fail(opened.error().message);
   if (is_stopped_) (*opened)->close();
-  co_return here.by_address[address->to_string()] = *opened;
+  here.by_address[address->to_string()] = {.connection = *opened, .wrong_peer = {}};
+  co_return *opened;
+}
+
+void PeerConnections::note_result(int32_t broker, protocol::ErrorCode error) {
+  const std::optional<runtime::Address> address = inter_broker_address(replicas_, broker);
+  if (!address) return;
+  auto& peers = connections_.of(runtime::Shard::current()).by_address;
+  const auto known = peers.find(address->to_string());
+  if (known == peers.end() || !known->second.connection->is_open()) return;
+  Peer& peer = known->second;
+  peer.wrong_peer.note(error, runtime::Shard::current().now_ms());
+  if (!peer.wrong_peer.should_reconnect()) return;
+  log_warning("reconnecting to broker {}: the node at {} keeps responding that it is not the leader or coordinator",
+              broker, known->first);
+  peer.connection->close();
 }
 
 task<void> PeerConnections::stop() {
   is_stopped_ = true;
   co_await connections_.on_all([](Connections& here) -> task<void> {
-    for (const auto& [address, connection] : here.by_address) connection->close();
+    for (const auto& [address, peer] : here.by_address) peer.connection->close();
     co_await here.tasks.join();
   });
 }

@@ -10,6 +10,8 @@
 #include <string>
 
 #include "client/connection.h"
+#include "client/wrong_peer_watch.h"
+#include "protocol/error_code.h"
 #include "replicas/replicas.h"
 #include "runtime/per_shard.h"
 
@@ -29,12 +31,19 @@ class PeerConnections {
     if (!reply) co_return fail(reply.error().message);
     co_return std::move(reply->message);
   }
+  // Takes the result for a partition or key from a response of this broker. If it keeps saying that it is not the
+  // leader or coordinator, the next request opens a new connection.
+  void note_result(int32_t broker, protocol::ErrorCode error);
   // Closes the connections. Requests under way fail, and so do later ones.
   [[nodiscard]] runtime::task<void> stop();
 
  private:
+  struct Peer {
+    std::shared_ptr<client::BrokerConnection> connection;
+    client::WrongPeerWatch wrong_peer;
+  };
   struct Connections {
-    std::map<std::string, std::shared_ptr<client::BrokerConnection>> by_address;
+    std::map<std::string, Peer> by_address;
     runtime::Mutex connecting;
     runtime::Scope tasks;
   };

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "client/wrong_peer_watch.h"
 #include "protocol/messages/add_partitions_to_txn_request.h"
 #include "protocol/messages/add_partitions_to_txn_response.h"
 
@@ -100,6 +101,7 @@ class RemoteVerifier::Peer {
   const runtime::Address address_;
   const client::ConnectionOptions& options_;
   std::shared_ptr<client::BrokerConnection> connection_;
+  client::WrongPeerWatch wrong_peer_;
   Questions waiting_;
   bool is_sending_ = false;
   bool is_over_ = false;
@@ -123,6 +125,7 @@ task<void> RemoteVerifier::Peer::send_all() {
       else  // a broker that cannot verify need not be asked
         question->answer =
             response.error().kind == client::Error::Kind::unsupported ? ErrorCode::none : ErrorCode::network_exception;
+      wrong_peer_.note(*question->answer, runtime::Shard::current().now_ms());
       question->answered.notify_all();
     }
     waiting_.insert(waiting_.begin(), later.begin(), later.end());
@@ -133,7 +136,13 @@ task<void> RemoteVerifier::Peer::send_all() {
 task<client::client_result<RemoteVerifier::Peer::Response>> RemoteVerifier::Peer::exchange(
     AddPartitionsToTxnRequest request) {
   if (is_over_) co_return fail(client::Error{.kind = client::Error::Kind::disconnected, .message = "stopped"});
+  if (wrong_peer_.should_reconnect()) {
+    log_warning("reconnecting to {}: the node there keeps responding that it is not the transaction coordinator",
+                address_.to_string());
+    connection_->close();
+  }
   if (!connection_ || !connection_->is_open()) {
+    wrong_peer_ = {};
     MOLDAU_CO_TRY(connection_, co_await client::BrokerConnection::open(environment_, background_, address_, options_));
     if (is_over_) connection_->close();
   }

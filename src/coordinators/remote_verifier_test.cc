@@ -114,6 +114,24 @@ TEST(RemoteVerifier, names_a_transactional_id_once_in_a_request) {
   EXPECT_EQ(script.requests[1].transactions.at(0).producer_epoch, 1);
 }
 
+TEST(RemoteVerifier, reconnects_if_the_peer_keeps_denying_that_it_is_the_coordinator) {
+  Script script;
+  client::ScriptedEnvironment environment(
+      [&](ScriptedConnection& connection, const ScriptedRequest& request) { script(connection, request); });
+  const auto ask_every_second = [&]() -> task<void> {
+    RemoteVerifier verifier(environment, [](std::string_view) { return runtime::Address{"script", 9092}; });
+    for (int second = 0; second < 15; ++second) {
+      script.verdict = second < 10 && second % 2 == 1 ? ErrorCode::none : ErrorCode::not_coordinator;
+      EXPECT_LE(environment.connections, 1) << second;
+      (void)co_await verifier.verify(asking("a", 0));
+      co_await runtime::sleep_ms(1000);
+    }
+    co_await verifier.stop();
+  };
+  environment.run([&] { return ask_every_second(); });
+  EXPECT_EQ(environment.connections, 2);
+}
+
 TEST(RemoteVerifier, adds_the_partition_for_clients_that_do_not) {
   Script script;
   verify(script, {asking("a", 0, 0, TransactionSupport::adds_partition)});

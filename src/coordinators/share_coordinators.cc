@@ -122,7 +122,10 @@ struct AskPeer {
   template <class Response, class Request, class Fill>
   task<StateAnswer> ask(const share::StateKey& key, Fill fill) const {
     const auto response = co_await peers.ask<Response>(broker, message_about<Request>(key, fill));
-    co_return response ? answer_of(*response) : refusal_of_state(ErrorCode::network_exception, response.error());
+    if (!response) co_return refusal_of_state(ErrorCode::network_exception, response.error());
+    StateAnswer answer = answer_of(*response);
+    peers.note_result(broker, answer.error);
+    co_return answer;
   }
 
   task<StateAnswer> operator()(const share::InitializeState& one) const {
@@ -194,6 +197,7 @@ task<std::optional<int64_t>> ShareCoordinators::end_offset(std::string name, int
   if (!response || response->topics.size() != 1 || response->topics.front().partitions.size() != 1)
     co_return std::nullopt;
   const auto& answer = response->topics.front().partitions.front();
+  peers_.note_result(described->leader, answer.error_code);
   co_return answer.error_code == ErrorCode::none ? std::optional(answer.offset) : std::nullopt;
 }
 

@@ -219,8 +219,10 @@ task<void> TransactionCoordinators::write_at(int32_t leader, WriteTxnMarkersRequ
   if (!response) co_return;
   for (const auto& marker : response->markers)
     for (const auto& topic : marker.topics)
-      for (const auto& partition : topic.partitions)
+      for (const auto& partition : topic.partitions) {
+        peers_.note_result(leader, partition.error_code);
         if (is_settled(partition.error_code)) written.insert({topic.name, partition.partition_index});
+      }
 }
 
 task<result<WriteTxnMarkersResponse, std::string>> TransactionCoordinators::send(int32_t leader,

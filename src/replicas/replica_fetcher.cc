@@ -191,6 +191,7 @@ task<bool> ReplicaFetcher::connect() {
     co_return false;
   }
   connection_ = *opened;
+  wrong_peer_ = {};
   last_problem_.clear();
   if (stopping_) connection_->close();
   co_return !stopping_;
@@ -270,9 +271,12 @@ task<void> ReplicaFetcher::take(client::Reply<FetchResponse> reply) {
       const PartitionKey key{topic.topic_id, answer.partition_index};
       if (const auto found = copies_.find(key); found != copies_.end() && answer.records.size() > 0)
         appended.push_back(found->second.partition);
+      wrong_peer_.note(answer.error_code, Shard::current().now_ms());
       co_await take_partition(key, answer);
     }
   }
+  if (wrong_peer_.should_reconnect())
+    disconnect({.message = "the node at its address keeps responding that it is not the leader"});
   if (!is_durable_ || MOLDAU_MUTANT("follower-confirms-unflushed")) co_return;
   runtime::Scope commits;  // one round of flushes serves all
   for (const auto& partition : appended) commits.spawn(partition->make_durable());

@@ -14,6 +14,7 @@
 #include <unordered_map>
 
 #include "client/connection.h"
+#include "client/wrong_peer_watch.h"
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/fetch_response.h"
 #include "replicas/partition.h"
@@ -80,6 +81,7 @@ class ReplicaFetcher {
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> forgotten_;  // in the leader's session, but not wanted
   std::shared_ptr<client::BrokerConnection> connection_;
   std::optional<Unanswered> unanswered_;
+  client::WrongPeerWatch wrong_peer_;
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;
   std::string last_problem_;

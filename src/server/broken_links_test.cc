@@ -58,6 +58,18 @@ struct BrokenLinks : ::testing::Test {
   }
   void pass_seconds(int seconds) { cluster.world.run_for(seconds * TestCluster::second_us); }
 
+  // From now on, connections to the broker listener of one node arrive at that of the other.
+  void swap_addresses(int one, int other) {
+    const auto first = wire.listener_at({cluster.machine(one).host, 9092});
+    const auto second = wire.listener_at({cluster.machine(other).host, 9092});
+    for (const auto& listener : {first, second}) wire.unlisten(*listener);
+    std::swap(first->address, second->address);
+    for (const auto& listener : {first, second}) {
+      listener->closed = false;
+      ASSERT_EQ(wire.listen(listener), 0);
+    }
+  }
+
   TestCluster cluster{3, 1, "transaction.state.log.num.partitions=3\n", TestCluster::Controllers::every_broker};
   runtime::simulated::Wire& wire = cluster.world.wire();
   std::vector<int> standbys;  // the nodes without the active controller
@@ -92,6 +104,17 @@ TEST_F(BrokenLinks, a_broker_that_takes_no_connections_stays_fenced) {
   ASSERT_EQ(wire.listen(listener), 0);
   pass_seconds(10);
   EXPECT_THAT(cluster.problems(1), IsEmpty());
+  expect_full_isr();
+}
+
+TEST_F(BrokenLinks, connections_to_the_wrong_node_are_replaced) {
+  swap_addresses(1, 2);
+  wire.break_connections(cluster.machine(3).host);
+  pass_seconds(8);
+  swap_addresses(1, 2);
+  pass_seconds(8);
+  expect_commits();
+  pass_seconds(60);
   expect_full_isr();
 }
 

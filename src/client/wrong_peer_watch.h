@@ -1,0 +1,43 @@
+// WrongPeerWatch: notices that a connection between brokers may lead to another node than the one that was meant,
+// because DNS still had an old address when it was opened. No response names its sender, but the wrong node keeps
+// saying that it is not the leader or coordinator. The right one says so only until the metadata has reached both ends.
+//
+// One for each connection. Its owner closes the connection, so that the name is resolved again.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/mutant.h"
+#include "protocol/error_code.h"
+
+namespace moldau::client {
+
+class WrongPeerWatch {
+ public:
+  static constexpr int64_t timeout_ms = 3000;
+
+  // Takes the result for a partition or key that the metadata places on the peer. `now_ms` is monotonic.
+  void note(protocol::ErrorCode error, int64_t now_ms) {
+    using enum protocol::ErrorCode;
+    const bool is_rejection = error == not_leader_or_follower || error == not_coordinator ||
+                              error == unknown_topic_or_partition || error == unknown_topic_id;
+    if (!is_rejection)
+      rejections_.reset();
+    else
+      rejections_ = {rejections_ ? rejections_->first_ms : now_ms, now_ms};
+  }
+  [[nodiscard]] bool should_reconnect() const {
+    return rejections_ && rejections_->last_ms - rejections_->first_ms >= timeout_ms &&
+           !MOLDAU_MUTANT("wrong-peer-kept");
+  }
+
+ private:
+  struct Rejections {
+    int64_t first_ms;
+    int64_t last_ms;
+  };
+  std::optional<Rejections> rejections_;  // since the last other result
+};
+
+}  // namespace moldau::client
