@@ -83,6 +83,7 @@ struct RequestContext {
   // What the shards of this process have applied. If it is a broker too, this counts instead of its heartbeats.
   Offset applied_here{INT64_MAX};
   const Requester* requester = nullptr;  // the client whose quotas count; null: a node asks
+  std::optional<std::string> obstacle_to_kraft_upgrade = std::nullopt;  // why kraft.version cannot be raised now
 };
 
 // A broker that sends heartbeats, but has no working connection with some others.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.h"
 #include "controller/controller.h"
 #include "controller/min_insync_rules.h"
 
@@ -105,6 +106,13 @@ std::optional<ApiError> check_update(const MetadataImage& image, const Update& u
   return std::nullopt;
 }
 
+std::optional<ApiError> check_kraft_upgrade(const Update& update, const RequestContext& context) {
+  const bool is_upgrade = update.feature == metadata::kraft_version_feature && update.level > 0;
+  if (!is_upgrade || !context.obstacle_to_kraft_upgrade || MOLDAU_MUTANT("lost-voter-blamed-on-disk"))
+    return std::nullopt;
+  return ApiError{ErrorCode::invalid_update_version, *context.obstacle_to_kraft_upgrade};
+}
+
 }  // namespace
 
 Answer<protocol::UpdateFeaturesResponse> Controller::handle(const UpdateFeaturesRequest& request,
@@ -126,7 +134,9 @@ Answer<protocol::UpdateFeaturesResponse> Controller::handle(const UpdateFeatures
   }
 
   for (const Update& update : updates) {
-    if (const auto error = check_update(now, update, proposed, options_.node_id)) {
+    std::optional<ApiError> error = check_update(now, update, proposed, options_.node_id);
+    if (!error) error = check_kraft_upgrade(update, context);
+    if (error) {
       answer.records.clear();
       answer.response.error_code = error->code;
       answer.response.error_message =

@@ -176,7 +176,8 @@ task<ErrorCode> ActiveController::change(int16_t version, Until until, const Dec
     records = decide(state_.controller(), {.version = version,
                                            .now_ms = runtime::Shard::current().now_ms(),
                                            .next_offset = quorum_.history().end(),
-                                           .applied_here = state_.feed().applied_offset()});
+                                           .applied_here = state_.feed().applied_offset(),
+                                           .obstacle_to_kraft_upgrade = quorum_.obstacle_to_upgrade()});
     // The decision has shaped the response, which now says so in each of its parts.
     if (!is_active_) co_return ErrorCode::not_controller;
     epoch = quorum_.epoch();

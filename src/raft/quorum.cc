@@ -163,16 +163,26 @@ Bytes Quorum::append(std::span<const Bytes> values, int64_t wall_ms) {
   return appended(write_data_batch(history_.end(), epoch(), wall_ms, values));
 }
 
+std::optional<std::string> Quorum::obstacle_to_upgrade() const {
+  if (kraft_version() > 0) return std::nullopt;
+  for (const Voter& voter : static_voters_)
+    if (voter.id != node_id() && followers_.directory_of(voter.id).is_zero())
+      return fmt::format(
+          "Raising kraft.version needs every voter, and voter {0} has not reported its directory id. Start it (Apache "
+          "Kafka: 3.9 or later). If it is lost, start a controller with node.id={0} and an empty disk at its address "
+          "in controller.quorum.voters: that replaces it.",
+          voter.id);
+  return std::nullopt;
+}
+
 result<Bytes, std::string> Quorum::upgrade(int64_t wall_ms) {
   MOLDAU_ASSERT(elections_.role() == Elections::Role::leader && kraft_version() == 0);
+  if (auto obstacle = obstacle_to_upgrade()) return fail(*std::move(obstacle));
   std::vector<Voter> named = static_voters_;
   for (Voter& voter : named) {
     const bool is_self = voter.id == node_id();
     voter.directory_id = is_self ? elections_.self().directory_id : followers_.directory_of(voter.id);
     if (is_self) voter.endpoints = endpoints_;
-    if (voter.directory_id.is_zero())
-      return fail(fmt::format("voter {} has not told its directory id: start it, or bring it up to Kafka 3.9 or later",
-                              voter.id));
   }
   protocol::KRaftVersionRecord version;
   version.kraft_version = 1;
@@ -185,8 +195,9 @@ std::optional<VoterRefusal> Quorum::obstacle_to_voter_change() const {
     return VoterRefusal{protocol::ErrorCode::not_leader_or_follower, "This node does not lead the metadata quorum."};
   if (kraft_version() == 0)
     return VoterRefusal{protocol::ErrorCode::unsupported_version,
-                        "The voters are those of controller.quorum.voters, because kraft.version is 0. To change them, "
-                        "raise it first: moldau cluster features --set kraft.version=1"};
+                        "The voters are those of controller.quorum.voters, because kraft.version is 0. " +
+                            obstacle_to_upgrade().value_or(
+                                "To change them, raise it first: moldau cluster features --set kraft.version=1")};
   // Two changes at once could leave two majorities without a common voter.
   const bool is_settled = high_watermark_ > history_.quorum_since() || MOLDAU_MUTANT("two-voter-changes-at-once");
   if (high_watermark_ < Offset(0) || !is_settled)

@@ -72,8 +72,10 @@ class Quorum {
   [[nodiscard]] Bytes begin_epoch(int64_t wall_ms);
   // Returns a batch with these values (at least one) to append to the log.
   [[nodiscard]] Bytes append(std::span<const Bytes> values, int64_t wall_ms);
-  // Returns the batch that raises kraft.version from 0 to 1. From then on the log names the voters (KIP-853). Fails if
-  // a voter's directory is not known, because it has not fetched yet.
+  // Why kraft.version cannot be raised now, and what to do: a voter has not fetched, so its directory is not known.
+  [[nodiscard]] std::optional<std::string> obstacle_to_upgrade() const;
+  // Returns the batch that raises kraft.version from 0 to 1. From then on the log names the voters (KIP-853). Fails
+  // with obstacle_to_upgrade().
   [[nodiscard]] result<Bytes, std::string> upgrade(int64_t wall_ms);
   // Everything before `end` is on this node's disk.
   void flushed(Offset end);
