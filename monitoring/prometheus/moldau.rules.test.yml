@@ -43,6 +43,22 @@ tests:
       - {alertname: MoldauDown, eval_time: 30m, exp_alerts: []}
       - {alertname: MoldauReplicasBehind, eval_time: 30m, exp_alerts: []}  # it says the same
 
+  - name: a lost node is unregistered as a broker, but is still a voter
+    interval: 1m
+    input_series:
+      - {series: 'moldau_fenced_brokers{job="moldau", instance="a"}', values: '0x10'}
+      - {series: 'moldau_missing_voters{job="moldau", instance="a"}', values: '1x10'}
+      - {series: 'moldau_missing_voters{job="moldau", instance="b"}', values: '0x10'}
+    alert_rule_test:
+      - {alertname: MoldauVoterMissing, eval_time: 3m, exp_alerts: []}
+      - alertname: MoldauVoterMissing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: moldau, severity: warning}
+            exp_annotations:
+              summary: "Missing voters in the metadata quorum of moldau: 1. Another loss may stop the cluster"
+              runbook_url: https://moldau.example/docs/bad-days/node-down.md
+
   - name: a majority of the controllers is lost
     interval: 1m
     input_series:

@@ -59,6 +59,14 @@ groups:
           summary: "Brokers of {{ $labels.job }} that do not serve: {{ $value }}. Another loss may stop clients"
           runbook_url: https://moldau.example/docs/bad-days/README.md
 
+      - alert: MoldauVoterMissing
+        expr: max by (job) (moldau_missing_voters) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Missing voters in the metadata quorum of {{ $labels.job }}: {{ $value }}. Another loss may stop the cluster"
+          runbook_url: https://moldau.example/docs/bad-days/node-down.md
+
       - alert: MoldauReplicasBehind
         expr: |
           sum by (job) (moldau_under_replicated_partitions) > 0

@@ -173,6 +173,7 @@ task<BrokerFacts> measure_broker(Broker& broker) {
                     .image = broker.replicas.first_shard().image,
                     .is_controller = broker.config.is_controller,
                     .is_active_controller = broker.config.is_controller && !broker.controller.is_remote(),
+                    .missing_voters = broker.controller.missing_voters().size(),
                     .clock_ahead_ms = broker.replicas.clock.ahead_ms(),
                     .wall_clock_ms = broker.replicas.wall_clock_ms()};
   std::vector<ShardFacts> of_shard =

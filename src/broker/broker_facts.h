@@ -60,6 +60,7 @@ struct BrokerFacts {
   metadata::MetadataImagePtr image;
   bool is_controller = false;
   bool is_active_controller = false;
+  size_t missing_voters = 0;
   int64_t clock_ahead_ms = 0;
   int64_t wall_clock_ms = 0;
   std::vector<std::vector<LogFacts>> logs;  // of each shard: to copy them into one list would keep shard 0 too long

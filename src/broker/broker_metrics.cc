@@ -62,6 +62,8 @@ void add_cluster(std::vector<MetricFamily>& all, const BrokerFacts& facts) {
     }
   const auto fenced = std::ranges::count_if(image.brokers, [](const auto& broker) { return broker.second->fenced; });
   add_one(all, "moldau_active_controller", "1 on the active controller.", facts.is_active_controller);
+  add_one(all, "moldau_missing_voters", "Voters that have not fetched from this active controller for 10 s.",
+          facts.missing_voters);
   add_one(all, "moldau_active_brokers", "Brokers of the cluster that serve.",
           static_cast<int64_t>(image.brokers.size()) - fenced);
   add_one(all, "moldau_fenced_brokers", "Brokers of the cluster that do not serve: down, cut off or full.", fenced);

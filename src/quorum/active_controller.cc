@@ -243,6 +243,11 @@ void ActiveController::begin_work() {
   const int64_t check_interval_ms = std::clamp<int64_t>(options_.broker_session_timeout_ms / 8, 1, 1000);
   work_->every(check_interval_ms, [this] { return fence_silent_brokers(); });
   work_->every(check_interval_ms, [this] { return fence_cut_off_broker(); });
+  missing_voters_ = std::make_shared<const std::vector<int32_t>>();
+  work_->every(check_interval_ms, [this, since_ms = runtime::Shard::current().now_ms()] {
+    check_voters(since_ms);
+    return runtime::ready();
+  });
   work_->every(options_.leader_balance_interval_ms,
                [this] { return elect(&controller::Controller::elect_preferred_leaders); });
   work_->every(options_.unclean_election_interval_ms,
@@ -280,6 +285,16 @@ task<void> ActiveController::fence_cut_off_broker() {
         "the network between broker {0} and broker {1} does not work, so replication and transactions stall. Broker "
         "{0} is not fenced, because some partitions would lose their leader or fall below min.insync.replicas",
         found->id, fmt::join(found->peers, ", "));
+}
+
+void ActiveController::check_voters(int64_t active_since_ms) {
+  std::vector<int32_t> missing = quorum_.missing_voters(active_since_ms, runtime::Shard::current().now_ms());
+  if (missing == *missing_voters_.load()) return;
+  if (missing.empty())
+    log_info("no voter of the metadata quorum is missing any more");
+  else
+    log_warning("missing voters of the metadata quorum: {}", fmt::join(missing, ", "));
+  missing_voters_ = std::make_shared<const std::vector<int32_t>>(std::move(missing));
 }
 
 task<void> ActiveController::elect(Elections elections) {

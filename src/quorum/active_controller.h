@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "quorum/broker_watch.h"
 #include "quorum/follower_fetches.h"
@@ -55,6 +56,10 @@ class ActiveController {
   [[nodiscard]] protocol::DescribeQuorumResponse describe(const protocol::DescribeQuorumRequest& request) {
     return quorum_.describe(request, wall_clock_ms());
   }
+  // The voters that have stopped fetching; empty unless this controller is active. From any shard.
+  [[nodiscard]] std::vector<int32_t> missing_voters() const {
+    return is_active_ ? *missing_voters_.load() : std::vector<int32_t>{};
+  }
   [[nodiscard]] FollowerFetches& followers() { return followers_; }
   // Connections to the brokers of an image, so that the death of one is noticed at once. Also while another node leads.
   void watch_brokers_of(const metadata::MetadataImage& image) { broker_watch_.update(image); }
@@ -82,6 +87,7 @@ class ActiveController {
   runtime::task<void> take_lost_brokers_and_fence();
   [[nodiscard]] runtime::task<void> fence_silent_brokers();
   [[nodiscard]] runtime::task<void> fence_cut_off_broker();
+  void check_voters(int64_t active_since_ms);
   using Elections = metadata::MetadataRecords (controller::Controller::*)() const;
   [[nodiscard]] runtime::task<void> elect(Elections elections);
 
@@ -98,6 +104,7 @@ class ActiveController {
   runtime::Signal progress_;                              // of the high watermark, or the epoch is over
   int awaiting_commit_ = 0;                               // number of changes
   std::optional<controller::CutOffBroker> last_cut_off_;  // it is logged once
+  std::atomic<std::shared_ptr<const std::vector<int32_t>>> missing_voters_{std::make_shared<std::vector<int32_t>>()};
   std::atomic<bool> is_active_ = false;
   bool has_failed_ = false;
 };

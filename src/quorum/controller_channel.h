@@ -6,6 +6,7 @@
 #include <functional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "protocol/messages/describe_quorum_request.h"
 #include "protocol/messages/describe_quorum_response.h"
@@ -39,6 +40,11 @@ class ControllerChannel {
   // Whether another node's controller decides. Clients' requests for it are then forwarded.
   [[nodiscard]] bool is_remote() const {
     return remote_ != nullptr && (controller_ == nullptr || !controller_->is_active());
+  }
+
+  // See ActiveController::missing_voters.
+  [[nodiscard]] std::vector<int32_t> missing_voters() const {
+    return controller_ == nullptr ? std::vector<int32_t>{} : controller_->missing_voters();
   }
 
   template <class Request>

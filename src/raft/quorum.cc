@@ -211,6 +211,16 @@ bool Quorum::hears_majority_of(const std::vector<Voter>& voters, int64_t now_ms)
   return now_ms - longest_silence_ms <= followers_.majority_heard_ms(keys_of(voters), elections_.self(), now_ms);
 }
 
+std::vector<int32_t> Quorum::missing_voters(int64_t leader_since_ms, int64_t now_ms) const {
+  constexpr int64_t max_silence_ms = 10'000;
+  const int64_t never_ms = MOLDAU_MUTANT("unheard-voter-not-missed") ? now_ms : leader_since_ms;
+  std::vector<int32_t> missing;
+  for (const ReplicaKey& voter : elections_.voters())
+    if (voter.id != node_id() && now_ms - followers_.heard_ms(voter).value_or(never_ms) > max_silence_ms)
+      missing.push_back(voter.id);
+  return missing;
+}
+
 Bytes Quorum::change_voters(const std::vector<Voter>& voters, int64_t wall_ms) {
   MOLDAU_ASSERT(!obstacle_to_voter_change() && !voters.empty());
   const std::vector<ControlRecord> records{voters_record(voters)};

@@ -85,6 +85,8 @@ class Quorum {
   [[nodiscard]] std::optional<VoterRefusal> obstacle_to_voter_change() const;
   // Whether a majority of these voters has fetched lately, so that they could confirm a change.
   [[nodiscard]] bool hears_majority_of(const std::vector<Voter>& voters, int64_t now_ms) const;
+  // The voters that have not fetched for ten seconds of this leader's epoch.
+  [[nodiscard]] std::vector<int32_t> missing_voters(int64_t leader_since_ms, int64_t now_ms) const;
   // Returns the batch that names these voters. They count as soon as it is appended.
   [[nodiscard]] Bytes change_voters(const std::vector<Voter>& voters, int64_t wall_ms);
   // A follower has everything before `offset` on disk.

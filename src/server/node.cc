@@ -336,6 +336,9 @@ std::vector<std::string> Node::problems() const {
     all.push_back(
         "this node hears no active controller: start controllers until a majority runs, and check the network");
   if (std::string problem = link_watch_.problem(); !problem.empty()) all.push_back(std::move(problem));
+  for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})
+    all.push_back(
+        fmt::format("voter {} of the metadata quorum is missing: start or replace it; moldau doctor says how", voter));
   for (std::string& problem : security_.problems(environment_.wall_clock_ms())) all.push_back(std::move(problem));
   return all;
 }

@@ -1,9 +1,14 @@
 // Three nodes that are brokers and controllers: they elect, lose any one of them, and lose no record.
+#include "client/voters.h"
+
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
 #include <set>
 
 #include "client/connection.h"
+#include "client/features.h"
+#include "client/nodes.h"
 #include "client/topics.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/default_principal_data.h"
@@ -85,6 +90,38 @@ TEST(Voters, any_of_three_may_be_killed) {
     cluster.world.run_for(TestCluster::second_us);
     cluster.run_client([&](Cluster& client) -> task<void> { EXPECT_EQ(co_await topics_of(client), made); });
   }
+}
+
+// The lost one was the active controller, so its successor has never had a fetch from it.
+TEST(Voters, a_lost_static_voter_is_reported_and_the_advice_is_to_replace_it) {
+  using ::testing::HasSubstr;
+  TestCluster cluster = three();
+  ASSERT_TRUE(cluster.run_until_ready());
+  int lost = 0;
+  cluster.run_client(
+      [&](Cluster& client) -> task<void> { lost = (co_await client::describe_quorum(client))->leader_id; });
+  const auto problems_of_others = [&] {
+    return fmt::format("{}{}", fmt::join(cluster.problems(lost % 3 + 1), ""),
+                       fmt::join(cluster.problems((lost + 1) % 3 + 1), ""));
+  };
+  const std::vector<client::FeatureChange> upgrade{{.name = "kraft.version", .level = 1}};
+  cluster.kill(lost);
+  cluster.world.run_for(20 * TestCluster::second_us);
+  EXPECT_THAT(problems_of_others(), HasSubstr(fmt::format("voter {} of the metadata quorum is missing", lost)));
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    const std::string advice = fmt::format("start a controller with node.id={} and an empty disk", lost);
+    const auto removed = co_await client::remove_voter(client, lost);
+    EXPECT_THAT(removed ? "" : removed.error().to_string(), HasSubstr(advice));
+    const auto raised = co_await client::change_features(client, upgrade, false);
+    EXPECT_THAT(raised ? "" : raised.error().to_string(), HasSubstr(advice));
+  });
+
+  cluster.start(lost);
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.world.run_for(3 * TestCluster::second_us);
+  EXPECT_EQ(problems_of_others(), "");
+  cluster.run_client(
+      [&](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::change_features(client, upgrade, false)); });
 }
 
 // The topic has a leader again soon after the node that led it, and perhaps the quorum, was killed. The node itself is
