@@ -21,8 +21,23 @@ const BrokerDescription* ClusterDescription::find(int32_t broker_id) const {
   return found == brokers.end() ? nullptr : &*found;
 }
 
+bool ClusterDescription::is_running(int32_t broker_id) const {
+  const BrokerDescription* broker = find(broker_id);
+  return broker != nullptr && !broker->is_fenced;
+}
+
 bool QuorumDescription::is_voter(int32_t node_id) const {
   return std::ranges::find(voters, node_id, &QuorumReplica::id) != voters.end();
+}
+
+// The leader's clock stamps the fetches of the others.
+std::vector<int32_t> QuorumDescription::missing_voters() const {
+  constexpr int64_t max_silence_ms = 10'000;
+  const auto leader = std::ranges::find(voters, leader_id, &QuorumReplica::id);
+  std::vector<int32_t> ids;
+  for (const QuorumReplica& voter : voters)
+    if (leader != voters.end() && leader->last_fetch_ms - voter.last_fetch_ms > max_silence_ms) ids.push_back(voter.id);
+  return ids;
 }
 
 task<client_result<ClusterDescription>> describe_cluster(Cluster& cluster) {

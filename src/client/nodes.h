@@ -23,6 +23,8 @@ struct ClusterDescription {
   std::vector<BrokerDescription> brokers;  // by id
 
   [[nodiscard]] const BrokerDescription* find(int32_t broker_id) const;
+  // Whether it is registered and not fenced.
+  [[nodiscard]] bool is_running(int32_t broker_id) const;
 };
 
 struct QuorumReplica {
@@ -41,6 +43,8 @@ struct QuorumDescription {
   std::vector<QuorumReplica> observers;
 
   [[nodiscard]] bool is_voter(int32_t node_id) const;
+  // The voters that have not fetched from the leader for ten seconds.
+  [[nodiscard]] std::vector<int32_t> missing_voters() const;
 };
 
 // Brokers of Apache Kafka before 4.0 leave out those that are fenced.

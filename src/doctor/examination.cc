@@ -25,6 +25,7 @@ static task<void> look_for_controller(Examination& examination) {
   else
     examination.facts.has_controller =
         quorum.error().kind != client::Error::Kind::timed_out && !client::is_worth_retrying(quorum.error());
+  if (quorum) examination.facts.quorum = *quorum;
 }
 
 task<client::client_result<Facts>> examine(client::Cluster& cluster, ExaminationOptions options) {
@@ -41,6 +42,7 @@ task<client::client_result<Facts>> examine(client::Cluster& cluster, Examination
     one.partitions.resize(topic.partitions.size());
   }
   co_await look_at_groups(examination);
+  co_await look_at_lagging_replicas(examination);
   const int64_t first_look_us = runtime::Shard::current().now_us();
   co_await look_at_offsets(examination, OffsetKind::end);
   co_await look_at_offsets(examination, OffsetKind::start);
@@ -56,6 +58,7 @@ task<client::client_result<Facts>> examine(client::Cluster& cluster, Examination
   facts.observed_ms = (runtime::Shard::current().now_us() - first_look_us) / 1000;
   co_await look_at_offsets(examination, OffsetKind::end);
   facts.now_ms = cluster.environment().wall_clock_ms();
+  co_await look_at_lagging_replicas_again(examination);
   co_await look_at_writers(examination);
   co_await look_at_unread_records(examination);
   co_await sample_records(examination);

@@ -3,6 +3,7 @@
 // -1 stands for what is unknown, because a broker did not answer or the caller has no permission.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -97,6 +98,14 @@ struct GroupFacts {
   [[nodiscard]] bool is_share_group() const { return description.type == client::share_group_type; }
 };
 
+// A replica on a running broker that was outside the ISR at both looks.
+struct LaggingReplica {
+  client::TopicPartition partition;
+  int32_t broker = -1;
+  int64_t bytes_behind = -1;         // its leader's log
+  int64_t bytes_behind_before = -1;  // at the first look
+};
+
 struct Facts {
   int64_t now_ms = -1;       // when the examination ended
   int64_t window_ms = 0;     // how far back it looked
@@ -105,6 +114,8 @@ struct Facts {
   std::vector<client::BrokerDescription> brokers;
   std::set<int32_t> silent_brokers;  // registered as running, but they do not answer
   bool has_controller = true;
+  client::QuorumDescription quorum;  // without voters: unknown
+  std::vector<LaggingReplica> lagging_replicas;
   std::map<std::string, TopicFacts> topics;
   std::map<std::string, GroupFacts> groups;
   // Those of the window that were not sent back, without their headers and with the start of their values.
@@ -117,6 +128,10 @@ struct Facts {
   int64_t sampled_bytes = 0;
   std::map<std::string, std::set<std::string>> unseen;  // what could not be examined: a reason, and the names
 
+  [[nodiscard]] bool is_running(int32_t broker_id) const {
+    const auto broker = std::ranges::find(brokers, broker_id, &client::BrokerDescription::id);
+    return broker != brokers.end() && !broker->is_fenced && !silent_brokers.contains(broker_id);
+  }
   [[nodiscard]] const PartitionFacts* find(const client::TopicPartition& partition) const {
     const auto topic = topics.find(partition.topic);
     const auto index = static_cast<size_t>(partition.partition);

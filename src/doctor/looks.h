@@ -33,6 +33,9 @@ task<void> look_at_offsets(Examination& examination, OffsetKind kind);
 task<void> look_at_settings(Examination& examination);
 // The size of each partition on its leader's disk.
 task<void> look_at_sizes(Examination& examination);
+// The replicas on running brokers that are outside the ISR. The second look drops those that have joined it.
+task<void> look_at_lagging_replicas(Examination& examination);
+task<void> look_at_lagging_replicas_again(Examination& examination);
 // Who writes with acks=0 or 1, or large batches; only brokers of Moldau know.
 task<void> look_at_writers(Examination& examination);
 

@@ -153,6 +153,30 @@ TEST_F(TopicsTest, names_brokers_that_are_down_or_silent) {
   EXPECT_EQ(found[1].severity, Severity::critical);
 }
 
+TEST_F(TopicsTest, advises_an_election_if_all_brokers_of_a_leaderless_partition_run) {
+  topic.metadata.partitions[1].leader_id = -1;
+  EXPECT_THAT(find_unavailable_brokers(facts).at(0).cure, ElementsAre(HasSubstr("Start the brokers")));
+  facts.brokers.push_back({.id = 3});
+  EXPECT_THAT(find_unavailable_brokers(facts).at(0).cure,
+              Contains(EndsWith("elect --unclean --topic " + topic.metadata.name + " --partition 1")));
+}
+
+TEST_F(TopicsTest, names_offline_replicas_only_of_brokers_that_run) {
+  topic.metadata.partitions[1].offline = {2, 3};
+  const Findings found = find_stuck_replicas(facts);
+  ASSERT_THAT(found, SizeIs(1));
+  EXPECT_EQ(found[0].summary, "Broker 2 runs, but has 1 offline replica");
+  facts.brokers[1].is_fenced = true;
+  EXPECT_THAT(find_stuck_replicas(facts), IsEmpty());
+}
+
+TEST_F(TopicsTest, warns_of_replicas_outside_the_isr_unless_they_catch_up) {
+  facts.lagging_replicas = {{.partition = place, .broker = 2, .bytes_behind = 500, .bytes_behind_before = 500}};
+  EXPECT_EQ(find_stuck_replicas(facts).at(0).severity, Severity::warning);
+  facts.lagging_replicas[0].bytes_behind = 400;
+  EXPECT_EQ(find_stuck_replicas(facts).at(0).severity, Severity::notice);
+}
+
 TEST_F(TopicsTest, names_partitions_that_refuse_clients) {
   topic.metadata.partitions[1].leader_id = -1;
   topic.metadata.partitions[2].isr = {1};

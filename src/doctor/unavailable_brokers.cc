@@ -23,6 +23,22 @@ void add_partitions(Findings& findings, std::string_view problem, std::string_vi
        .cure = {"Start the brokers that are missing: moldau cluster status names them"}});
 }
 
+void add_lost_partitions(Findings& findings, const std::vector<client::TopicPartition>& partitions) {
+  if (partitions.empty()) return;
+  std::vector<std::string> names;
+  for (const client::TopicPartition& partition : partitions) names.push_back(text_of(partition));
+  findings.push_back(
+      {.severity = Severity::critical,
+       .pitfall = unavailable_brokers,
+       .summary = fmt::format("{} without leader, although the brokers run: no replica is known to have all records",
+                              counted(partitions.size(), "partition")),
+       .evidence = {list_of(names)},
+       .cure = {"If a disk has failed or was replaced and you can bring it back, restart its broker with it",
+                fmt::format("Otherwise accept the loss, for each partition: moldau cluster elect --unclean --topic {} "
+                            "--partition {}",
+                            partitions.front().topic, partitions.front().partition)}});
+}
+
 void add_broker(Findings& findings, const Facts& facts, const client::BrokerDescription& broker) {
   const bool is_silent = facts.silent_brokers.contains(broker.id);
   if (!is_silent && !broker.is_fenced) return;
@@ -38,7 +54,8 @@ void add_broker(Findings& findings, const Facts& facts, const client::BrokerDesc
                             : fmt::format("Broker {} is down", broker.id),
        .evidence = {fmt::format("{}:{}, with a replica of {}", broker.host, broker.port,
                                 counted(replicas, "partition"))},
-       .cure = {is_silent ? "See its log, its disks and the network between here and there" : "Start it"}});
+       .cure = {is_silent ? "See its log, its disks and the network between here and there"
+                          : "Start it. If it runs, it is fenced: its /health and log say why"}});
   if (facts.has_controller)
     findings.back().cure.push_back(
         fmt::format("If it is gone for good: moldau cluster drain {} --unregister", broker.id));
@@ -48,13 +65,17 @@ void add_broker(Findings& findings, const Facts& facts, const client::BrokerDesc
 
 Findings find_unavailable_brokers(const Facts& facts) {
   std::vector<std::string> leaderless;
+  std::vector<client::TopicPartition> lost;
   std::vector<std::string> under_min_isr;
+  const auto is_running = [&facts](int32_t broker) { return facts.is_running(broker); };
   for (const auto& [name, topic] : facts.topics) {
     const auto min_isr = static_cast<size_t>(client::number_in(topic.settings, "min.insync.replicas").value_or(1));
     for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
       const client::PartitionMetadata& partition = topic.metadata.partitions[index];
       const std::string text = text_of({name, static_cast<int32_t>(index)});
-      if (partition.leader_id < 0)
+      if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running))
+        lost.push_back({name, static_cast<int32_t>(index)});
+      else if (partition.leader_id < 0)
         leaderless.push_back(text);
       else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // as leaders count
         under_min_isr.push_back(text);
@@ -69,6 +90,7 @@ Findings find_unavailable_brokers(const Facts& facts) {
                         .cure = {"Start controllers until a majority of them runs"}});
   for (const client::BrokerDescription& broker : facts.brokers) add_broker(findings, facts, broker);
   add_partitions(findings, "without leader", "nobody can read or write them", leaderless);
+  add_lost_partitions(findings, lost);
   add_partitions(findings, "with fewer replicas in sync than min.insync.replicas", "writes with acks=all are refused",
                  under_min_isr);
   return findings;

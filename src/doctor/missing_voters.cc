@@ -1,0 +1,58 @@
+// A metadata quorum that survives fewer losses than its operator expects. Clients notice nothing until the next one.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "doctor/detectors.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr std::string_view missing_voters = "missing voters";
+
+// Only a dynamic quorum knows its voters' directories (KIP-853).
+std::vector<std::string> cure_of_voter(const client::QuorumDescription& quorum, int32_t id) {
+  using client::QuorumReplica;
+  if (std::ranges::find(quorum.voters, id, &QuorumReplica::id)->directory_id.is_zero())
+    return {"Start it",
+            fmt::format("If it is lost, start a controller with node.id={} and an empty disk at its address in "
+                        "controller.quorum.voters",
+                        id)};
+  const std::string replace = fmt::format("moldau cluster remove-voter {0}, then moldau cluster add-voter {0}", id);
+  if (std::ranges::find(quorum.observers, id, &QuorumReplica::id) != quorum.observers.end())
+    return {"It runs with a new disk, which has no vote yet: " + replace};
+  return {"Start it",
+          fmt::format("If it is lost, start a controller with node.id={} and an empty disk, then: {}", id, replace)};
+}
+
+}  // namespace
+
+Findings find_missing_voters(const Facts& facts) {
+  const size_t voters = facts.quorum.voters.size();
+  const std::vector<int32_t> missing = facts.quorum.missing_voters();
+  const size_t present = voters - missing.size();
+  const size_t majority = voters / 2 + 1;
+  Findings findings;
+  for (const int32_t id : missing)
+    findings.push_back(
+        {.severity = Severity::warning,
+         .pitfall = missing_voters,
+         .summary = fmt::format("Voter {} of the metadata quorum is missing{}", id,
+                                present <= majority ? ": the loss of another one stops the cluster" : ""),
+         .evidence = {fmt::format("{} of {} voters follow the metadata log, and {} are needed", present, voters,
+                                  majority)},
+         .cure = cure_of_voter(facts.quorum, id)});
+  if (voters == 2 && missing.empty())
+    findings.push_back(
+        {.severity = Severity::warning,
+         .pitfall = missing_voters,
+         .summary = "The metadata quorum has two voters: the loss of either stops the cluster",
+         .evidence = {fmt::format("Voters: {}, {}", facts.quorum.voters[0].id, facts.quorum.voters[1].id)},
+         .cure = {"Start a third controller, then: moldau cluster add-voter ID"}});
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,42 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "doctor/facts_for_test.h"
+
+namespace moldau::doctor {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+struct MissingVoters : ::testing::Test {
+  MissingVoters() {
+    facts.quorum.leader_id = 1;
+    for (int32_t id = 1; id <= 3; ++id) facts.quorum.voters.push_back({.id = id, .last_fetch_ms = test_now_ms});
+  }
+  FactsForTest facts;
+};
+
+TEST_F(MissingVoters, a_static_voter_is_replaced_without_a_command) {
+  EXPECT_THAT(find_missing_voters(facts), IsEmpty());
+  facts.quorum.voters[2].last_fetch_ms = -1;
+  const Finding found = diagnose(facts).at(0);
+  EXPECT_EQ(found.summary, "Voter 3 of the metadata quorum is missing: the loss of another one stops the cluster");
+  EXPECT_THAT(found.cure, Contains(HasSubstr("controller.quorum.voters")));
+}
+
+TEST_F(MissingVoters, a_new_disk_in_a_dynamic_quorum_needs_its_vote) {
+  facts.quorum.voters[2] = {.id = 3, .directory_id = {7, 7}, .last_fetch_ms = test_now_ms - minute_ms};
+  facts.quorum.observers = {{.id = 3, .directory_id = {8, 8}}};
+  EXPECT_THAT(find_missing_voters(facts).at(0).cure, ElementsAre(HasSubstr("remove-voter 3, then")));
+}
+
+TEST_F(MissingVoters, removing_the_lost_one_of_three_does_not_end_the_warning) {
+  facts.quorum.voters.pop_back();
+  EXPECT_THAT(find_missing_voters(facts).at(0).summary, HasSubstr("two voters"));
+}
+
+}  // namespace
+}  // namespace moldau::doctor

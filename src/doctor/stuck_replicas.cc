@@ -1,0 +1,68 @@
+// Replicas that are offline or stay outside the ISR although their broker runs.
+#include <fmt/core.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "doctor/detectors.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr std::string_view stuck_replicas = "stuck replicas";
+using PartitionsByBroker = std::map<int32_t, std::vector<std::string>>;
+
+void add_offline_replicas(Findings& findings, const Facts& facts) {
+  PartitionsByBroker offline;
+  for (const auto& [name, topic] : facts.topics)
+    for (size_t index = 0; index < topic.metadata.partitions.size(); ++index)
+      for (const int32_t broker : topic.metadata.partitions[index].offline)
+        if (facts.is_running(broker)) offline[broker].push_back(text_of({name, static_cast<int32_t>(index)}));
+  for (const auto& [broker, partitions] : offline)
+    findings.push_back(
+        {.severity = Severity::warning,
+         .pitfall = stuck_replicas,
+         .summary = fmt::format("Broker {} runs, but has {}", broker, counted(partitions.size(), "offline replica")),
+         .evidence = {list_of(partitions)},
+         .cure = {"See its log and /health: a log directory has failed or was replaced, or the replica is damaged",
+                  "If moldau directory list shows an offline directory, repair or replace it and restart the broker"}});
+}
+
+void add_lagging_replicas(Findings& findings, const Facts& facts) {
+  PartitionsByBroker lagging;
+  std::map<int32_t, int64_t> gained_bytes;  // a broker may replicate its partitions one after the other
+  for (const LaggingReplica& one : facts.lagging_replicas) {
+    if (!facts.is_running(one.broker)) continue;
+    lagging[one.broker].push_back(text_of(one.partition));
+    if (one.bytes_behind >= 0 && one.bytes_behind_before >= 0)
+      gained_bytes[one.broker] += one.bytes_behind_before - one.bytes_behind;
+  }
+  for (const auto& [broker, partitions] : lagging) {
+    const bool catches_up = gained_bytes[broker] > 0;
+    Finding finding{.severity = catches_up ? Severity::notice : Severity::warning,
+                    .pitfall = stuck_replicas,
+                    .summary = fmt::format("Broker {} has {} outside the ISR, and {}", broker,
+                                           counted(partitions.size(), "replica"),
+                                           catches_up ? "is catching up" : "is not catching up"),
+                    .evidence = {list_of(partitions)},
+                    .cure = {"Wait: this is normal after a restart and during a reassignment"}};
+    if (!catches_up)
+      finding.cure = {"See its log and /health, its disks, and the network between it and the leaders",
+                      "If a replication throttle is too low or was left behind: moldau cluster reassign --unthrottle"};
+    findings.push_back(std::move(finding));
+  }
+}
+
+}  // namespace
+
+Findings find_stuck_replicas(const Facts& facts) {
+  Findings findings;
+  add_offline_replicas(findings, facts);
+  add_lagging_replicas(findings, facts);
+  return findings;
+}
+
+}  // namespace moldau::doctor
