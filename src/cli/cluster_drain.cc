@@ -69,8 +69,10 @@ void say_drained(const Context& context, int32_t broker, bool is_voter, bool is_
   }
   print(fmt::format("Broker {} holds no replicas any more.\n", broker));
   if (is_voter)
-    print(fmt::format("It is also a voter of the metadata quorum. Take it out first: moldau cluster remove-voter {}\n",
-                      broker));
+    print(
+        fmt::format("It is also a voter of the metadata quorum. Replace it by a node with the same id, or take it out: "
+                    "moldau cluster remove-voter {}\n",
+                    broker));
   if (!is_stopped) print("It may be stopped for good.\n");
 }
 

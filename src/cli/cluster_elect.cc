@@ -10,6 +10,7 @@
 #include "cli/session.h"
 #include "cli/units.h"
 #include "client/log_directories.h"
+#include "client/nodes.h"
 #include "client/reassignments.h"
 
 namespace moldau::cli {
@@ -98,6 +99,19 @@ task<std::vector<int32_t>> fullest_first(client::Cluster& cluster, const client:
   co_return replicas;
 }
 
+std::string alternative_to_election(const client::ClusterDescription& cluster,
+                                    const client::PartitionMetadata& partition, std::vector<int32_t> last_in_sync) {
+  const auto is_running = [&cluster](int32_t broker) { return cluster.is_running(broker); };
+  std::erase_if(last_in_sync, is_running);
+  if (!last_in_sync.empty())
+    return fmt::format("Start broker {} instead if you can: it was in sync last", fmt::join(last_in_sync, " or "));
+  const auto offline = std::ranges::find_if(partition.offline, is_running);
+  if (offline == partition.offline.end()) return "No broker is known to have all of them";
+  return fmt::format("Broker {} runs, but its replica is offline. Restart it with that disk instead if you can{}",
+                     *offline,
+                     partition.offline.size() == partition.replicas.size() ? ": the partition may start empty" : "");
+}
+
 task<ExitCode> elect_uncleanly(const Context& context, const ElectOptions& options, client::Cluster& cluster) {
   const auto topics = co_await cluster.all_topics();
   if (!topics) co_return fail_with(context, topics.error());
@@ -113,7 +127,9 @@ task<ExitCode> elect_uncleanly(const Context& context, const ElectOptions& optio
              "An unclean election is only for partitions that have none");
     co_return ExitCode::failed;
   }
-  if (partition.offline.size() == partition.replicas.size()) {
+  const auto described = co_await client::describe_cluster(cluster);
+  if (!described) co_return fail_with(context, described.error());
+  if (std::ranges::none_of(partition.replicas, [&](int32_t broker) { return described->is_running(broker); })) {
     complain(context, fmt::format("no replica of {} runs", name),
              fmt::format("Start one of its brokers: {}", fmt::join(partition.replicas, ", ")));
     co_return ExitCode::failed;
@@ -123,9 +139,7 @@ task<ExitCode> elect_uncleanly(const Context& context, const ElectOptions& optio
   complain(context,
            fmt::format(
                "an unclean election may lose acknowledged records of {} for good: all that the new leader lacks", name),
-           in_sync->empty()
-               ? "No broker is known to have all of them"
-               : fmt::format("Start broker {} instead if you can: it was in sync last", fmt::join(*in_sync, " or ")));
+           alternative_to_election(*described, partition, *in_sync));
   if (!confirm(options.is_sure, "Elect another replica all the same?")) co_return ExitCode::failed;
   const client::TopicPartition meant{options.topic, options.partition};
   std::vector<int32_t> order = co_await fullest_first(cluster, meant, partition.replicas);

@@ -21,6 +21,7 @@ bool ClusterHealth::lacks_nothing() const {
 ClusterHealth health_of(const ClusterReport& report) {
   ClusterHealth health;
   for (const auto& broker : report.cluster.brokers) (broker.is_fenced ? health.fenced : health.up).push_back(broker.id);
+  const auto is_running = [&report](int32_t broker) { return report.cluster.is_running(broker); };
   std::set<int32_t> missing;
   for (const client::TopicMetadata& topic : report.topics) {
     const auto configured = report.min_insync_replicas.find(topic.name);
@@ -35,6 +36,7 @@ ClusterHealth health_of(const ClusterReport& report) {
         health.leaderless.push_back(name);
       else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // as leaders count
         health.under_min_isr.push_back(name);
+      if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running)) health.lost.push_back(name);
       if (partition.isr.size() + adding < partition.replicas.size()) health.under_replicated.push_back(name);
       for (const int32_t replica : partition.replicas)
         if (report.cluster.find(replica) == nullptr) missing.insert(replica);
@@ -104,10 +106,12 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
                                            : "none answers: no broker is fenced, no leader elected, no topic created");
   if (!report.controller_id) text += fmt::format("  {:<18}Start controllers until a majority runs\n", "");
   if (!report.silent_voters.empty())
-    text += fmt::format("  {:<18}{}: start them, or take them out with moldau cluster remove-voter\n", "silent voters",
+    text += fmt::format("  {:<18}{}: start or replace them; moldau doctor says how\n", "silent voters",
                         fmt::join(report.silent_voters, ", "));
   text += broker_line(health) + fmt::format("  {:<18}{}\n", "content", size);
   text += problem_line("without leader", health.leaderless, "nobody can read or write them");
+  text += problem_line("needs election", health.lost,
+                       "the brokers run, but lack records; see moldau cluster elect --unclean");
   text += problem_line("under min ISR", health.under_min_isr, "producers with acks=all are refused");
   text += problem_line("under-replicated", health.under_replicated, "some replicas are not in sync");
   return text + moves;
@@ -125,6 +129,7 @@ boost::json::object health_json(const ClusterReport& report, const ClusterHealth
           {"topics", report.topics.size()},
           {"partitions", health.partitions},
           {"without_leader", partitions_json(health.leaderless)},
+          {"needs_election", partitions_json(health.lost)},
           {"under_min_isr", partitions_json(health.under_min_isr)},
           {"under_replicated", partitions_json(health.under_replicated)},
           {"moving", report.reassignments.size()}};

@@ -27,6 +27,7 @@ struct ClusterHealth {
   std::vector<int32_t> fenced;
   std::vector<int32_t> missing;  // hold replicas, but are not registered
   std::vector<client::TopicPartition> leaderless;
+  std::vector<client::TopicPartition> lost;           // those of them whose brokers all run
   std::vector<client::TopicPartition> under_min_isr;  // acks=all is refused
   std::vector<client::TopicPartition> under_replicated;
   size_t partitions = 0;

@@ -45,8 +45,16 @@ TEST(ClusterHealth, a_silent_voter_is_named) {
   ClusterReport report = whole_cluster();
   report.silent_voters = {3};
   EXPECT_THAT(text_of(report), HasSubstr("lacks controllers"));
-  EXPECT_THAT(text_of(report), HasSubstr("3: start them"));
+  EXPECT_THAT(text_of(report), HasSubstr("3: start or replace them"));
   EXPECT_FALSE(health_json(report, health_of(report)).at("healthy").as_bool());
+}
+
+TEST(ClusterHealth, a_leaderless_partition_needs_an_election_once_all_its_brokers_run) {
+  ClusterReport report = whole_cluster();
+  report.topics[0].partitions[0].leader_id = -1;
+  EXPECT_THAT(text_of(report), HasSubstr("elect --unclean"));
+  report.cluster.brokers[2].is_fenced = true;
+  EXPECT_THAT(text_of(report), Not(HasSubstr("elect --unclean")));
 }
 
 TEST(ClusterHealth, too_few_replicas_in_sync_hurt_producers) {

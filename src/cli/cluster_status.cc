@@ -7,18 +7,6 @@
 
 namespace moldau::cli {
 
-static constexpr int64_t longest_silence_ms = 10'000;
-
-// The leader's clock stamps the fetches of the others.
-static std::vector<int32_t> silent_voters(const client::QuorumDescription& quorum) {
-  const auto leader = std::ranges::find(quorum.voters, quorum.leader_id, &client::QuorumReplica::id);
-  std::vector<int32_t> ids;
-  for (const client::QuorumReplica& voter : quorum.voters)
-    if (leader != quorum.voters.end() && leader->last_fetch_ms - voter.last_fetch_ms > longest_silence_ms)
-      ids.push_back(voter.id);
-  return ids;
-}
-
 static task<client::client_result<ClusterReport>> ask_for_report(client::Cluster& cluster) {
   ClusterReport report;
   MOLDAU_CO_TRY(report.cluster, co_await client::describe_cluster(cluster));
@@ -35,7 +23,7 @@ static task<client::client_result<ClusterReport>> ask_for_report(client::Cluster
     co_return fail(quorum.error());
   if (quorum && quorum->leader_id >= 0) {
     report.controller_id = quorum->leader_id;
-    report.silent_voters = silent_voters(*quorum);
+    report.silent_voters = quorum->missing_voters();
     std::erase_if(report.silent_voters, [&report](int32_t id) {  // what is down is named as such
       const client::BrokerDescription* broker = report.cluster.find(id);
       return broker != nullptr && broker->is_fenced;

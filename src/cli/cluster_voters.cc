@@ -5,6 +5,7 @@
 
 #include "cli/commands.h"
 #include "cli/session.h"
+#include "client/nodes.h"
 #include "client/voters.h"
 
 namespace moldau::cli {
@@ -15,10 +16,13 @@ static task<ExitCode> change_voters(const Context& context, client::Cluster& clu
                                     bool is_voter) {
   const auto changed = co_await change(cluster, node);
   if (!changed) co_return fail_with(context, changed.error());
-  if (context.is_json)
+  if (context.is_json) {
     print_json(boost::json::object{{"node", node}, {"voter", is_voter}});
-  else
-    print(fmt::format("Node {} is {} voter of the metadata quorum.\n", node, is_voter ? "now a" : "no longer a"));
+    co_return ExitCode::ok;
+  }
+  print(fmt::format("Node {} is {} voter of the metadata quorum.\n", node, is_voter ? "now a" : "no longer a"));
+  if (const auto quorum = co_await client::describe_quorum(cluster); quorum && quorum->voters.size() == 2)
+    print("The quorum has two voters and needs both. Start a third controller, then: moldau cluster add-voter ID\n");
   co_return ExitCode::ok;
 }
 

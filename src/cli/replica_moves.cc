@@ -42,6 +42,18 @@ void show_plan(const Context& context, const std::vector<ReplicaMove>& moves, bo
   print(moves.empty() ? "Nothing has to move.\n" : table.to_string());
 }
 
+std::string advice_for_leaderless(const client::ClusterDescription& cluster, const ReplicaMove& move) {
+  std::vector<int32_t> down = move.from;
+  std::erase_if(down, [&cluster](int32_t broker) { return cluster.is_running(broker); });
+  const std::string elect =
+      fmt::format("accept the loss of records: moldau cluster elect --unclean --topic {} --partition {}",
+                  move.partition.topic, move.partition.partition);
+  if (down.empty())
+    return "Its brokers run, but none has all its records. Bring back the disk that has them, or " + elect;
+  return fmt::format("Start one of its brokers ({}), or {}", fmt::join(down, ", "),
+                     down.size() == move.from.size() ? "delete the topic if they are gone for good" : elect);
+}
+
 // New replicas are copied from the leader, so a partition without one would never finish.
 client::client_result<> require_leaders(const Placement& placement, const std::vector<ReplicaMove>& moves) {
   for (const ReplicaMove& move : moves) {
@@ -50,8 +62,7 @@ client::client_result<> require_leaders(const Placement& placement, const std::v
     if (topic->partitions[static_cast<size_t>(move.partition.partition)].leader_id >= 0) continue;
     return fail(client::Error{
         .message = fmt::format("{} has no leader to copy it from; nothing was moved", partition_text(move.partition)),
-        .advice = fmt::format("Start one of its brokers ({}), or delete the topic if they are gone for good",
-                              fmt::join(move.from, ", "))});
+        .advice = advice_for_leaderless(placement.cluster, move)});
   }
   return {};
 }

@@ -64,6 +64,8 @@ std::string_view advice_for(ErrorCode code) {
       return "Check the log with: moldau log verify DIRECTORY";
     case ErrorCode::kafka_storage_error:
       return "The broker's disk failed or is full; its log says which";
+    case ErrorCode::eligible_leaders_not_available:
+      return "No running broker has a usable replica: see moldau doctor, and the logs of the partition's brokers";
     case ErrorCode::log_dir_not_found:
       return "See its directories with: moldau directory list";
     default:
