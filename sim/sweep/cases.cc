@@ -50,6 +50,7 @@ std::vector<Case> list_cases(const Files& files, const Files& older, const Files
   std::set<std::string> directories;
   std::map<std::pair<std::string, std::string>, std::string> newest;  // the path, by owner and kind
   for (const auto& [path, bytes] : files) {
+    if (path.ends_with(".deleted")) continue;  // gone in a moment
     directories.insert(directory_of(path));
     std::string& chosen = newest[{owner_of(directory_of(path)), kind_of(path, files)}];
     if (chosen.empty() || !bytes.empty()) chosen = path;

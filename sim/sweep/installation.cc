@@ -27,7 +27,6 @@ void Installation::prepare(int restarts) {
   for (const char* topic : {"__consumer_offsets", "__transaction_state", "__share_group_state"})
     configure(topic, {"internal.segment.bytes", "700"});
   write_rounds(5);
-  ledger_.write_once();
   for (int i = 0; i < restarts; ++i)
     for (const int id : node_ids) {
       nodes_.stop(id);
@@ -37,6 +36,7 @@ void Installation::prepare(int restarts) {
       write_rounds(2);
     }
   ledger_.delete_records_before(25);
+  ledger_.write_once();  // above that offset: a replica that starts there cannot know earlier producers
   // The cleaner removes the tombstones so far. Later ones stay.
   nodes_.run_for(8 * second_us);
   configure(compacted_topic, {"delete.retention.ms", std::nullopt});

@@ -3,7 +3,8 @@
 //
 //   sweep [--only REGEX] [--every 12] [--list] [--verbose] [--trace]
 //
-// A case is a damage in one of 12 situations. --every 1 runs all cases, --every 12 each damage in one situation, and
+// A case is a damage in one of 12 situations. --every 1 runs all cases, --every 12 each damage of a file in one
+// situation, and
 // --every 120 a tenth of those. --only runs the cases whose names match (an extended regular expression); without
 // --every, all of them. --list only names the cases, --verbose also names those that pass, and --trace prints their
 // events and logs (without --only, also those of the preparation). The output ends with a table of outcomes. The exit
@@ -15,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <cstdlib>
@@ -176,6 +178,13 @@ std::string run_case(Installation& installation, const Case& tried, const Settin
   return complaint.empty() ? "in sync" : "out: " + complaint;
 }
 
+// Damages of whole directories are few, and much depends on their situation.
+bool is_sampled(const Case& candidate, size_t situation, size_t every) {
+  if (candidate.damage.path.empty()) return true;
+  if (candidate.kind == "directory" || candidate.kind == "volume") every = std::max<size_t>(every / situations, 1);
+  return (crc32c(as_bytes(candidate.name())) + situation) % every == 0;
+}
+
 // Returns a line of the table for each case.
 std::string run_situation(Installation& installation, size_t number, const std::map<int, Files>& foreign,
                           const Settings& settings) {
@@ -191,8 +200,7 @@ std::string run_situation(Installation& installation, size_t number, const std::
   std::string lines;
   for (const Case& each : cases) {
     const std::string name = fmt::format("{}, {}: {}", role_names[role], state_names[state], each.name());
-    const bool is_sampled = each.damage.path.empty() || (crc32c(as_bytes(each.name())) + number) % settings.every == 0;
-    if (!is_sampled || regexec(&only, name.c_str(), 0, nullptr, 0) != 0) continue;
+    if (!is_sampled(each, number, settings.every) || regexec(&only, name.c_str(), 0, nullptr, 0) != 0) continue;
     if (settings.lists) {
       fmt::print("{}\n", name);
       continue;

@@ -26,7 +26,7 @@ metadata::LoadedConfig config_of(int id) {
       "replica.socket.timeout.ms=3000\nauto.leader.rebalance.enable=false\n"
       "offsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1\n"
       "share.coordinator.state.topic.num.partitions=1\n"
-      "metadata.log.segment.ms=20000\nmetadata.log.max.record.bytes.between.snapshots=6000\n"
+      "metadata.log.segment.ms=8000\nmetadata.log.max.record.bytes.between.snapshots=6000\n"
       "log.index.interval.bytes=100\nlog.index.size.max.bytes={2}\nlog.flush.offset.checkpoint.interval.ms=5000\n"
       "log.cleaner.backoff.ms=2000\nlog.cleaner.dedupe.buffer.size=1100000\n"
       "log.retention.check.interval.ms=5000\nlog.segment.delete.delay.ms=500\n",
