@@ -106,7 +106,8 @@ task<io_result<std::unique_ptr<Connection>>> SimulatedNetwork::connect(Address a
   Wire& wire = world.wire();
   SimulatedShard& shard = current_shard();
   const std::string& own_host = environment_.node().host;
-  const Address target = resolve(address);
+  Address target = resolve(address);
+  target.host = wire.destination(own_host, target.host);
   const int64_t deadline_us = shard.now_us() + timeout_ms * 1000;
   const auto failed = [&](int number) { return fail(IoError{number, "connect to", address.to_string()}); };
   co_await later(wire.choose_latency(own_host, target.host));

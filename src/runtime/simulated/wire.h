@@ -105,6 +105,15 @@ class Wire {
   [[nodiscard]] bool is_blocked(const std::string& from, const std::string& to) const {
     return blocked_.contains({from, to});
   }
+  // New connections from one host to another reach `instead`, as with an outdated DNS entry, until direct_right().
+  void misdirect(const std::string& from, const std::string& to, const std::string& instead) {
+    misdirected_.insert_or_assign({from, to}, instead);
+  }
+  void direct_right() { misdirected_.clear(); }
+  [[nodiscard]] std::string destination(const std::string& from, const std::string& to) const {
+    const auto found = misdirected_.find({from, to});
+    return found == misdirected_.end() ? to : found->second;
+  }
   // Breaks all connections of `host`; returns their number.
   int break_connections(const std::string& host);
   [[nodiscard]] size_t connections() const { return links_.size(); }
@@ -140,6 +149,7 @@ class Wire {
 
   World& world_;
   std::set<Direction> blocked_;
+  std::map<Direction, std::string> misdirected_;
   std::map<Direction, NetworkFaults> own_faults_;
   std::map<std::pair<std::string, uint16_t>, std::shared_ptr<ListenerState>> listeners_;
   std::map<uint64_t, LinkPtr> links_;
