@@ -25,5 +25,5 @@ moldau_link_hot_first(sweep simulated)
 # The worlds: the real nodes and scripted clients over the simulated runtime.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 moldau_test_program(simulate hot_test ${sources})
-target_link_libraries(simulate PRIVATE moldau_checker moldau_server moldau_client)
+target_link_libraries(simulate PRIVATE moldau_checker moldau_damage moldau_server moldau_client)
 moldau_link_hot_first(simulate simulated)

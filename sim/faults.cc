@@ -76,18 +76,32 @@ void Faults::schedule_in_cluster() {
   repeat(plan_.cluster->wipe_every_us, [this] { replace_disk(); });
   if (!plan_.cluster->has_equal_nodes) repeat(plan_.cluster->controller_end_every_us, [this] { end_controller(); });
   repeat(plan_.cluster->blackout_every_us, [this] { black_out(); });
+  repeat(plan_.cluster->slow_disk_every_us, [this] { slow_disk(); });
+  repeat(plan_.cluster->absence_every_us, [this] { send_away(); });
+  repeat(plan_.cluster->stop_all_every_us, [this] { stop_all(); });
+  repeat(plan_.cluster->swap_every_us, [this] { swap_addresses(); });
+  if (plan_.cluster->damage_every_us > 0) bad_node_.emplace(world_, pick_broker(), unclean_ends_);
+  repeat(plan_.cluster->damage_every_us, [this] { bad_node_->strike(); });
 }
 
 void Faults::heal() {
   world_.wire().faults = {};
   world_.wire().heal();
-  for (Server* broker : targets_.brokers) {
-    broker->machine.disk.capacity_bytes = UINT64_MAX;
-    broker->machine.disk_faults = {};
+  world_.wire().direct_right();
+  for (Server* server : servers()) {
+    server->machine.disk.capacity_bytes = UINT64_MAX;
+    server->machine.disk_faults = {};
+    server->keep_away_until(0);
   }
 }
 
 // --- whom they strike ---
+
+std::vector<Server*> Faults::servers() const {
+  std::vector<Server*> all = targets_.brokers;
+  if (plan_.cluster && !plan_.cluster->has_equal_nodes) all.push_back(targets_.controllers.front());
+  return all;
+}
 
 // A single node needs no random number, and its seeds stay as they are.
 Server& Faults::pick_broker() {
@@ -99,13 +113,12 @@ const std::string& Faults::pick_client() { return targets_.clients[world_.random
 
 // Two machines of a cluster; at least one is a server.
 std::pair<std::string, std::string> Faults::pick_direction() {
-  std::vector<std::string> servers;
-  if (!plan_.cluster->has_equal_nodes) servers.push_back(targets_.controllers.front()->machine.host);
-  for (const Server* broker : targets_.brokers) servers.push_back(broker->machine.host);
-  std::swap(servers.front(), servers[world_.random().below(servers.size())]);
-  std::string one = std::move(servers.front());
-  std::string other =
-      world_.random().chance(0.7) ? servers[1 + world_.random().below(servers.size() - 1)] : pick_client();
+  std::vector<std::string> hosts;
+  if (!plan_.cluster->has_equal_nodes) hosts.push_back(targets_.controllers.front()->machine.host);
+  for (const Server* broker : targets_.brokers) hosts.push_back(broker->machine.host);
+  std::swap(hosts.front(), hosts[world_.random().below(hosts.size())]);
+  std::string one = std::move(hosts.front());
+  std::string other = world_.random().chance(0.7) ? hosts[1 + world_.random().below(hosts.size() - 1)] : pick_client();
   if (world_.random().chance(0.5)) std::swap(one, other);
   return {std::move(one), std::move(other)};
 }
@@ -119,6 +132,7 @@ void Faults::end_broker() {
   if (!broker.machine.is_running()) return;
   const bool is_power_cut = plan_.power_cuts && world_.random().chance(0.6);
   const bool loses_records = is_power_cut && plan_.cluster && plan_.cluster->relies_on_replicas;
+  if (loses_records && bad_node_ && &broker != bad_node()) return;
   if (plan_.cluster && !unclean_ends_.permit(broker, loses_records)) return;
   is_power_cut ? world_.crash(broker.machine) : world_.kill(broker.machine);
 }
@@ -188,6 +202,24 @@ void Faults::end_controller() {
   }
 }
 
+void Faults::send_away() {
+  Server& broker = pick_broker();
+  if (!broker.machine.is_running()) return;
+  broker.keep_away_until(world_.now_us() + world_.random().between(1000, 4000) * plan_.cluster->session_timeout_ms);
+  if (world_.random().chance(0.5) && unclean_ends_.permit(broker, false))
+    world_.kill(broker.machine);
+  else
+    broker.ask_to_stop();
+}
+
+// They return in any order, so the last to stop need not be the first to start.
+void Faults::stop_all() {
+  for (Server* server : servers()) {
+    server->keep_away_until(world_.now_us() + world_.random().between(2'000'000, 5'000'000));
+    world_.after(world_.random().between(0, 1'500'000), [server] { server->ask_to_stop(); });
+  }
+}
+
 // --- the network ---
 
 void Faults::cut_off_client() {
@@ -221,7 +253,34 @@ void Faults::slow_direction() {
   world_.after(world_.random().between(100'000, 5'000'000), [this, from, to] { world_.wire().heal(from, to); });
 }
 
+// Connections that were made meanwhile stay open afterwards. Clients are not misled.
+void Faults::swap_addresses() {
+  const std::string& one = pick_broker().machine.host;
+  const std::string& other = pick_broker().machine.host;
+  if (one == other) return;
+  world_.trace("swap addresses", one + " " + other);
+  for (const Server* server : servers()) {
+    world_.wire().misdirect(server->machine.host, one, other);
+    world_.wire().misdirect(server->machine.host, other, one);
+  }
+  for (const std::string& host : {one, other}) world_.wire().break_connections(host);
+  world_.after(world_.random().between(500'000, 4'000'000), [this] { world_.wire().direct_right(); });
+}
+
 // --- the disk ---
+
+void Faults::slow_disk() {
+  const std::vector<Server*> all = servers();
+  runtime::simulated::Node& machine = all[world_.random().below(all.size())]->machine;
+  world_.trace("slow disk", machine.host);
+  machine.disk_faults.slow = 0.5;
+  machine.disk_faults.slow_us_max = world_.random().between(100'000, 3'000'000);
+  world_.after(world_.random().between(1'000'000, 8'000'000), [&faults = machine.disk_faults] {
+    const runtime::simulated::DiskFaults usual;
+    faults.slow = usual.slow;
+    faults.slow_us_max = usual.slow_us_max;
+  });
+}
 
 void Faults::fill_disk() {
   runtime::simulated::Disk& disk = pick_broker().machine.disk;

@@ -5,9 +5,11 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "bad_node.h"
 #include "plan.h"
 #include "runtime/simulated/world.h"
 #include "server.h"
@@ -31,19 +33,26 @@ class Faults {
   void schedule(int64_t end_us);
   // Ends all faults.
   void heal();
+  // The broker whose files are damaged; null if there is none.
+  [[nodiscard]] const Server* bad_node() const { return bad_node_ ? &bad_node_->broker : nullptr; }
 
  private:
   void schedule_in_cluster();
   void repeat(int64_t every_us, std::function<void()> fault);
+  [[nodiscard]] std::vector<Server*> servers() const;
   [[nodiscard]] Server& pick_broker();
   [[nodiscard]] const std::string& pick_client();
   [[nodiscard]] std::pair<std::string, std::string> pick_direction();
 
   void end_broker();
   void end_controller();
+  void send_away();
+  void stop_all();
   void cut_off_client();
   void cut_direction();
   void slow_direction();
+  void swap_addresses();
+  void slow_disk();
   void fill_disk();
   void fail_sync();
   void replace_disk();
@@ -54,6 +63,7 @@ class Faults {
   runtime::simulated::World& world_;
   Targets targets_;
   UncleanEnds unclean_ends_;
+  std::optional<BadNode> bad_node_;
   int64_t begin_us_ = 0;
   int64_t end_us_ = 0;
 };

@@ -75,6 +75,10 @@ std::string Plan::to_string() const {
         cluster->balance_every_s, cluster->cut_every_us / 1000, cluster->slow_link_every_us / 1000,
         cluster->wipe_every_us / 1000, cluster->controller_end_every_us / 1000, cluster->operate_every_us / 1000,
         cluster->blackout_every_us / 1000);
+  if (cluster)
+    text += fmt::format(" damage {} slow disk {} absence {} stop of all {} swap {}", cluster->damage_every_us / 1000,
+                        cluster->slow_disk_every_us / 1000, cluster->absence_every_us / 1000,
+                        cluster->stop_all_every_us / 1000, cluster->swap_every_us / 1000);
   return text;
 }
 
@@ -180,6 +184,13 @@ Plan draw_cluster_plan(uint64_t seed) {
   if (plan.durable_acks) cluster.blackout_every_us = every(0.7, 2000, 6000);
   add_share_group(plan, random);
   add_delayed_records(plan, random);
+  cluster.slow_disk_every_us = every(0.2, 2000, 8000);
+  cluster.absence_every_us = every(0.2, 2000, 8000);
+  cluster.stop_all_every_us = every(0.15, 3000, 10'000);
+  cluster.swap_every_us = every(0.15, 3000, 8000);
+  cluster.damage_every_us = every(0.35, 1000, 5000);
+  // The promise is about the files of one node.
+  if (cluster.damage_every_us > 0) cluster.wipe_every_us = cluster.blackout_every_us = 0;
   return plan;
 }
 

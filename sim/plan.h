@@ -23,6 +23,11 @@ struct ClusterPlan {
   int64_t controller_end_every_us = 0;  // kill, power cut or clean stop
   int64_t operate_every_us = 0;         // an operator elects leaders or moves replicas
   int64_t blackout_every_us = 0;        // all nodes lose power, and one broker's disk is lost or damaged with it
+  int64_t damage_every_us = 0;          // a file of one broker, always the same, is damaged
+  int64_t slow_disk_every_us = 0;       // operations on one node's disk take up to seconds, for a while
+  int64_t absence_every_us = 0;         // a broker ends and stays away for longer than its session
+  int64_t stop_all_every_us = 0;        // all nodes stop in order, one shortly after the other
+  int64_t swap_every_us = 0;            // for a while, nodes that connect to one of two brokers reach the other
 };
 
 struct Plan {

@@ -41,18 +41,19 @@ class Scenario {
       : plan_(options.cluster ? draw_cluster_plan(options.seed) : draw_plan(options.seed)),
         world_(options.seed),
         clients_(world_),
-        workload_{.world = world_,
-                  .partitions = plan_.partitions,
-                  .topic_configs = topic_configs(plan_),
-                  .has_derived_topic = plan_.processors > 0,
-                  .has_old_transactions = plan_.has_transactions() && plan_.old_transactions,
-                  .wraps_sequences = plan_.wraps_sequences,
-                  .isolation =
-                      plan_.reads_committed ? client::Isolation::read_committed : client::Isolation::read_uncommitted,
-                  .has_delayed_topic = plan_.has_delayed_records,
-                  .removes_records = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0,
-                  .disks_lose_sectors = plan_.cluster && plan_.cluster->blackout_every_us > 0,
-                  .history = {}} {
+        workload_{
+            .world = world_,
+            .partitions = plan_.partitions,
+            .topic_configs = topic_configs(plan_),
+            .has_derived_topic = plan_.processors > 0,
+            .has_old_transactions = plan_.has_transactions() && plan_.old_transactions,
+            .wraps_sequences = plan_.wraps_sequences,
+            .isolation =
+                plan_.reads_committed ? client::Isolation::read_committed : client::Isolation::read_uncommitted,
+            .has_delayed_topic = plan_.has_delayed_records,
+            .removes_records = plan_.retention_ms >= 0 || plan_.retention_bytes >= 0,
+            .disks_are_damaged = plan_.cluster && plan_.cluster->blackout_every_us + plan_.cluster->damage_every_us > 0,
+            .history = {}} {
     workload_.history.retention_ms = plan_.retention_ms;
     workload_.history.retention_bytes = plan_.retention_bytes;
     workload_.history.has_transactions = plan_.has_transactions();
@@ -89,6 +90,9 @@ class Scenario {
           result_.faults.push_back("a restart changed the state: " + *differs);
       check_replicas("10.0.3.4");
     }
+    for (const auto& server : servers_)
+      if (faults_ && server.get() != faults_->bad_node() && !server->failure().empty())
+        result_.faults.push_back(fmt::format("sound node {} has ended: {}", server->id, server->failure()));
     for (std::string& surprise : workload_.surprises) result_.faults.push_back(std::move(surprise));
     for (const Finding& finding : check(workload_.history))
       result_.faults.push_back(fmt::format("{}: {}", name_of(finding.anomaly), finding.text));

@@ -101,7 +101,9 @@ Server::Server(World& world, const Plan& plan, int own_id)
       config_(config_of(plan, id)) {}
 
 void Server::keep_running() {
-  if (!machine.is_running()) {
+  if (!machine.is_running() && world_.now_us() >= away_until_us_) {
+    if (before_boot_) std::exchange(before_boot_, nullptr)();
+    if (!is_alone_) machine.disk.preallocation_max_bytes = 12'000;  // as log.index.size.max.bytes
     process_ = std::make_shared<Process>();
     world_.boot(machine, [this, process = process_](Environment& environment) { return serve(environment, *process); });
   }
@@ -116,11 +118,13 @@ task<void> Server::serve(Environment& environment, Process& process) {
   if (!is_alone_)
     node->on_fatal = [this, &process](const std::string& why) {
       failure_ = why;
+      has_given_up_ = true;
       process.is_asked_to_stop = true;
       process.node->give_up_start();
     };
   const auto started = co_await node->start();
   if (!started) log_warning("the node cannot start: {}", started.error());
+  if (!process.is_asked_to_stop) has_given_up_ = !started;
   while (started && !process.is_asked_to_stop) co_await runtime::sleep_ms(20);
   co_await node->stop();
   process.node = nullptr;
@@ -130,6 +134,11 @@ void Server::ask_to_stop() {
   if (!machine.is_running()) return;
   process_->is_asked_to_stop = true;
   if (!is_alone_ && process_->node != nullptr) process_->node->give_up_start();
+}
+
+bool Server::complains() const {
+  if (has_given_up_) return true;
+  return machine.is_running() && process_->node != nullptr && !process_->node->problems().empty();
 }
 
 metadata::MetadataImagePtr Server::metadata() const {

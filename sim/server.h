@@ -3,8 +3,11 @@
 // Called from outside all shards. Owned by the scenario, for as long as the world runs.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "metadata/config/load_node_config.h"
 #include "metadata/image.h"
@@ -34,12 +37,18 @@ class Server {
   void keep_running();
   // The process stops cleanly, and is booted again.
   void ask_to_stop();
+  // Once the process is down, it is not booted before this time.
+  void keep_away_until(int64_t time_us) { away_until_us_ = time_us; }
+  void before_next_boot(std::function<void()> action) { before_boot_ = std::move(action); }
   // The newest metadata of the process; null if it is down or has none yet.
   [[nodiscard]] metadata::MetadataImagePtr metadata() const;
   // Of the process's registration; -1 before that.
   [[nodiscard]] int64_t broker_epoch() const;
   // Why the process ended itself, if it ever did.
   [[nodiscard]] const std::string& failure() const { return failure_; }
+  // Whether a process has ended itself or refused to start since one was last ready, or the health check names a
+  // problem.
+  [[nodiscard]] bool complains() const;
 
  private:
   struct Process {
@@ -53,6 +62,9 @@ class Server {
   const metadata::LoadedConfig config_;
   std::shared_ptr<Process> process_;
   std::string failure_;
+  bool has_given_up_ = false;
+  int64_t away_until_us_ = 0;
+  std::function<void()> before_boot_;
 };
 
 }  // namespace moldau::sim

@@ -58,7 +58,7 @@ void judge(Workload& workload, const char* what, const client::Error& error) {
       is_surprise = true;
       break;
     case ErrorCode::corrupt_message:
-      is_surprise = !workload.disks_lose_sectors;
+      is_surprise = !workload.disks_are_damaged;
       break;
     case ErrorCode::offset_out_of_range:
       is_surprise = !workload.removes_records;

@@ -45,8 +45,8 @@ struct Workload {
   bool wraps_sequences = false;       // producers start with sequence numbers just below the maximum
   client::Isolation isolation = client::Isolation::read_uncommitted;
   bool has_delayed_topic = false;
-  bool removes_records = false;     // retention is on
-  bool disks_lose_sectors = false;  // readers are told, until the records are repaired
+  bool removes_records = false;    // retention is on
+  bool disks_are_damaged = false;  // readers are told, until the records are repaired
 
   [[nodiscard]] bool is_cluster() const { return brokers.size() > 1; }
   // How often brokers were started so far.
