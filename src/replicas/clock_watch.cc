@@ -5,6 +5,7 @@
 #include <charconv>
 #include <optional>
 
+#include "base/checksummed_text.h"
 #include "base/log.h"
 
 namespace moldau::replicas {
@@ -42,7 +43,7 @@ task<void> ClockWatch::start() {
   // What the wall clock said while the file was read is not what is judged now.
   clock_.trust(environment_.wall_clock_ms(), environment_.uptime_ms());
   if (text)
-    take(as_text(*text));
+    take(without_checksum(as_text(*text)).value_or(""));
   else if (text.error().error_number != ENOENT)
     log_warning("{}", text.error().message());
   written_at_ms_ = environment_.uptime_ms() - write_interval_ms;  // with the first look
@@ -102,8 +103,8 @@ task<void> ClockWatch::write() {
   written_at_ms_ = environment_.uptime_ms();
   const auto written = co_await runtime::write_file_atomically(
       environment_.files(), path_,
-      to_bytes(fmt::format("wall.ms={}\nuptime.ms={}\nboot.id={}\n", clock_.steady_ms(), written_at_ms_,
-                           environment_.boot_id())));
+      to_bytes(with_checksum(fmt::format("wall.ms={}\nuptime.ms={}\nboot.id={}\n", clock_.steady_ms(), written_at_ms_,
+                                         environment_.boot_id()))));
   if (!written) log_warning("{}", written.error().message());
 }
 

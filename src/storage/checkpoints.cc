@@ -5,6 +5,8 @@
 #include <charconv>
 #include <optional>
 
+#include "base/checksummed_text.h"
+
 namespace moldau::storage {
 namespace {
 
@@ -104,13 +106,15 @@ result<LeaderEpochs, Malformed> decode_leader_epochs(ByteView text) {
 }
 
 Bytes encode_delivery_progress(const DeliveryProgress& progress) {
-  return to_bytes(
-      fmt::format("0\n1\n{} {} {}\n", progress.waiting_from.value(), progress.seen_to.value(), progress.epoch.value()));
+  return to_bytes(with_checksum(fmt::format("0\n1\n{} {} {}\n", progress.waiting_from.value(), progress.seen_to.value(),
+                                            progress.epoch.value())));
 }
 
 result<DeliveryProgress, Malformed> decode_delivery_progress(ByteView text) {
+  const std::optional<std::string_view> checked = without_checksum(as_text(text));
+  if (!checked) return fail(Malformed("its checksum is wrong"));
   std::optional<DeliveryProgress> progress;
-  MOLDAU_CHECK(decode_entries(text, [&progress](const std::vector<std::string_view>& parts) {
+  MOLDAU_CHECK(decode_entries(as_bytes(*checked), [&progress](const std::vector<std::string_view>& parts) {
     if (parts.size() != 3) return false;
     const auto waiting_from = parse_number<int64_t>(parts[0]);
     const auto seen_to = parse_number<int64_t>(parts[1]);

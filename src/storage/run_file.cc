@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "base/checksummed_text.h"
 #include "base/log.h"
 #include "base/mutant.h"
 
@@ -70,7 +71,9 @@ task<io_result<LastRun>> read_run_file(runtime::Environment& environment, std::s
   last.had_failed_flush = may_be_same_boot && !flush.empty() && !flush.starts_with("ok ");
   const int64_t written_ms = number_in(value_of(text, "written.ms="), -1);
   const bool is_no_copy = std::abs(status.changed_ms - written_ms) <= change_is_writing_ms;
-  last.is_of_this_boot = !last.had_failed_flush && !this_boot.empty() && boot_id == this_boot && is_no_copy;
+  const bool is_intact =
+      flush.starts_with("ok ") && without_checksum(text.substr(std::min(text.size(), flush_line_bytes)));
+  last.is_of_this_boot = is_intact && !this_boot.empty() && boot_id == this_boot && is_no_copy;
   if (MOLDAU_MUTANT("power-cut-taken-for-kill")) last.is_of_this_boot = true;
   last.broker_epoch = number_in(value_of(text, "broker.epoch="), -1);
   co_return last;
@@ -82,8 +85,9 @@ task<io_result<>> write_run_file(runtime::Environment& environment, std::string 
   // Written in its place: what a power cut leaves of it is of an older start of the machine either way.
   MOLDAU_CO_TRY(const FilePtr file, co_await environment.files().open(path_in(log_dir), OpenMode::truncate));
   MOLDAU_CO_CHECK(co_await write_in_place(
-      file, fmt::format("{}boot.id={}\nwritten.ms={}\nbroker.epoch={}\n", flush_line(no_failed_flush), boot_id,
-                        environment.wall_clock_ms(), broker_epoch)));
+      file,
+      flush_line(no_failed_flush) + with_checksum(fmt::format("boot.id={}\nwritten.ms={}\nbroker.epoch={}\n", boot_id,
+                                                              environment.wall_clock_ms(), broker_epoch))));
   MOLDAU_CO_CHECK(co_await file->sync());
   co_return co_await environment.files().sync_directory(log_dir);
 }

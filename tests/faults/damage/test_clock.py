@@ -4,6 +4,7 @@ import subprocess
 import time
 
 from confluent_kafka import Producer
+from crc32c import crc32c
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.node import moldau_binary
@@ -16,7 +17,8 @@ def set_back(node, days):
     note = node.data / ".moldau_clock"
     text = note.read_text()
     wall_ms = int(re.search(r"^wall\.ms=(\d+)$", text, re.M).group(1))
-    note.write_text(text.replace(f"wall.ms={wall_ms}", f"wall.ms={wall_ms - days * DAY_MS}"))
+    text = text.replace(f"wall.ms={wall_ms}", f"wall.ms={wall_ms - days * DAY_MS}").partition("crc32c=")[0]
+    note.write_text(f"{text}crc32c={crc32c(text.encode()):08x}\n")
 
 
 def test_confirmed(world):

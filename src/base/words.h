@@ -1,0 +1,45 @@
+// Words: reads a text word by word, for files of Moldau's own. After a word that is missing or no number, failed() is
+// true and the values mean nothing. Any thread.
+#pragma once
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <string_view>
+
+namespace moldau {
+
+class Words {
+ public:
+  explicit Words(std::string_view text) : rest_(text) {}
+
+  [[nodiscard]] bool failed() const { return failed_; }
+  [[nodiscard]] bool has_more() const { return !failed_ && rest_.find_first_not_of(spaces) != std::string_view::npos; }
+
+  std::string_view word() {
+    rest_.remove_prefix(std::min(rest_.find_first_not_of(spaces), rest_.size()));
+    const std::string_view found = rest_.substr(0, rest_.find_first_of(spaces));
+    rest_.remove_prefix(found.size());
+    failed_ = failed_ || found.empty();
+    return found;
+  }
+
+  template <class Integer = int64_t>
+  Integer number() {
+    const std::string_view text = word();
+    Integer value = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+    failed_ = failed_ || error != std::errc{} || end != text.data() + text.size();
+    return value;
+  }
+
+  void expect(std::string_view wanted) { failed_ = word() != wanted || failed_; }
+
+ private:
+  static constexpr std::string_view spaces = " \n";
+
+  std::string_view rest_;
+  bool failed_ = false;
+};
+
+}  // namespace moldau
