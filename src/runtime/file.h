@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -17,6 +18,11 @@
 #include "runtime/task.h"
 
 namespace moldau::runtime {
+
+struct FileStamp {
+  uint64_t size_bytes = 0;
+  int64_t modified_ms = 0;  // wall clock
+};
 
 class File {
  public:
@@ -56,6 +62,9 @@ class File {
 
   [[nodiscard]] virtual task<io_result<uint64_t>> size() = 0;
 
+  // Shows whether another process has written to the file. In the caller's turn. Null: not known.
+  [[nodiscard]] virtual std::optional<FileStamp> stamp() const { return std::nullopt; }
+
   // The descriptor for sendfile in runtime/real; -1 in the simulator.
   [[nodiscard]] virtual int native_handle() const { return -1; }
 };
@@ -79,6 +88,7 @@ struct FileStatus {
   uint64_t size_bytes = 0;
   int64_t modified_ms = 0;  // wall clock
   int64_t changed_ms = 0;   // of anything about it: unlike modified_ms nobody can set this
+  int64_t created_ns = 0;   // which no copy of the file shares; 0: the file system does not tell
   bool is_directory = false;
 };
 

@@ -252,4 +252,11 @@ task<io_result<uint64_t>> DiskFile::size() {
   return ready(io_result<uint64_t>(static_cast<uint64_t>(status.st_size)));
 }
 
+std::optional<FileStamp> DiskFile::stamp() const {
+  struct stat status{};
+  if (fstat(descriptor_.get(), &status) != 0) return std::nullopt;
+  return FileStamp{static_cast<uint64_t>(status.st_size),
+                   status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1'000'000};
+}
+
 }  // namespace moldau::runtime::real

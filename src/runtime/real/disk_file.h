@@ -34,6 +34,7 @@ class DiskFile final : public File {
   task<io_result<>> sync_file_system() override;
   task<io_result<>> truncate(uint64_t size_bytes) override;
   [[nodiscard]] task<io_result<uint64_t>> size() override;
+  [[nodiscard]] std::optional<FileStamp> stamp() const override;
   [[nodiscard]] int native_handle() const override { return descriptor_.get(); }
 
   // Reads what is in the page cache without waiting: the number of bytes (0: the end), or minus an errno, -EAGAIN when

@@ -222,13 +222,19 @@ task<io_result<std::vector<DirectoryEntry>>> DiskFileSystem::list(std::string pa
 }
 
 task<io_result<FileStatus>> DiskFileSystem::status(std::string path) {
-  struct stat found{};
-  if (stat(path.c_str(), &found) != 0) return failed<FileStatus>(errno, "stat", std::move(path));
-  return ready(
-      io_result<FileStatus>(FileStatus{.size_bytes = static_cast<uint64_t>(found.st_size),
-                                       .modified_ms = found.st_mtim.tv_sec * 1000 + found.st_mtim.tv_nsec / 1'000'000,
-                                       .changed_ms = found.st_ctim.tv_sec * 1000 + found.st_ctim.tv_nsec / 1'000'000,
-                                       .is_directory = S_ISDIR(found.st_mode)}));
+  struct statx found{};
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_BASIC_STATS | STATX_BTIME, &found) != 0)
+    return failed<FileStatus>(errno, "stat", std::move(path));
+  const auto ms_of = [](const statx_timestamp& time) -> int64_t {
+    return time.tv_sec * 1000 + time.tv_nsec / 1'000'000;
+  };
+  const bool has_birth = (found.stx_mask & STATX_BTIME) != 0;
+  return ready(io_result<FileStatus>(
+      FileStatus{.size_bytes = found.stx_size,
+                 .modified_ms = ms_of(found.stx_mtime),
+                 .changed_ms = ms_of(found.stx_ctime),
+                 .created_ns = has_birth ? found.stx_btime.tv_sec * 1'000'000'000 + found.stx_btime.tv_nsec : 0,
+                 .is_directory = S_ISDIR(found.stx_mode)}));
 }
 
 task<io_result<>> DiskFileSystem::set_modified_ms(std::string path, int64_t modified_ms) {

@@ -259,4 +259,6 @@ task<io_result<>> SimulatedFile::truncate(uint64_t size_bytes) {
 
 task<io_result<uint64_t>> SimulatedFile::size() { return give(environment_, io_result<uint64_t>(inode_->seen.size())); }
 
+std::optional<FileStamp> SimulatedFile::stamp() const { return FileStamp{inode_->seen.size(), inode_->modified_ms}; }
+
 }  // namespace moldau::runtime::simulated

@@ -40,6 +40,7 @@ class SimulatedFile final : public File {
   task<io_result<>> sync_file_system() override;
   task<io_result<>> truncate(uint64_t size_bytes) override;
   [[nodiscard]] task<io_result<uint64_t>> size() override;
+  [[nodiscard]] std::optional<FileStamp> stamp() const override;
 
   [[nodiscard]] const Inode& inode() const { return *inode_; }
 
