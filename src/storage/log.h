@@ -253,6 +253,10 @@ class Log {
   log_result<> check_producers(PreparedAppend& prepared, AppendOrigin origin, uint64_t guard, int transaction_version);
   runtime::task<log_result<>> note_epochs(const Held& held, const PreparedAppend& prepared);
 
+  // log_recall.cc
+  [[nodiscard]] bool may_repeat_forgotten_batch(const protocol::RecordBatchHeader& batch) const;
+  runtime::task<log_result<>> recall_batches(const Held& held, ProducerId id);
+
   // log_read.cc, log_time_search.cc
   struct ReadRequest {
     Offset from;

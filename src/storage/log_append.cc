@@ -170,6 +170,8 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
     if (auto rolled = co_await roll(held, prepared.first_offset); !rolled)
       co_return fail(noted(std::move(rolled.error())));
   }
+  if (origin == AppendOrigin::client && may_repeat_forgotten_batch(prepared.batches.front()))
+    MOLDAU_CO_CHECK(co_await recall_batches(held, prepared.batches.front().producer_id));
   MOLDAU_CO_CHECK(check_producers(prepared, origin, guard, transaction_version));
 
   AppendInfo info;

@@ -35,7 +35,6 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
-  if (!options.had_clean_shutdown) MOLDAU_CO_CHECK(co_await recall_batches(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
   report_.segments = static_cast<uint32_t>(log_.segments.size());
   co_return end;

@@ -1,84 +1,89 @@
-// The batches before the last one of each producer. A snapshot has the last one only (Apache Kafka's format has no room
-// for more), but a client may have five on their way when the node is killed, and sends all of them again whose answers
-// it did not get. Those that are in the log must be known as repeats: as new ones they are out of order, which ends the
+// The batches before the last one of a producer. A snapshot has the last one only (Apache Kafka's format has no room
+// for more), but a client may have five in flight when the node stops, and sends all of them again whose responses it
+// did not get. Those that are in the log must be known as duplicates: as new ones they are out of order, which ends the
 // producer.
+//
+// So the log is searched for them when a producer first goes back behind the batches that are known.
 #include <algorithm>
 #include <ranges>
-#include <unordered_map>
 
 #include "base/mutant.h"
-#include "storage/log_loader.h"
+#include "storage/batch_scanner.h"
+#include "storage/log.h"
 
 namespace moldau::storage {
 
 using runtime::FilePtr;
 using runtime::task;
 
-// At least so much of the log's end is looked at, which is what producers may have had on their way.
-static constexpr uint32_t looked_at_bytes = 256 * 1024;
+// Appends wait meanwhile. A producer sends the batches that it has in flight within moments.
+static constexpr uint64_t max_recalled_bytes = 64 << 20;
 
-namespace {
-
-using Earlier = std::unordered_map<ProducerId, std::vector<ProducedBatch>>;
-
-void note(const ProducerState& producers, const protocol::RecordBatchHeader& batch, Earlier& earlier) {
-  if (!batch.has_producer_id() || batch.is_control()) return;
-  const ProducerEntry* entry = producers.find(batch.producer_id);
-  if (entry == nullptr || !entry->has_batches() || entry->batch_count == ProducerEntry::batches_kept) return;
-  if (batch.producer_epoch != entry->epoch || batch.last_offset() >= entry->batches[0].first_offset()) return;
-  earlier[batch.producer_id].push_back({batch.last_sequence(),
-                                        static_cast<int32_t>(batch.last_offset() - batch.base_offset),
-                                        batch.last_offset(), batch.max_timestamp_ms});
-}
-
-ProducerEntry with_batches_before(const ProducerEntry& entry, const std::vector<ProducedBatch>& earlier) {
-  const size_t taken = std::min<size_t>(earlier.size(), ProducerEntry::batches_kept - entry.batch_count);
-  ProducerEntry completed = entry;
-  completed.batches = {};
-  completed.batch_count = 0;
-  for (size_t i = earlier.size() - taken; i < earlier.size(); ++i) completed.add_batch(earlier[i]);
-  for (size_t i = 0; i < entry.batch_count; ++i) completed.add_batch(entry.batches[i]);
-  return completed;
-}
-
-// Where the last `wanted_bytes` of a segment begin, or somewhat before.
-task<log_result<uint32_t>> position_before_end(SegmentPtr segment, Offset end, uint32_t wanted_bytes) {
-  for (int64_t records = 64;; records *= 2) {
-    const Offset from = std::max(end - records, segment->base_offset());
-    MOLDAU_CO_TRY(const uint32_t position, co_await segment->position_near(from));
-    if (from == segment->base_offset() || segment->size_bytes() - position >= wanted_bytes) co_return position;
-  }
-}
-
-}  // namespace
-
-task<log_result<>> LogLoader::recall_batches(Offset end) {
-  if (log_.producers.is_empty() || MOLDAU_MUTANT("earlier-batches-forgotten")) co_return log_result<>{};
-  std::vector<std::pair<SegmentPtr, uint32_t>> parts;
-  uint32_t left_bytes = looked_at_bytes;
-  for (auto at = log_.segments.rbegin(); at != log_.segments.rend() && left_bytes > 0; ++at) {
-    const SegmentPtr segment = at->second;
-    MOLDAU_CO_TRY(const uint32_t position, co_await position_before_end(segment, end, left_bytes));
-    parts.emplace_back(segment, position);
-    left_bytes -= std::min(left_bytes, segment->size_bytes() - position);
-    end = segment->base_offset();
-  }
-  Earlier earlier;
-  for (const auto& [segment, position] : std::views::reverse(parts)) {
-    MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
-    BatchScanner headers(std::move(file), position, segment->size_bytes());
-    while (true) {
-      const ScanStep step = headers.next();
-      if (step == ScanStep::need_bytes) {
-        MOLDAU_CO_CHECK(co_await headers.fill());
-        continue;
-      }
-      if (step != ScanStep::batch) break;
-      note(log_.producers, headers.header(), earlier);
+// The producer's batches between two positions of a segment, newest last, that lie before those that `entry` has.
+static task<log_result<std::vector<ProducedBatch>>> batches_between(SegmentPtr segment, uint32_t begin, uint32_t end,
+                                                                    ProducerId id, ProducerEntry entry) {
+  std::vector<ProducedBatch> found;
+  MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+  BatchScanner headers(std::move(file), begin, end);
+  for (ScanStep step = headers.next(); step == ScanStep::batch || step == ScanStep::need_bytes; step = headers.next()) {
+    if (step == ScanStep::need_bytes) {
+      MOLDAU_CO_CHECK(co_await headers.fill());
+      continue;
     }
+    const protocol::RecordBatchHeader& batch = headers.header();
+    if (batch.producer_id == id && batch.producer_epoch == entry.epoch && !batch.is_control() &&
+        batch.last_offset() < entry.batches[0].first_offset())
+      found.push_back({batch.last_sequence(), batch.last_offset_delta, batch.last_offset(), batch.max_timestamp_ms});
   }
-  for (const auto& [id, batches] : earlier)
-    log_.producers.load(id, with_batches_before(*log_.producers.find(id), batches));
+  co_return found;
+}
+
+// False: the entry is full, or its first batch does not follow this one.
+static bool prepend_batch(ProducerEntry& entry, const ProducedBatch& batch) {
+  if (entry.batch_count == ProducerEntry::batches_kept) return false;
+  if (sequence_plus(batch.last_sequence, 1) != entry.batches[0].first_sequence()) return false;
+  std::shift_right(entry.batches.begin(), entry.batches.end(), 1);
+  entry.batches[0] = batch;
+  return ++entry.batch_count < ProducerEntry::batches_kept;
+}
+
+bool Log::may_repeat_forgotten_batch(const protocol::RecordBatchHeader& batch) const {
+  const ProducerEntry* entry = batch.has_producer_id() ? state_.producers.find(batch.producer_id) : nullptr;
+  return entry != nullptr && entry->has_batches() && entry->batch_count < ProducerEntry::batches_kept &&
+         !entry->is_recalled && entry->epoch == batch.producer_epoch &&
+         batch.base_sequence != sequence_plus(entry->last_sequence(), 1) &&
+         entry->find(batch.producer_epoch, batch.base_sequence, batch.last_sequence()) == nullptr &&
+         !MOLDAU_MUTANT("earlier-batches-forgotten");
+}
+
+task<log_result<>> Log::recall_batches(const Held&, ProducerId id) {
+  ProducerEntry entry = *state_.producers.find(id);
+  const Offset known_from = entry.batches[0].first_offset();
+  uint64_t read_bytes = 0;
+  bool wants_more = true;
+  for (const SegmentPtr& segment : segments_between(Offset(0), known_from) | std::views::reverse) {
+    Offset from = std::min(known_from, limit_of(*segment));
+    const auto first_known = co_await segment->find(from);
+    uint32_t end = first_known && *first_known ? (*first_known)->position : segment->size_bytes();
+    // Backwards, in growing steps.
+    for (int64_t records = 64; wants_more && end > 0; records *= 2) {
+      from = std::max(from - records, segment->base_offset());
+      uint32_t begin = 0;
+      if (from > segment->base_offset()) {
+        MOLDAU_CO_TRY(begin, co_await segment->position_near(from));
+      }
+      if (begin >= end) continue;
+      MOLDAU_CO_TRY(const auto found, co_await batches_between(segment, begin, end, id, entry));
+      for (const ProducedBatch& batch : found | std::views::reverse)
+        wants_more = wants_more && prepend_batch(entry, batch);
+      read_bytes += end - begin;
+      wants_more = wants_more && read_bytes < max_recalled_bytes;
+      end = begin;
+    }
+    if (!wants_more) break;
+  }
+  entry.is_recalled = true;
+  if (state_.producers.find(id) != nullptr) state_.producers.load(id, entry);  // unless it has expired meanwhile
   co_return log_result<>{};
 }
 

@@ -51,6 +51,18 @@ TEST(LogRecall, five_batches_that_lie_in_several_segments_are_known_after_a_kill
   }
 }
 
+TEST(LogRecall, five_batches_are_known_after_a_clean_shutdown_however_much_follows_them) {
+  LogWorld world;
+  world.open();
+  for (int32_t i = 0; i < 10; ++i) ASSERT_TRUE(append(world, batch_with(2 * i)));
+  for (int i = 0; i < 30; ++i) ASSERT_TRUE(append(world, batch_of(1000)));
+  ASSERT_TRUE(now(world.log->close()));
+  world.log.reset();
+  world.reopen(true, Offset(0));
+  for (int32_t i = 5; i < 10; ++i) EXPECT_EQ(append(world, batch_with(2 * i)).value().first_offset, Offset(2 * i));
+  EXPECT_FALSE(append(world, batch_with(8))) << "the sixth one is out of order, as before the shutdown";
+}
+
 TEST(LogRecall, batches_of_an_earlier_epoch_are_not_known_again) {
   LogWorld world;
   world.open();

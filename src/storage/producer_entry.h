@@ -41,6 +41,7 @@ struct ProducerEntry {
   int64_t last_seen_ms = -1;                    // when it last wrote; its records may be much older. Not stored
   Offset transaction_first_offset = no_offset;  // no_offset: no open transaction
   uint8_t batch_count = 0;
+  bool is_recalled = false;                           // the log was searched for the batches before these. Not stored
   std::array<ProducedBatch, batches_kept> batches{};  // oldest first
   uint64_t inserted = 0;                              // a counter of ProducerState's, for the order in snapshots
 
