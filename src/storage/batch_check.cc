@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "storage/newer_format.h"
 
@@ -96,6 +97,15 @@ bool BatchCheck::take_front() {
   if (header_.last_offset_delta < 0 || last < header_.base_offset || last >= bounds_.limit)
     return damaged(
         fmt::format("a batch of offsets {} to {} where less than {} may be", header_.base_offset, last, bounds_.limit));
+  if (bounds_.epochs != nullptr && !MOLDAU_MUTANT("header-fields-believed")) {
+    if ((previous_ || bounds_.is_least_exact) && header_.base_offset != next_)
+      return damaged(fmt::format("a batch of offset {} where {} is next", header_.base_offset, next_));
+    if (batch_ + size == bounds_.size && bounds_.end != no_offset && !previous_ && !bounds_.is_least_exact &&
+        header_.next_offset() != bounds_.end)
+      return damaged(fmt::format("a last batch that ends at offset {} instead of {}", last, bounds_.end - 1));
+    if (const auto epoch = bounds_.epochs->epoch_of(last); epoch && magic == 2 && *epoch != header_.leader_epoch)
+      return damaged(fmt::format("a batch of leader epoch {} instead of {}", header_.leader_epoch, *epoch));
+  }
   if (previous_ && is_first_ && !bounds_.is_least_exact && header_.base_offset != next_)
     return damaged(fmt::format("a batch of offset {} behind one that ends at {}", header_.base_offset, next_ - 1));
   if (previous_) is_first_ = false;

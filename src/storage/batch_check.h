@@ -8,6 +8,7 @@
 #include <functional>
 #include <string>
 
+#include "base/leader_epochs.h"
 #include "protocol/record_batch.h"
 
 namespace moldau::storage {
@@ -23,6 +24,10 @@ class BatchCheck {
     // Whether `least` is exactly what should come first. If not, a hole behind the first batch is taken for damage, for
     // its offset may be what is wrong.
     bool is_least_exact = true;
+    // Given for a dense segment (SegmentLayout): any hole is damage, and so is an epoch that differs from this history.
+    // Must outlive the check.
+    const LeaderEpochs* epochs = nullptr;
+    Offset end = no_offset;  // behind the last batch of the file, if that is known
   };
   // Called for each sound batch, in order.
   using Visit = std::function<void(const protocol::RecordBatchHeader&, uint64_t position)>;

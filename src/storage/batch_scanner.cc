@@ -59,7 +59,8 @@ runtime::task<log_result<>> BatchScanner::fill() {
   buffer_position_ = position_;
   MOLDAU_CO_TRY(const size_t got, co_await file_->read_at(position_, buffer_));
   buffer_.resize(got);
-  if (got < wanted_bytes_) co_return fail(Error(runtime::IoError{EIO, "read", file_->path()}));
+  if (got < wanted_bytes_)
+    co_return fail(Error(protocol::ErrorCode::corrupt_message, file_->path() + " is shorter than it was written"));
   co_return log_result<>{};
 }
 

@@ -24,7 +24,8 @@ struct Damage {
 };
 
 // The first place where no whole batch with the next offset begins; null if the file is sound to its end.
-task<log_result<std::optional<Damage>>> first_damage(runtime::FilePtr file, uint64_t size_bytes, Offset& next) {
+task<log_result<std::optional<Damage>>> first_damage(runtime::FilePtr file, uint64_t size_bytes, Offset& next,
+                                                     const LeaderEpochs& epochs) {
   const std::string path = file->path();
   BatchScanner scanner(std::move(file), 0, size_bytes, ScanDepth::whole_batches);
   while (true) {
@@ -54,6 +55,10 @@ task<log_result<std::optional<Damage>>> first_damage(runtime::FilePtr file, uint
                        is_crc_right && batch.base_offset > next};
     if (!is_crc_right)
       co_return Damage{scanner.position(), fmt::format("a wrong checksum at offset {}", batch.base_offset)};
+    if (const auto epoch = epochs.epoch_of(batch.base_offset); epoch && *epoch != batch.leader_epoch)
+      co_return Damage{scanner.position(),
+                       fmt::format("leader epoch {}, where leader-epoch-checkpoint has {}", batch.leader_epoch, *epoch),
+                       true};
     next = batch.next_offset();
   }
 }
@@ -101,7 +106,7 @@ std::string advice(const std::string& path, const Damage& damage, const std::str
 
 }  // namespace
 
-task<log_result<>> check_for_damage(runtime::FileSystem& files, std::string directory) {
+task<log_result<>> check_for_damage(runtime::FileSystem& files, std::string directory, LeaderEpochs epochs) {
   const auto entries = co_await files.list(directory);
   if (!entries && entries.error().error_number == ENOENT) co_return log_result<>{};
   if (!entries) co_return fail(Error(entries.error()));
@@ -116,7 +121,7 @@ task<log_result<>> check_for_damage(runtime::FileSystem& files, std::string dire
     const std::string path = file_path(directory, segments[i].base_offset, FileKind::log);
     MOLDAU_CO_TRY(const runtime::FilePtr file, co_await files.open(path, runtime::OpenMode::read));
     MOLDAU_CO_TRY(const uint64_t size_bytes, co_await file->size());
-    MOLDAU_CO_TRY(const std::optional<Damage> damage, co_await first_damage(file, size_bytes, next));
+    MOLDAU_CO_TRY(const std::optional<Damage> damage, co_await first_damage(file, size_bytes, next, epochs));
     if (!damage) continue;
     if (damage->was_written_whole)
       co_return fail(Error(ErrorCode::corrupt_message, advice(path, *damage, "the checksum of that batch is right")));

@@ -7,12 +7,15 @@
 
 #include <string>
 
+#include "base/leader_epochs.h"
 #include "runtime/file.h"
 #include "storage/error.h"
 
 namespace moldau::storage {
 
 // Reads all segments in `directory`; corrupt_message names file, position, what is wrong, and what to do.
-[[nodiscard]] runtime::task<log_result<>> check_for_damage(runtime::FileSystem& files, std::string directory);
+// A batch whose leader epoch differs from `epochs` is damage too.
+[[nodiscard]] runtime::task<log_result<>> check_for_damage(runtime::FileSystem& files, std::string directory,
+                                                           LeaderEpochs epochs = {});
 
 }  // namespace moldau::storage

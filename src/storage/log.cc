@@ -32,7 +32,9 @@ task<log_result<std::unique_ptr<Log>>> Log::open(LogOptions options, LoadReport*
   if (options.health->is_offline()) co_return fail(options.health->offline_error());
   std::unique_ptr<Log> log(new Log(std::move(options)));
   LoadReport own_report;
-  if (auto opened = co_await log->load(report != nullptr ? *report : own_report); !opened) {
+  auto opened = co_await log->load(report != nullptr ? *report : own_report);
+  if (opened) opened = co_await log->check_skimmed_batches();
+  if (!opened) {
     log->state_.options.health->note(opened.error());
     co_await log->abandon();
     co_return fail(std::move(opened.error()));
@@ -45,7 +47,9 @@ task<log_result<>> Log::load(LoadReport& report) {
   LogLoader loader(state_, report, held);
   MOLDAU_CO_TRY(const Offset end, co_await loader.load());
   set_end(end);
-  update_high_watermark(state_.options.high_watermark);
+  // The checkpoint does not speak of the records that a damaged log has in their place.
+  update_high_watermark(damage().is_any() ? Offset(0) : state_.options.high_watermark);
+  if (state_.options.seal && !damage().is_any()) caught_up_ms_ = state_.options.seal->caught_up_ms;
   update_first_unstable();
   check_offsets();
   co_return log_result<>{};
@@ -62,6 +66,19 @@ std::vector<SegmentInfo> Log::segments() const {
   infos.reserve(state_.segments.size());
   for (const auto& [base, segment] : state_.segments) infos.push_back({base, segment->size_bytes()});
   return infos;
+}
+
+LogSeal Log::seal() const {
+  // Only compacted logs need the time, and not exactly: an idle node should not have to write its seal.
+  const int64_t step_ms = std::max<int64_t>(config().delete_retention_ms / 4, 3'600'000);
+  return {.recovery_point = recovery_point(),
+          .log_start = state_.log_start > state_.segments.begin()->first ? state_.log_start : Offset(0),
+          .high_watermark = high_watermark_.offset,
+          .committed_epoch = state_.epochs.epoch_of(high_watermark_.offset - 1).value_or(no_leader_epoch),
+          .epochs_crc = state_.epochs_crc(end_.offset),
+          .caught_up_ms = config().is_compacted && caught_up_ms_ >= 0 ? caught_up_ms_ / step_ms * step_ms : -1,
+          .damage = state_.damage,
+          .active = active().facts()};
 }
 
 // --- offsets ---
@@ -159,6 +176,7 @@ task<log_result<>> Log::close() {
 
 task<log_result<>> Log::write_what_a_stop_leaves(const Held& held) {
   MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(held, true));
+  if (state_.has_unlisted_aborts()) co_await state_.write_manifest(held);
   for (const auto& [base, segment] : state_.segments) MOLDAU_CO_CHECK(co_await segment->close());
   co_return log_result<>{};
 }

@@ -131,6 +131,23 @@ class Log {
   // Whether there may be any.
   [[nodiscard]] bool has_damage() const { return has_damage_; }
 
+  // What else is wrong with this replica, and a sentence about it. It lasts through restarts. docs/internals/damage.md.
+  [[nodiscard]] const LogDamage& damage() const { return state_.damage; }
+  [[nodiscard]] const std::string& damage_reason() const { return state_.damage_reason; }
+  void note_damage(LogDamage damage, std::string reason) { state_.note_damage(damage, std::move(reason)); }
+  // Truncates what is damaged, from the start of its segment on; a compacted log fully. The log is incomplete
+  // afterwards.
+  runtime::task<log_result<>> truncate_damage(LeaderEpoch following);
+  // The log has caught up with a leader, or leads by an unclean election.
+  void note_complete() { state_.damage.is_incomplete = false; }
+  // There is no other replica: what is left is all there is.
+  void accept_damage() { state_.damage = {}; }
+  // When this replica last had all that was committed, or was empty; on the clock of expiry_now_ms(). -1: not known.
+  [[nodiscard]] int64_t caught_up_ms() const { return caught_up_ms_; }
+  void note_caught_up() { caught_up_ms_ = expiry_now_ms(); }
+  // For the directory's seal.
+  [[nodiscard]] LogSeal seal() const;
+
   // --- compaction, for compaction/log_cleaning.h ---
   // The segments that may hold offsets in [from, to).
   [[nodiscard]] std::vector<SegmentPtr> segments_between(Offset from, Offset to) const {
@@ -251,11 +268,13 @@ class Log {
                                                        uint64_t guard, int transaction_version);
   [[nodiscard]] log_result<> check_leader_epoch(LeaderEpoch epoch) const;
   log_result<> check_producers(PreparedAppend& prepared, AppendOrigin origin, uint64_t guard, int transaction_version);
-  runtime::task<log_result<>> note_epochs(const Held& held, const PreparedAppend& prepared);
+  runtime::task<> note_gaps(const Held& held, const PreparedAppend& prepared);
 
   // log_recall.cc
   [[nodiscard]] bool may_repeat_forgotten_batch(const protocol::RecordBatchHeader& batch) const;
   runtime::task<log_result<>> recall_batches(const Held& held, ProducerId id);
+
+  runtime::task<log_result<>> note_epochs(const Held& held, const PreparedAppend& prepared);
 
   // log_read.cc, log_time_search.cc
   struct ReadRequest {
@@ -281,12 +300,18 @@ class Log {
                                                                        int64_t timestamp_ms, Offset start);
 
   // log_damage.cc
+  void review_trust(const SegmentPtr& segment);
+  runtime::task<> check_in_background(SegmentPtr segment);
+  runtime::task<log_result<>> check_skimmed_batches();
+  runtime::task<log_result<bool>> collect_aborted_of(SegmentPtr segment, Offset from, Offset upper_bound,
+                                                     std::vector<AbortedTransaction>& into);
   runtime::task<log_result<>> make_known(SegmentPtr segment, uint32_t begin, uint32_t end);
   runtime::task<log_result<bool>> check_part(SegmentPtr segment, uint32_t begin, uint32_t end);
   runtime::task<log_result<std::optional<BatchPlace>>> find_for_reader(SegmentPtr segment, Offset offset);
   [[nodiscard]] Offset limit_of(const Segment& segment) const;
   void take_verdict(SegmentPtr segment, const Examination& found);
   runtime::task<log_result<>> mend_indexes(SegmentPtr segment, const Examination& found);
+  runtime::task<log_result<>> rebuild_indexes(SegmentPtr segment);
 
   // log_roll.cc
   runtime::task<log_result<>> roll(const Held& held, Offset at_least);
@@ -336,6 +361,7 @@ class Log {
   Place high_watermark_;
   std::optional<Offset> first_unstable_;
   Offset released_before_{0};
+  int64_t caught_up_ms_ = -1;
   Place unstable_place_;                   // where first_unstable_ is, once a reader asked
   uint64_t truncations_ = 0;               // counted for a flush or commit that runs meanwhile
   uint64_t swaps_ = 0;                     // of compaction, counted for a read that runs meanwhile

@@ -126,11 +126,29 @@ task<log_result<AppendInfo>> Log::append_as_follower(ByteView records, LeaderEpo
 }
 
 task<log_result<>> Log::note_epochs(const Held& held, const PreparedAppend& prepared) {
-  for (const RecordBatchHeader& batch : prepared.batches)
+  bool has_fallen = false;
+  for (const RecordBatchHeader& batch : prepared.batches) {
+    has_fallen = has_fallen || state_.epochs.epoch_of(batch.base_offset - 1) > batch.leader_epoch;
     if (batch.leader_epoch > no_leader_epoch && state_.epochs.assign(batch.leader_epoch, batch.base_offset))
       state_.epochs_changed = true;
+  }
+  if (has_fallen) {  // the log was copied from another cluster, and the history no longer names its epochs
+    for (const auto& [base, segment] : state_.segments) segment->layout().is_dense = false;
+    co_await state_.write_manifest(held);
+  }
   if (!state_.epochs_changed) co_return log_result<>{};
   co_return co_await state_.write_epochs(held);
+}
+
+// A log that was compacted elsewhere has gaps. The manifest must say so before the batches are written, or they would
+// be taken for damage.
+task<> Log::note_gaps(const Held& held, const PreparedAppend& prepared) {
+  SegmentLayout layout = active().layout();
+  layout.header_crc = 0;
+  for (const RecordBatchHeader& batch : prepared.batches) layout.add(batch);
+  if (layout.is_dense == active().layout().is_dense) co_return;
+  active().layout().is_dense = false;
+  co_await state_.write_manifest(held);
 }
 
 // A change may wait, and another leader be elected meanwhile. Its records would mix with those of the new leader.
@@ -189,7 +207,10 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
     co_return info;
   }
 
+  if (prepared.batches.size() > 1 || prepared.first_offset != active().layout().end_offset)
+    co_await note_gaps(held, prepared);
   if (!MOLDAU_MUTANT("deposed-leader-writes")) MOLDAU_CO_CHECK(check_leader_epoch(prepared.leader_epoch));
+  review_trust(state_.segments.rbegin()->second);
   Segment& segment = active();
   const ByteView parts[] = {prepared.bytes};
   if (auto written = co_await segment.append(parts, prepared.batches, config()); !written) {
@@ -199,6 +220,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
     if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
     co_return fail(error);
   }
+  segment.note_own_write(now_ms());
   info.size_bytes = size_bytes;
   set_end(prepared.last_offset + 1);
   for (const ProducerAppend& producer : prepared.producers) state_.producers.apply(producer, expiry_now_ms());
@@ -213,7 +235,10 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   state_.producers.set_end_offset(end_.offset);
   update_first_unstable();
   for (const RecordBatchHeader& batch : prepared.batches) state_.producers.note_replay_cost(batch);
-  if (state_.producers.is_far_from_snapshot()) co_await state_.producers.write_passing_snapshot(held);
+  if (state_.producers.is_far_from_snapshot()) {
+    co_await state_.producers.write_passing_snapshot(held);
+    if (state_.has_unlisted_aborts()) co_await state_.write_manifest(held);
+  }
   co_return info;
 }
 

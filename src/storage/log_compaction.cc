@@ -19,7 +19,7 @@ task<log_result<std::vector<AbortedTransaction>>> Log::aborted_between(Offset fr
   SegmentPtr segment = floor_segment(state_.segments, from);
   if (segment == nullptr) segment = state_.segments.begin()->second;
   for (; segment != nullptr; segment = higher_segment(state_.segments, segment->base_offset())) {
-    MOLDAU_CO_TRY(const bool is_complete, co_await segment->collect_aborted(from, to, aborted));
+    MOLDAU_CO_TRY(const bool is_complete, co_await collect_aborted_of(segment, from, to, aborted));
     if (is_complete) break;
   }
   co_return aborted;
@@ -85,6 +85,11 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
 }
 
 task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
+  MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
+  // A repair may bring batches that this replica never had, and whose epochs it does not know.
+  if (config().is_compacted) cleaned->layout().is_dense = false;
+  cleaned->trust().judge(cleaned->size_bytes(), {});
+  cleaned->note_own_write(now_ms());
   if (MOLDAU_MUTANT("swap-without-rename-order"))
     for (const SegmentPtr& segment : replaced) MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
   MOLDAU_CO_CHECK(co_await cleaned->change_stage(FileStage::swap));
@@ -101,6 +106,7 @@ task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vecto
   if (has_damage_) has_damage_ = !quarantined().empty();
   ++swaps_;
   MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
+  co_await state_.write_manifest(held);
   replaced.erase(replaced.begin());  // the snapshot at its base is the output's
   co_return co_await state_.delete_snapshots_of(held, replaced);
 }

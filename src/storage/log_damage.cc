@@ -28,12 +28,46 @@ Offset Log::limit_of(const Segment& segment) const {
   return next == nullptr ? std::max(end_.offset, segment.appended_end()) : next->base_offset();
 }
 
+void Log::review_trust(const SegmentPtr& segment) {
+  if (!segment->review_trust(now_ms())) background_.spawn(check_in_background(segment));
+}
+
+task<> Log::check_in_background(SegmentPtr segment) {
+  if (const auto checked = co_await make_known(segment, 0, segment->size_bytes()); !checked)
+    log_error("cannot verify {}: {}", segment->path(FileKind::log), checked.error().message);
+}
+
+// With large batches this would take long. They are checked when they are read, like all others.
+task<log_result<>> Log::check_skimmed_batches() {
+  constexpr uint32_t most_bytes = 8 << 20;
+  if (state_.skimmed_from >= state_.skimmed_end) co_return log_result<>{};
+  const SegmentPtr last = state_.segments.rbegin()->second;
+  MOLDAU_CO_TRY(const uint32_t begin, co_await last->position_near(std::max(state_.skimmed_from, last->base_offset())));
+  if (last->size_bytes() - begin > most_bytes) co_return log_result<>{};
+  review_trust(last);
+  co_return co_await make_known(last, begin, last->size_bytes());
+}
+
+task<log_result<bool>> Log::collect_aborted_of(SegmentPtr segment, Offset from, Offset upper_bound,
+                                               std::vector<AbortedTransaction>& into) {
+  auto collected = co_await segment->collect_aborted(from, upper_bound, into);
+  if (!collected && collected.error().code == ErrorCode::corrupt_message && !is_gone(segment))
+    note_damage({.from = segment->base_offset()}, collected.error().message);
+  co_return collected;
+}
+
 // Checks a part of a segment, so that every byte of it is known to be sound or damaged.
 task<log_result<>> Log::make_known(SegmentPtr segment, uint32_t begin, uint32_t end) {
   const auto held = co_await checking_.lock();
   if (segment->trust().is_known(begin, end)) co_return log_result<>{};
   const uint32_t unknown = std::max(segment->trust().reach_of(begin), begin);
-  MOLDAU_CO_TRY(const bool is_sound, co_await check_part(segment, unknown, end));
+  // Only the checksum of all headers shows whether an offset between gaps is right, or a file was replaced.
+  const SegmentLayout& layout = segment->layout();
+  bool is_sound =
+      (layout.is_dense && !segment->was_replaced()) || layout.header_crc == 0 || segment->trust().is_judged();
+  if (is_sound) {
+    MOLDAU_CO_TRY(is_sound, co_await check_part(segment, unknown, end));
+  }
   // Damage is delimited by what lies around it, so the whole segment is examined.
   if (!is_sound) MOLDAU_CO_CHECK(co_await examine(segment, ExaminationTerms{}));
   co_return log_result<>{};
@@ -41,14 +75,17 @@ task<log_result<>> Log::make_known(SegmentPtr segment, uint32_t begin, uint32_t 
 
 task<log_result<bool>> Log::check_part(SegmentPtr segment, uint32_t begin, uint32_t end) {
   const uint64_t truncations = truncations_;
-  const uint32_t size = segment->size_bytes();
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+  const uint32_t size = segment->size_bytes();
+  const LeaderEpochs epochs = state_.epochs;  // the check may run off the shard
   BatchCheck check({.begin = begin,
                     .stop = end,
                     .size = size,
                     .least = segment->base_offset(),
                     .limit = limit_of(*segment),
-                    .is_least_exact = begin == 0});
+                    .is_least_exact = begin == 0,
+                    .epochs = segment->layout().is_dense ? &epochs : nullptr,
+                    .end = segment->layout().end_offset});
   Bytes block;
   bool wants_more = true;
   while (wants_more) {
@@ -78,6 +115,8 @@ task<log_result<bool>> Log::check_part(SegmentPtr segment, uint32_t begin, uint3
 task<log_result<std::optional<BatchPlace>>> Log::find_for_reader(SegmentPtr segment, Offset offset) {
   auto found = co_await segment->find_strictly(offset);
   if (MOLDAU_MUTANT("served-without-check")) co_return found;
+  if (found && *found) MOLDAU_CO_CHECK(co_await segment->log_file());            // only an open file is reviewed
+  if (!mutex_.is_locked() || segment.get() != &active()) review_trust(segment);  // else the log itself is writing
   if (found && *found) {
     const uint32_t begin = (*found)->sought_from;
     const uint32_t end = (*found)->position + (*found)->size_bytes;
@@ -90,11 +129,16 @@ task<log_result<std::optional<BatchPlace>>> Log::find_for_reader(SegmentPtr segm
   const bool is_unreadable = !found && found.error().io_error_number == EIO;
   const bool is_misled = is_unreadable || (!found && found.error().code == ErrorCode::corrupt_message &&
                                            segment->trust().damage_at_offset(offset) == nullptr);
-  const bool is_missing = found && offset >= segment->base_offset() && !segment->trust().is_judged() &&
-                          higher_segment(state_.segments, segment->base_offset()) != nullptr;
+  const bool is_missing =
+      found && offset >= segment->base_offset() && !segment->trust().is_judged() &&
+      (higher_segment(state_.segments, segment->base_offset()) != nullptr || offset < segment->layout().end_offset);
   if (!is_misled && !is_missing) co_return found;
   const auto held = co_await checking_.lock();
   if (is_misled || !segment->trust().is_judged()) MOLDAU_CO_CHECK(co_await examine(segment, ExaminationTerms{}));
+  found = co_await segment->find_strictly(offset);
+  if (found || segment.get() != &active() || segment->trust().damage_at_offset(offset) != nullptr) co_return found;
+  // The records are sound. An examination does not compare the indexes of the active segment.
+  MOLDAU_CO_CHECK(co_await rebuild_indexes(segment));
   co_return co_await segment->find_strictly(offset);
 }
 
@@ -104,8 +148,10 @@ task<log_result<bool>> Log::examine(SegmentPtr segment, const ExaminationTerms& 
   const uint64_t truncations = truncations_;
   const bool is_active = segment.get() == &active();
   const Offset limit = limit_of(*segment);
+  ExaminationTerms with_epochs = terms;
+  with_epochs.epochs = state_.epochs;
   MOLDAU_CO_TRY(const Examination found,
-                co_await examine_segment(*state_.options.environment, segment, limit, is_active, terms));
+                co_await examine_segment(*state_.options.environment, segment, limit, is_active, with_epochs));
   if (!found.is_finished || truncations != truncations_ || !holds(state_.segments, segment)) co_return false;
   take_verdict(segment, found);
   if (!is_active) MOLDAU_CO_CHECK(co_await mend_indexes(segment, found));
@@ -116,8 +162,17 @@ void Log::take_verdict(SegmentPtr segment, const Examination& found) {
   SegmentTrust& trust = segment->trust();
   const std::vector<DamagedRange> before = trust.damage();
   trust.judge(found.size_bytes, found.damage);
-  has_damage_ = has_damage_ || !found.damage.empty();
+  has_damage_ = !found.damage.empty() || (has_damage_ && !quarantined().empty());
   const std::string file = segment->path(FileKind::log);
+  // From now on a segment that Apache Kafka wrote is checked like our own.
+  if (found.damage.empty() && found.size_bytes == segment->size_bytes() && segment->layout().header_crc == 0)
+    segment->layout() = found.layout;
+  // The index that has shown a lost end may be rebuilt.
+  if (!found.damage.empty() && found.damage.back().begin == found.size_bytes)
+    segment->layout().end_offset = std::max(segment->layout().end_offset, found.damage.back().end_offset);
+  for (const DamagedRange& range : found.damage)
+    if (range.first_offset < state_.skimmed_end && range.end_offset > state_.skimmed_from)
+      note_damage({.from = range.first_offset}, "the state of its producers was read from damaged batches");
   for (const DamagedRange& range : found.damage)
     if (std::ranges::find(before, range) == before.end())
       log_error("{}-{}: offsets {} to {} are quarantined: {} bytes at position {} of {} are damaged ({})", topic(),
@@ -142,6 +197,10 @@ task<log_result<>> Log::mend_indexes(SegmentPtr segment, const Examination& foun
   for (const auto& [kind, fault] : {std::pair(FileKind::offset_index, &found.offset_index_fault),
                                     std::pair(FileKind::time_index, &found.time_index_fault)})
     if (!fault->empty()) log_error("{} is wrong: {}", segment->path(kind), *fault);
+  co_return co_await rebuild_indexes(std::move(segment));
+}
+
+task<log_result<>> Log::rebuild_indexes(SegmentPtr segment) {
   const Locked held(*this, co_await mutex_.lock());
   if (is_closed_ || !holds(state_.segments, segment)) co_return log_result<>{};
   if (auto built = co_await segment->rebuild_indexes(config()); !built) co_return fail(noted(std::move(built.error())));

@@ -22,9 +22,10 @@ task<log_result<>> LogLoader::recover_killed() {
   const Offset point = std::max(log_.options.recovery_point - 1, Offset(0));
   for (const SegmentPtr& segment : segments_between(log_.segments, point, last->base_offset()))
     MOLDAU_CO_CHECK(co_await segment->load_indexes());
-  MOLDAU_CO_TRY(const Recovered outcome, co_await recover_end(last));
+  const auto outcome = co_await recover_end(last);
+  if (!outcome && outcome.error().io_error_number != 0) co_return fail(outcome.error());
   MOLDAU_CO_TRY(const Offset end, co_await last->read_next_offset());
-  if (outcome != Recovered::overflown && log_.producers.end_offset() == end) co_return log_result<>{};
+  if (outcome && *outcome != Recovered::overflown && log_.producers.end_offset() == end) co_return log_result<>{};
   // A snapshot behind the end, or a segment that no kill can leave: nothing is taken on trust.
   log_warning("{}: its end is not what a killed process leaves; everything that was not flushed is read",
               log_.directory());
@@ -52,21 +53,25 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover_end(SegmentPtr last) {
   }
   log_.producers.set_end_offset(std::max(known_below, indexed.base_offset));
   ++report_.segments_recovered;
-  MOLDAU_CO_TRY(const uint32_t skimmed, co_await skim(last, indexed.position));
-  report_.bytes_checked = last->size_bytes() - skimmed;
+  MOLDAU_CO_TRY(const Segment::IndexedTo skimmed, co_await skim(last, indexed));
+  report_.bytes_checked = last->size_bytes() - skimmed.position;
+  if (log_.options.keeps_manifest && !log_.producers.is_empty()) {
+    log_.skimmed_from = known_below;
+    log_.skimmed_end = skimmed.base_offset;
+  }
   co_return co_await recover(last, skimmed);
 }
 
 // Takes what the indexes lack by its headers, up to what may be torn or is not what it should be; gives the position of
 // that.
-task<log_result<uint32_t>> LogLoader::skim(SegmentPtr last, uint32_t from_position) {
+task<log_result<Segment::IndexedTo>> LogLoader::skim(SegmentPtr last, Segment::IndexedTo from) {
   const Offset known_below = log_.producers.end_offset();
   MOLDAU_CO_TRY(const FilePtr file, co_await last->log_file());
-  BatchScanner headers(file, from_position, last->size_bytes());
-  Offset next = last->base_offset();
+  BatchScanner headers(file, from.position, last->size_bytes());
+  Offset next = from.base_offset;
   Bytes control;
   while (true) {
-    const uint64_t position = headers.next_position();
+    const auto position = static_cast<uint32_t>(headers.next_position());
     const ScanStep step = headers.next();
     if (step == ScanStep::need_bytes) {
       MOLDAU_CO_CHECK(co_await headers.fill());
@@ -74,16 +79,19 @@ task<log_result<uint32_t>> LogLoader::skim(SegmentPtr last, uint32_t from_positi
     }
     const protocol::RecordBatchHeader& batch = headers.header();
     if (step != ScanStep::batch || headers.next_position() + checked_end_bytes > last->size_bytes() ||
-        batch.base_offset < next || batch.last_offset_delta < 0 || !last->can_hold(batch.last_offset()))
-      co_return static_cast<uint32_t>(position);
+        batch.base_offset < next || (last->layout().is_dense && batch.base_offset != next) ||
+        batch.last_offset_delta < 0 || !last->can_hold(batch.last_offset()))
+      co_return Segment::IndexedTo{next, position};
     if (batch.has_producer_id() && batch.base_offset >= known_below) {
       control.resize(batch.is_control() ? batch.size_bytes() : 0);
       MOLDAU_CO_TRY(const size_t got, co_await file->read_at(position, control));
-      if (got < control.size()) co_return static_cast<uint32_t>(position);
+      if (got < control.size()) co_return Segment::IndexedTo{next, position};
+      if (batch.is_control() && !protocol::is_crc_right_in_any_magic(control))
+        co_return Segment::IndexedTo{next, position};
       MOLDAU_CO_CHECK(co_await feed_recovered(last, batch, control));
     }
     note_epoch(batch);
-    MOLDAU_CO_CHECK(co_await last->index_recovered(batch, static_cast<uint32_t>(position), log_.config()));
+    MOLDAU_CO_CHECK(co_await last->index_recovered(batch, position, log_.config()));
     log_.producers.note_replay_cost(batch);
     next = batch.next_offset();
     log_.producers.set_end_offset(std::max(next, known_below));

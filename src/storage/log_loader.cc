@@ -12,8 +12,9 @@ using protocol::ErrorCode;
 using runtime::FilePtr;
 using runtime::task;
 
-void LogLoader::damaged(std::string what) {
-  log_error("{}: {}", log_.directory(), what);
+void LogLoader::damaged(std::string what, LogDamage damage) {
+  is_manifest_stale_ = true;
+  log_.note_damage(damage, what);
   report_.damage.push_back(std::move(what));
 }
 
@@ -24,18 +25,23 @@ bool LogLoader::has_file(Offset base_offset, FileKind kind) const {
 task<log_result<Offset>> LogLoader::load() {
   MOLDAU_CO_CHECK(co_await clear_leftovers());
   MOLDAU_CO_CHECK(co_await read_small_files());
-  MOLDAU_CO_CHECK(co_await open_segments());
   LogOptions& options = log_.options;
   options.was_only_killed = options.was_only_killed && !options.had_clean_shutdown && !options.had_failed_flush;
+  MOLDAU_CO_CHECK(co_await read_manifest());
+  MOLDAU_CO_CHECK(co_await open_segments());
+  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_segments());
   if (!options.had_clean_shutdown && !log_.segments.empty())
     MOLDAU_CO_CHECK(co_await (options.was_only_killed ? recover_killed() : recover_unflushed()));
   MOLDAU_CO_TRY(const Offset end, co_await find_end());
   set_offsets(end);
   if (log_.epochs.truncate_from_end(end)) log_.epochs_changed = true;
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
+  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
+  if (options.seal) check_end(end);
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
+  if (options.keeps_manifest) co_await renew_manifest();
   report_.segments = static_cast<uint32_t>(log_.segments.size());
   co_return end;
 }
@@ -45,12 +51,15 @@ task<log_result<Offset>> LogLoader::find_end() {
   const Offset wanted_start = log_.options.log_start_offset;
   Offset end = wanted_start;
   if (!log_.segments.empty()) {
-    MOLDAU_CO_TRY(end, co_await log_.active().read_next_offset());
+    end = found_end_;
+    if (end == no_offset || !log_.options.had_clean_shutdown) {
+      MOLDAU_CO_TRY(end, co_await log_.active().read_next_offset());
+    }
     if (end < wanted_start) {
       // DeleteRecords may have been ahead of the flushes; what had been flushed behind the log start cannot be missing.
       std::string what = fmt::format("the log ends at {}, below its start {}; beginning anew there", end, wanted_start);
       if (log_.options.recovery_point > wanted_start)
-        damaged(what + ": segments are missing");
+        damaged(what + ": segments are missing", {.is_incomplete = true});
       else
         log_warning("{}: {}", log_.directory(), what);
       MOLDAU_CO_CHECK(co_await drop(all_segments(log_.segments)));
@@ -66,6 +75,8 @@ task<log_result<Offset>> LogLoader::find_end() {
     log_.producers.clear(wanted_start);
   }
   log_.active().expect_indexes();
+  if (log_.active().size_bytes() == 0) log_.active().layout() = SegmentLayout::of_empty(end);
+  log_.active().layout().end_offset = end;
   co_return end;
 }
 
@@ -86,10 +97,11 @@ void LogLoader::set_offsets(Offset end) {
 
 // Damage in an old segment does not keep the rest of the log from being served.
 task<log_result<>> LogLoader::rebuild_producers(Offset end) {
-  auto rebuilt = co_await log_.producers.rebuild(held_, end, log_.options.had_clean_shutdown);
+  // Only Apache Kafka may stop cleanly without a snapshot.
+  auto rebuilt = co_await log_.producers.rebuild(held_, end, log_.options.had_clean_shutdown && !log_.options.seal);
   if (rebuilt || rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
-  damaged(
-      fmt::format("what producers did last is not known, because records are damaged: {}", rebuilt.error().message));
+  damaged(fmt::format("what producers did last is not known, because records are damaged: {}", rebuilt.error().message),
+          {.from = log_.producers.end_offset()});
   log_.producers.set_end_offset(end);
   co_return log_result<>{};
 }
@@ -121,6 +133,7 @@ task<log_result<>> LogLoader::read_small_files() {
   if (has(leader_epoch_file)) {
     MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), epochs_path));
     auto epochs = decode_leader_epochs(text);
+    has_epochs_ = epochs && !text.empty();
     if (epochs)
       log_.epochs = std::move(*epochs);
     else
@@ -157,6 +170,7 @@ task<log_result<>> LogLoader::open_segments() {
     } else if (name.kind == FileKind::log) {
       SegmentPtr segment = log_.make_segment(name.base_offset, has_file(name.base_offset, FileKind::transaction_index));
       MOLDAU_CO_CHECK(co_await segment->open_existing());
+      segment->layout().is_dense = log_.options.is_dense;
       if (!has_file(name.base_offset, FileKind::offset_index)) without_index.push_back(segment);
       log_.segments.emplace(name.base_offset, std::move(segment));
     } else if (!has_file(name.base_offset, FileKind::log)) {

@@ -38,12 +38,33 @@ class LogLoader {
   // `cut`: what follows cannot be right. `overflown`: recovery did not reach the segment's end.
   enum class Recovered : uint8_t { whole, cut, overflown };
   // From `from` on, a place where a batch begins; the producers of what lies below their end offset are known.
-  runtime::task<log_result<Recovered>> recover(SegmentPtr segment, uint32_t from_position = 0);
+  runtime::task<log_result<Recovered>> recover(SegmentPtr segment, Segment::IndexedTo from);
+  [[nodiscard]] bool has_lost_its_end(Segment& segment);
   runtime::task<log_result<>> drop_empty_segments_behind_gap();
   // log_kill.cc: the process was killed and the machine ran on. Reads the end of the last segment alone.
   runtime::task<log_result<>> recover_killed();
   runtime::task<log_result<Recovered>> recover_end(SegmentPtr last);
-  runtime::task<log_result<uint32_t>> skim(SegmentPtr last, uint32_t from_position);
+  runtime::task<log_result<Segment::IndexedTo>> skim(SegmentPtr last, Segment::IndexedTo from);
+  // log_seal_check.cc: compares what is found with the manifest and the seal.
+  runtime::task<log_result<>> read_manifest();
+  runtime::task<log_result<>> check_segments();
+  runtime::task<log_result<>> check_transaction_index(SegmentPtr segment, std::optional<AbortedDigest> expected,
+                                                      bool may_have_more);
+  void take_layout(Segment& segment, const SegmentFacts* facts, bool may_have_grown);
+  void note_missing_segments();
+  runtime::task<log_result<>> check_without_manifest();
+  runtime::task<log_result<>> check_sealed_end();
+  void recover_from(Offset offset, const std::string& why);
+  runtime::task<log_result<>> check_epochs(Offset end);
+  // Where batches and history begin to differ; null if they agree.
+  runtime::task<log_result<std::optional<Offset>>> first_wrong_epoch(Offset end);
+  runtime::task<log_result<>> rebuild_epochs_below(Offset offset);
+  void check_end(Offset end);
+  runtime::task<> renew_manifest();
+  [[nodiscard]] const SegmentFacts* listed(Offset base_offset) const;
+  // Whether the page cache, and with it all that the last run wrote, has survived.
+  [[nodiscard]] bool has_kept_writes() const { return log_.options.had_clean_shutdown || log_.options.was_only_killed; }
+
   // log_rewrite.cc: puts what a failed flush may have kept from the medium there.
   runtime::task<log_result<>> rewrite_unflushed(Offset end);
   runtime::task<log_result<>> rewrite(SegmentPtr segment);
@@ -67,13 +88,20 @@ class LogLoader {
     return file_path(log_.directory(), name.base_offset, name.kind, name.stage);
   }
   [[nodiscard]] bool has_file(Offset base_offset, FileKind kind) const;
-  void damaged(std::string what);
+  void damaged(std::string what, LogDamage damage = {});
 
   LogState& log_;
   LoadReport& report_;
   const Held& held_;
-  std::vector<std::string> other_files_;  // names that are none of a segment's
-  std::vector<SegmentFileName> files_;    // live ones, by base offset
+  std::vector<std::string> other_files_;               // names that are none of a segment's
+  std::vector<SegmentFileName> files_;                 // live ones, by base offset
+  std::optional<std::vector<SegmentFacts>> manifest_;  // null: there is none to be trusted
+  Offset written_end_{0};                              // up to which the last run is known to have written
+  std::optional<Offset> recover_from_;                 // because something that the records imply is damaged
+  Offset found_end_ = no_offset;                       // after a clean shutdown, once it has been read
+  bool has_epochs_ = false;                            // the history could be read
+  bool is_manifest_stale_ = false;
+  bool is_manifest_damaged_ = false;
 };
 
 }  // namespace moldau::storage

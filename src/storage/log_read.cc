@@ -134,13 +134,16 @@ task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchPlace batch, uint
 }
 
 task<log_result<>> Log::collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info) {
+  const auto may_have_aborted = [](const auto& entry) { return entry.second->transactions().may_have_entries(); };
+  if (std::none_of(state_.segments.lower_bound(segment->base_offset()), state_.segments.end(), may_have_aborted))
+    co_return log_result<>{};
   MOLDAU_CO_TRY(const std::optional<Offset> bound,
                 co_await segment->upper_bound_offset(static_cast<uint32_t>(info.position), info.size_bytes));
   const SegmentPtr next = higher_segment(state_.segments, segment->base_offset());
   const Offset upper = bound ? *bound : next != nullptr ? next->base_offset() : end_.offset;
   std::vector<AbortedTransaction> aborted;
   for (; segment != nullptr; segment = higher_segment(state_.segments, segment->base_offset())) {
-    MOLDAU_CO_TRY(const bool is_complete, co_await segment->collect_aborted(from, upper, aborted));
+    MOLDAU_CO_TRY(const bool is_complete, co_await collect_aborted_of(segment, from, upper, aborted));
     if (is_complete) break;
   }
   info.aborted.reserve(aborted.size());

@@ -34,25 +34,42 @@ task<log_result<SegmentPtr>> LogLoader::recover_until_overflow() {
   MOLDAU_CO_CHECK(co_await rebuild_producers(unflushed.front()->base_offset()));
   for (const SegmentPtr& segment : unflushed) {
     ++report_.segments_recovered;
+    const bool is_end_known = segment->layout().end_offset != no_offset;
     MOLDAU_CO_CHECK(co_await segment->reset_indexes());
-    MOLDAU_CO_TRY(const Recovered outcome, co_await recover(segment));
+    MOLDAU_CO_TRY(const Recovered outcome, co_await recover(segment, {segment->base_offset(), 0}));
     if (outcome == Recovered::overflown) co_return segment;
     MOLDAU_CO_CHECK(co_await log_.producers.write_snapshot(held_, true));
-    if (outcome == Recovered::whole) continue;
+    if (outcome == Recovered::whole && (is_end_known || !has_lost_its_end(*segment))) continue;
     MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), false));
     break;
   }
   co_return SegmentPtr();
 }
 
-task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, uint32_t from_position) {
-  const Offset flushed_below = log_.options.recovery_point;
+// A power cut may take whole batches from the end of a closed segment, and leave the next one. If they were flushed,
+// that is damage, and nothing is cut.
+bool LogLoader::has_lost_its_end(Segment& segment) {
+  const SegmentPtr next = higher_segment(log_.segments, segment.base_offset());
+  SegmentLayout& layout = segment.layout();
+  if (next == nullptr || !layout.is_dense || log_.config().is_compacted || layout.end_offset >= next->base_offset())
+    return false;
+  if (layout.end_offset >= std::max(log_.options.recovery_point, written_end_)) return true;
+  damaged(fmt::format("{} lacks offsets {} to {}, which were flushed", segment.path(FileKind::log), layout.end_offset,
+                      next->base_offset() - 1),
+          {.from = segment.base_offset()});
+  layout.end_offset = next->base_offset();
+  return false;
+}
+
+task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Segment::IndexedTo from) {
+  const Offset flushed_below = std::max(log_.options.recovery_point, written_end_);
   const Offset producers_known_below = log_.producers.end_offset();
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   const uint32_t size_bytes = segment->size_bytes();
-  BatchScanner scanner(file, from_position, size_bytes, ScanDepth::whole_batches);
-  Offset next = segment->base_offset();
-  uint32_t valid_bytes = from_position;
+  BatchScanner scanner(file, from.position, size_bytes, ScanDepth::whole_batches);
+  Offset next = from.base_offset;
+  uint32_t valid_bytes = from.position;
+  const bool is_dense = segment->layout().is_dense && !MOLDAU_MUTANT("recovery-believes-base-offsets");
   std::string why = "the file ends inside a batch";
   while (true) {
     const ScanStep step = scanner.next();
@@ -70,7 +87,8 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, ui
     }
     if (step != ScanStep::batch) break;
     const protocol::RecordBatchHeader& batch = scanner.header();
-    const bool is_in_order = batch.last_offset_delta >= 0 && batch.base_offset >= next;
+    const bool is_in_order =
+        batch.last_offset_delta >= 0 && (is_dense ? batch.base_offset == next : batch.base_offset >= next);
     if (is_in_order && segment->is_overflown_by(batch.last_offset())) co_return Recovered::overflown;
     if (!is_in_order || !segment->can_hold(batch.last_offset())) {
       why = fmt::format("offsets {} to {} where {} is next", batch.base_offset, batch.last_offset(), next);
@@ -81,7 +99,8 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, ui
       // What a killed process was writing ends where the file ends.
       const bool may_be_torn = !log_.options.was_only_killed || scanner.next_position() == size_bytes;
       if (batch.last_offset() >= flushed_below && may_be_torn) break;
-      damaged(fmt::format("{} in {}; it was written whole once, so it stays", why, segment->path(FileKind::log)));
+      damaged(fmt::format("{} in {}; it was written whole once, so it stays", why, segment->path(FileKind::log)),
+              {.from = next});
     } else if (batch.has_producer_id() && batch.base_offset >= producers_known_below) {
       MOLDAU_CO_CHECK(co_await feed_recovered(segment, batch, scanner.bytes()));
     }
@@ -94,13 +113,15 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, ui
   }
   MOLDAU_CO_CHECK(co_await segment->finish_recovery());
   log_.producers.set_end_offset(std::max(log_.producers.end_offset(), next));
+  segment->layout().end_offset = std::max(segment->layout().end_offset, next);
   if (valid_bytes == size_bytes || MOLDAU_MUTANT("torn-tail-kept")) co_return Recovered::whole;
+  MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));
 
   if (next < flushed_below) {
-    damaged(
-        fmt::format("{} of {} bytes of {} from offset {} on cannot be read ({}), though everything below offset {} "
-                    "was flushed; they are set aside",
-                    size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, why, flushed_below));
+    damaged(fmt::format("{} of {} bytes of {} from offset {} on cannot be read ({}), though everything below offset {} "
+                        "was flushed; they are set aside",
+                        size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, why, flushed_below),
+            {.is_incomplete = true});
     MOLDAU_CO_CHECK(co_await set_aside(segment, valid_bytes));
     MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), true));
   } else {
@@ -148,6 +169,9 @@ task<log_result<>> LogLoader::feed_recovered(SegmentPtr segment, const protocol:
 
 void LogLoader::note_epoch(const protocol::RecordBatchHeader& batch) {
   const auto latest = log_.epochs.latest();
+  // Moldau writes an epoch to the history before its first batch, whose own field no checksum covers.
+  if (log_.options.seal && has_epochs_) return;
+  if (batch.leader_epoch > log_.options.leader_epoch) return;
   if (batch.leader_epoch <= no_leader_epoch || (latest && batch.leader_epoch <= latest->epoch)) return;
   log_.epochs.assign(batch.leader_epoch, batch.base_offset);
   log_.epochs_changed = true;
@@ -188,6 +212,7 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
 // What is dropped must not come back with a power cut, behind or beside what is written from now on.
 task<log_result<>> LogLoader::drop(const std::vector<SegmentPtr>& segments) {
   if (segments.empty()) co_return log_result<>{};
+  MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));
   MOLDAU_CO_CHECK(co_await log_.remove_segments(held_, segments));
   MOLDAU_CO_CHECK(co_await log_.delete_snapshots_of(held_, segments));
   MOLDAU_CO_CHECK(co_await log_.files().sync_directory(log_.directory()));

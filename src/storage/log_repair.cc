@@ -98,8 +98,7 @@ class Rewriting {
   task<log_result<>> finish(const std::vector<SegmentPtr>& replaced) {
     std::vector<AbortedTransaction> aborted;
     for (const SegmentPtr& segment : replaced) {
-      MOLDAU_CO_TRY(const std::vector<AbortedTransaction> known,
-                    co_await segment->transactions().read_all(segment->path(FileKind::transaction_index)));
+      MOLDAU_CO_TRY(const std::vector<AbortedTransaction> known, co_await segment->read_aborted());
       aborted.insert(aborted.end(), known.begin(), known.end());
     }
     for (const AbortedTransaction& copied : copied_aborted_)

@@ -65,6 +65,7 @@ task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
   if (!kept && !is_full) co_return fail(std::move(kept.error()));
   MOLDAU_CO_CHECK(co_await advance_log_start(held, first_kept));
   state_.durability.note_removal(first_kept);
+  MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
   MOLDAU_CO_CHECK(co_await state_.remove_segments(held, removed));
   MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(held, removed));
   if (is_full) {
@@ -76,6 +77,8 @@ task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
     }
     MOLDAU_CO_CHECK(co_await state_.write_epochs_if_possible(held));
   }
+  if (has_damage_) has_damage_ = !quarantined().empty();
+  co_await state_.write_manifest(held);
   co_return static_cast<int>(count);
 }
 

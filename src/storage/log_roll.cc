@@ -34,6 +34,7 @@ task<log_result<>> Log::roll(const Held& held, Offset at_least) {
     log_warning("{} rolled without a snapshot of its producers: {}", directory(), snapshot.error().message);
   }
   follow_end_with_high_watermark();
+  co_await state_.write_manifest(held);
   background_.spawn(flush_in_background(base));
   co_return log_result<>{};
 }

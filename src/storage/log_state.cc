@@ -1,6 +1,9 @@
 #include "storage/log_state.h"
 
+#include <array>
+
 #include "base/assert.h"
+#include "base/crc32c.h"
 #include "base/log.h"
 #include "storage/checkpoints.h"
 
@@ -56,6 +59,45 @@ task<log_result<>> LogState::write_epochs_if_possible(const Held& held) {
   log_warning("{}: cannot write the leader epochs now, the next append tries again: {}", directory(),
               written.error().message);
   co_return log_result<>{};
+}
+
+task<log_result<>> LogState::remove_manifest(const Held&) {
+  if (!options.keeps_manifest) co_return log_result<>{};
+  const auto removed = co_await files().remove(fmt::format("{}/{}", directory(), manifest_file));
+  if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
+  co_return log_result<>{};
+}
+
+task<> LogState::write_manifest(const Held&) {
+  if (!options.keeps_manifest) co_return;
+  std::vector<SegmentFacts> facts;
+  for (const auto& [base, segment] : segments) facts.push_back(segment->facts());
+  listed_aborted = facts.back().aborted;
+  const std::string text = encode_manifest(facts);
+  const ByteView parts[] = {as_bytes(text)};
+  const auto file = co_await open_file(fmt::format("{}/{}", directory(), manifest_file), runtime::OpenMode::truncate);
+  runtime::io_result<> written = file ? co_await (*file)->write_at(0, parts) : fail(file.error());
+  if (!written && !Error(written.error()).may_pass()) log_warning("{}", written.error().message());
+}
+
+uint32_t LogState::epochs_crc(Offset end) const {
+  uint32_t crc = 1;
+  for (const EpochEntry& entry : epochs.entries()) {
+    if (entry.start_offset >= end) break;
+    std::array<std::byte, 12> fields;
+    store_be(fields.data(), entry.start_offset.value());
+    store_be(fields.data() + 8, entry.epoch.value());
+    crc = crc32c(fields, crc);
+  }
+  return crc;
+}
+
+void LogState::note_damage(LogDamage found, std::string reason) {
+  if (found.needs_truncation())
+    damage.from = damage.needs_truncation() ? std::min(damage.from, found.from) : found.from;
+  damage.is_incomplete = damage.is_incomplete || found.is_incomplete;
+  if (reason != damage_reason) log_error("{}: {}", directory(), reason);
+  damage_reason = std::move(reason);
 }
 
 }  // namespace moldau::storage

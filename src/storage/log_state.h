@@ -56,6 +56,18 @@ struct LogState {
   // log start.
   runtime::task<log_result<>> write_epochs_if_possible(const Held& held);
 
+  // The manifest must go before a segment is removed, replaced or truncated, and is written again afterwards. It may be
+  // missing or old, but never says anything that is no longer true; so it needs no flush.
+  runtime::task<log_result<>> remove_manifest(const Held& held);
+  runtime::task<> write_manifest(const Held& held);
+  // Whether the manifest lacks aborted transactions that a start after a kill would not find again by itself.
+  [[nodiscard]] bool has_unlisted_aborts() const { return active().facts().aborted != listed_aborted; }
+  // Of the epochs that have records, in a log that ends at `end`.
+  [[nodiscard]] uint32_t epochs_crc(Offset end) const;
+
+  // Notes damage, and logs `reason` unless it is the last one.
+  void note_damage(LogDamage found, std::string reason);
+
   LogOptions options;
   SegmentMap segments;  // never empty once loaded
   LeaderEpochs epochs;
@@ -63,6 +75,12 @@ struct LogState {
   ProducerHistory producers;
   Durability durability;
   Offset log_start{0};
+  LogDamage damage;
+  std::string damage_reason;
+  AbortedDigest listed_aborted;  // of the active segment, in the manifest
+  // The producers' state rests on the headers of these batches, which a start after a kill has read without checksums.
+  Offset skimmed_from{0};
+  Offset skimmed_end{0};
   std::vector<DeletedFile> deleted_files;  // in the order in which they are due
 };
 

@@ -16,6 +16,10 @@ task<log_result<bool>> Log::truncate_to(Offset offset, std::optional<LeaderEpoch
   const Locked held(*this, co_await mutex_.lock());
   if (following) MOLDAU_CO_CHECK(check_leader_epoch(*following));
   auto done = co_await truncate_to(held, offset);
+  // A follower whose log ended behind its last record would never fetch the offsets in between.
+  if (const Offset records_end = active().layout().end_offset;
+      done && *done && following && records_end < end_.offset && !MOLDAU_MUTANT("truncation-leaves-a-hole"))
+    done = co_await truncate_to(held, records_end);
   if (!done) co_return fail(noted(std::move(done.error())));
   co_return *done;
 }
@@ -46,6 +50,7 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
     co_return true;
   }
   ++truncations_;
+  MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
   const std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.upper_bound(offset));
   MOLDAU_CO_CHECK(co_await state_.remove_segments(held, removed));
   if (!removed.empty()) MOLDAU_CO_CHECK(co_await sync_directory());
@@ -54,6 +59,7 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
   log_info("{}: {} segments and {} bytes cut", directory(), removed.size(), cut_bytes);
   MOLDAU_CO_TRY(const Offset records_end, co_await active().read_next_offset());
   take_back_offsets(offset, records_end);
+  active().layout().end_offset = records_end;
   is_truncation_unfinished_ = true;
   MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(held, removed));
   MOLDAU_CO_CHECK(co_await finish_truncation(held));
@@ -66,6 +72,8 @@ void Log::take_back_offsets(Offset end, Offset records_end) {
   set_end(end);
   state_.durability.note_truncation(end, records_end);
   state_.log_start = std::min(state_.log_start, end);
+  state_.skimmed_end = std::min(state_.skimmed_end, end);
+  if (has_damage_) has_damage_ = !quarantined().empty();
   if (high_watermark_.offset >= end) set_high_watermark(end_);
 }
 
@@ -75,6 +83,7 @@ task<log_result<>> Log::finish_truncation(const Held& held) {
   if (state_.epochs.truncate_from_end(end_.offset)) state_.epochs_changed = true;
   MOLDAU_CO_CHECK(co_await state_.write_epochs(held));
   MOLDAU_CO_CHECK(co_await state_.producers.rebuild(held, end_.offset, false));
+  co_await state_.write_manifest(held);
   // A snapshot of the old history must not come back when the new one has reached its offset.
   MOLDAU_CO_CHECK(co_await sync_directory());
   is_truncation_unfinished_ = false;
@@ -95,9 +104,29 @@ task<log_result<>> Log::truncate_fully_and_start_at(Offset offset, std::optional
   co_return log_result<>{};
 }
 
+task<log_result<>> Log::truncate_damage(LeaderEpoch following) {
+  if (is_offline()) co_return fail(state_.options.health->offline_error());
+  const Locked held(*this, co_await mutex_.lock());
+  if (is_closed_) co_return fail(closed_error());
+  MOLDAU_CO_CHECK(check_leader_epoch(following));
+  MOLDAU_ASSERT(damage().needs_truncation());
+  state_.damage.is_incomplete = true;
+  // Where one replica has dropped a tombstone, the other may still have what it deleted: a mixture would bring that
+  // back.
+  const SegmentPtr first = floor_segment(state_.segments, damage().from);
+  if (first == nullptr || first->base_offset() <= state_.log_start || config().is_compacted) {
+    if (auto done = co_await truncate_fully(held, Offset(0)); !done) co_return fail(noted(std::move(done.error())));
+  } else if (auto done = co_await truncate_to(held, first->base_offset()); !done) {
+    co_return fail(noted(std::move(done.error())));
+  }
+  state_.damage.from = no_offset;
+  co_return log_result<>{};
+}
+
 task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
-  log_info("{}: forgetting everything up to log end {}, going on at {}", directory(), end_.offset, offset);
+  log_info("{}: truncating fully from log end {} and starting at offset {}", directory(), end_.offset, offset);
   ++truncations_;
+  MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
   std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.begin());
   // Others look at the segments without the mutex, so the last one stays until the new one can take its place.
   const SegmentPtr last = removed.back();

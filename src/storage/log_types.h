@@ -14,6 +14,7 @@
 #include "storage/directory_health.h"
 #include "storage/log_config.h"
 #include "storage/producer_entry.h"
+#include "storage/seal.h"
 
 namespace moldau::storage {
 
@@ -44,6 +45,12 @@ struct LogOptions {
   bool was_only_killed = false;
   // A flush had failed before the stop, and the page cache may hold what the medium never got: it is written again.
   bool had_failed_flush = false;
+  // Keeps a manifest of the segments, and checks at the start what no checksum of Kafka's covers (seal.h).
+  bool keeps_manifest = false;
+  // What the directory's seal says of this log. Null: Apache Kafka may have changed it since, so its manifest is void.
+  std::optional<LogSeal> seal;
+  bool is_dense = false;                         // no offset is ever missing, as in the metadata log
+  LeaderEpoch leader_epoch{INT32_MAX};           // the partition's; no record can have a higher one
   uint64_t replay_limit_bytes = 2 << 20;         // of headers that a start after a kill reads at most, about
   const runtime::TrustedClock* clock = nullptr;  // for ages; null: the wall clock
 };

@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include "storage/checkpoints.h"
+#include "storage/seal.h"
 #include "storage/stopped_partition.h"
 
 namespace moldau::storage {
@@ -99,6 +100,9 @@ task<log_result<Salvaged>> salvage_partition(runtime::Environment& environment, 
   }
   for (const std::string_view name : {leader_epoch_file, partition_metadata_file})
     MOLDAU_CO_CHECK(co_await copy_small_file(files, fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name)));
+  // An empty manifest says that nothing is known, so that the gaps are not taken for damage.
+  MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(files, fmt::format("{}/{}", to, manifest_file),
+                                                          to_bytes(encode_manifest({}))));
   MOLDAU_CO_CHECK(co_await files.sync_directory(to));
   co_return salvaged;
 }

@@ -1,6 +1,8 @@
 #include "storage/segment.h"
 
 #include <cerrno>
+#include <cstdlib>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/log.h"
@@ -24,6 +26,8 @@ Segment::Segment(OpenFiles& cache, const std::string& directory, Offset base_off
       offset_index_(cache, base_offset),
       time_index_(cache, base_offset),
       transaction_index_(cache, has_transaction_index),
+      modified_until_ms_(created_ms),
+      trusted_since_ms_(created_ms),
       created_ms_(created_ms),
       roll_jitter_ms_(roll_jitter_ms) {}
 
@@ -37,6 +41,7 @@ task<log_result<>> Segment::create() {
   MOLDAU_CO_TRY(const FilePtr file, co_await log_.open(path(FileKind::log), OpenMode::truncate));
   size_bytes_ = 0;
   trust_.truncate(0);
+  layout_ = SegmentLayout::of_empty(base_offset_);
   max_timestamp_.reset();
   co_return log_result<>{};
 }
@@ -48,6 +53,39 @@ task<log_result<>> Segment::open_existing() {
     co_return fail(Error(ErrorCode::kafka_storage_error, fmt::format("{} is longer than 2 GiB", file->path())));
   size_bytes_ = static_cast<uint32_t>(size);
   co_return log_result<>{};
+}
+
+// --- what is known of the file ---
+
+bool Segment::review_trust(int64_t now_ms) {
+  constexpr int64_t review_interval_ms = 20;
+  constexpr int64_t trusted_ms = 300'000;  // after that the pages may come from the disk again
+  if (std::abs(now_ms - reviewed_ms_) < review_interval_ms || MOLDAU_MUTANT("verified-once-trusted-for-ever"))
+    return true;
+  if (std::abs(now_ms - trusted_since_ms_) > trusted_ms) {
+    trust_.forget_verified();
+    trusted_since_ms_ = now_ms;
+  }
+  const FilePtr file = log_.if_open();
+  const std::optional<runtime::FileStamp> stamp = file == nullptr ? std::nullopt : file->stamp();
+  if (!stamp) return true;
+  reviewed_ms_ = now_ms;
+  const bool is_modified = stamp->modified_ms > std::exchange(modified_until_ms_, stamp->modified_ms);
+  const bool is_resized =
+      stamp->size_bytes != size_bytes_ && std::exchange(wrong_size_bytes_, stamp->size_bytes) != stamp->size_bytes;
+  if (trust_.is_judged()) is_suspect_ = false;
+  // A file server whose clock is ahead must not have the whole segment examined again and again.
+  if (is_resized || (is_modified && !std::exchange(was_modified_, true))) is_suspect_ = true;
+  if (is_modified || is_resized) trust_.forget_verdict();
+  return !is_resized;
+}
+
+SegmentFacts Segment::facts() const {
+  return {.base_offset = base_offset_,
+          .size_bytes = size_bytes_,
+          .layout = layout_,
+          .max_timestamp_ms = max_timestamp_ ? max_timestamp_->timestamp_ms : expected_max_timestamp_ms_,
+          .aborted = transaction_index_.digest().value_or(AbortedDigest{})};
 }
 
 // --- append ---
@@ -102,6 +140,7 @@ task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<co
   uint32_t at = position;
   for (const RecordBatchHeader& batch : batches) {
     note_batch(batch, at, config.index_interval_bytes);
+    layout_.add(batch);
     newest_batch_ = BatchPlace::of(batch, at, at);
     at += static_cast<uint32_t>(batch.size_bytes());
   }
@@ -130,11 +169,24 @@ task<log_result<>> Segment::forget_aborted_from(Offset offset) {
   co_return log_result<>{};
 }
 
+task<log_result<std::vector<AbortedTransaction>>> Segment::read_aborted() {
+  MOLDAU_CO_TRY(auto all, co_await transaction_index_.read_checked(path(FileKind::transaction_index)));
+  if (all) co_return std::move(*all);
+  co_return fail(
+      Error(ErrorCode::corrupt_message,
+            fmt::format("{} does not hold the aborted transactions that were written to it; a restart rebuilds it",
+                        path(FileKind::transaction_index))));
+}
+
 task<log_result<bool>> Segment::collect_aborted(Offset from, Offset upper_bound,
                                                 std::vector<AbortedTransaction>& into) {
-  MOLDAU_CO_TRY(const bool is_complete,
-                co_await transaction_index_.collect(path(FileKind::transaction_index), from, upper_bound, into));
-  co_return is_complete;
+  if (!transaction_index_.may_have_entries()) co_return false;
+  MOLDAU_CO_TRY(const std::vector<AbortedTransaction> all, co_await read_aborted());
+  for (const AbortedTransaction& aborted : all) {
+    if (aborted.last_offset >= from && aborted.first_offset < upper_bound) into.push_back(aborted);
+    if (aborted.last_stable_offset >= upper_bound) co_return true;
+  }
+  co_return false;
 }
 
 // --- truncation, rolling, closing ---
@@ -146,13 +198,29 @@ task<log_result<>> Segment::truncate_file(uint32_t size_bytes) {
   MOLDAU_CO_CHECK(co_await file->truncate(size_bytes));
   size_bytes_ = size_bytes;
   newest_batch_.reset();
+  layout_ = size_bytes == 0 ? SegmentLayout::of_empty(base_offset_) : SegmentLayout{.is_dense = layout_.is_dense};
   trust_.truncate(size_bytes);
   co_return log_result<>{};
 }
 
+// Damage in the index must not leave records behind, and damage in the records must not keep the segment from being
+// emptied.
+task<log_result<std::optional<BatchPlace>>> Segment::find_to_truncate(Offset offset) {
+  if (offset == base_offset_) {
+    trust_ = SegmentTrust();
+    layout_ = SegmentLayout::of_empty(base_offset_);
+    MOLDAU_CO_CHECK(co_await need_offset_index());
+    co_return BatchPlace{};
+  }
+  auto found = co_await find_strictly(offset);
+  if (found || found.error().code != ErrorCode::corrupt_message) co_return found;
+  MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
+  co_return co_await find(offset);
+}
+
 task<log_result<uint32_t>> Segment::truncate_to(Offset offset, int64_t now_ms) {
   MOLDAU_ASSERT(offset >= base_offset_);
-  MOLDAU_CO_TRY(const std::optional<BatchPlace> place, co_await find(offset));
+  MOLDAU_CO_TRY(const std::optional<BatchPlace> place, co_await find_to_truncate(offset));
   MOLDAU_CO_CHECK(co_await need_time_index());
   MOLDAU_CO_CHECK(co_await max_timestamp());
   MOLDAU_CO_CHECK(co_await offset_index_.truncate_to(path(FileKind::offset_index), offset));
@@ -164,6 +232,7 @@ task<log_result<uint32_t>> Segment::truncate_to(Offset offset, int64_t now_ms) {
   // is removed at a start.
   MOLDAU_CO_CHECK(co_await transaction_index_.truncate_to(path(FileKind::transaction_index), offset));
   if (size_bytes_ == 0) {
+    MOLDAU_CO_CHECK(co_await transaction_index_.reset(path(FileKind::transaction_index)));
     created_ms_ = now_ms;
     first_timestamp_ms_.reset();
   }

@@ -15,6 +15,7 @@
 #include "storage/file_names.h"
 #include "storage/log_config.h"
 #include "storage/offset_index.h"
+#include "storage/seal.h"
 #include "storage/segment_trust.h"
 #include "storage/time_index.h"
 #include "storage/transaction_index.h"
@@ -92,10 +93,27 @@ class Segment {
   // Which bytes of the file are verified or damaged.
   [[nodiscard]] SegmentTrust& trust() { return trust_; }
 
+  // Stops trusting what was verified minutes ago, or before another process wrote to the file. Looks at the file at
+  // most every few milliseconds, and only while it is open. False: the file no longer has the size that it was given.
+  [[nodiscard]] bool review_trust(int64_t now_ms);
+  // Whether another process may have put other batches into the file, which no examination has ruled out since.
+  [[nodiscard]] bool was_replaced() const { return is_suspect_; }
+  void note_own_write(int64_t now_ms) { modified_until_ms_ = reviewed_ms_ = now_ms; }
+
+  // What the batches should look like, whatever the file holds.
+  [[nodiscard]] SegmentLayout& layout() { return layout_; }
+  // For the manifest and the seal.
+  [[nodiscard]] SegmentFacts facts() const;
+  // The time index is rebuilt if it names another one.
+  void expect_max_timestamp(int64_t timestamp_ms) { expected_max_timestamp_ms_ = timestamp_ms; }
+
   [[nodiscard]] TransactionIndex& transactions() { return transaction_index_; }
   runtime::task<> append_aborted(AbortedTransaction aborted);
   // Forgets the aborted transactions that ended at `offset` or later; the records stay.
   runtime::task<log_result<>> forget_aborted_from(Offset offset);
+  // corrupt_message if the transaction index is damaged.
+  runtime::task<log_result<std::vector<AbortedTransaction>>> read_aborted();
+  // Adds what overlaps [from, upper_bound). True: later segments hold no more of it. Errors as above.
   runtime::task<log_result<bool>> collect_aborted(Offset from, Offset upper_bound,
                                                   std::vector<AbortedTransaction>& into);
 
@@ -154,6 +172,9 @@ class Segment {
  private:
   runtime::task<log_result<>> need_offset_index();
   runtime::task<log_result<>> need_time_index();
+  // Null if no whole batch begins there.
+  runtime::task<log_result<std::optional<protocol::RecordBatchHeader>>> header_at(uint32_t position);
+  runtime::task<log_result<std::optional<BatchPlace>>> find_to_truncate(Offset offset);
   runtime::task<log_result<std::optional<BatchPlace>>> find(Offset offset, bool is_strict);
   [[nodiscard]] log_result<uint32_t> begin_beside_damage(Offset offset, uint32_t near) const;
   runtime::task<log_result<bool>> index_stretch(uint32_t begin, uint32_t end, const LogConfig& config);
@@ -170,6 +191,14 @@ class Segment {
   TimeIndex time_index_;
   TransactionIndex transaction_index_;
   SegmentTrust trust_;
+  SegmentLayout layout_;
+  int64_t expected_max_timestamp_ms_ = SegmentFacts::unknown_timestamp;
+  int64_t modified_until_ms_;  // the file was not modified later, unless by another process
+  int64_t reviewed_ms_ = -1;
+  std::optional<uint64_t> wrong_size_bytes_;  // that the file was last found with
+  bool is_suspect_ = false;
+  bool was_modified_ = false;  // by another process, or by a file server with a clock of its own
+  int64_t trusted_since_ms_;
   uint32_t size_bytes_ = 0;
   uint32_t bytes_since_index_entry_ = 0;
   int64_t created_ms_;

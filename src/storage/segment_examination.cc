@@ -25,7 +25,9 @@ class Walk {
         segment_(std::move(segment)),
         limit_(limit),
         terms_(terms),
+        expected_(segment_->layout()),
         next_(segment_->base_offset()) {
+    found_.layout = SegmentLayout::of_empty(next_);
     found_.size_bytes = segment_->size_bytes();
   }
 
@@ -50,9 +52,16 @@ class Walk {
       }
     }
     while (position < found_.size_bytes) {
-      BatchCheck check(
-          {.begin = position, .stop = found_.size_bytes, .size = found_.size_bytes, .least = next_, .limit = limit_},
-          [&](const RecordBatchHeader& batch, uint64_t at) { indexes.take(batch, at); });
+      BatchCheck check({.begin = position,
+                        .stop = found_.size_bytes,
+                        .size = found_.size_bytes,
+                        .least = next_,
+                        .limit = limit_,
+                        .epochs = expected_.is_dense ? &terms_.epochs : nullptr},
+                       [&](const RecordBatchHeader& batch, uint64_t at) {
+                         indexes.take(batch, at);
+                         note_layout(batch);
+                       });
       MOLDAU_CO_TRY(const bool goes_on, co_await feed(check));
       if (!goes_on) co_return std::move(found_);
       next_ = check.next_offset();
@@ -69,6 +78,7 @@ class Walk {
     if (const auto lost = indexes.lost_offset(found_.size_bytes, next_, limit_))
       found_.damage.push_back({found_.size_bytes, found_.size_bytes, next_, limit_,
                                fmt::format("the end of the file is missing: an index knows of offset {}", *lost)});
+    compare_layout(is_active);
     if (!is_active) {
       indexes.finish(found_.damage, next_, limit_);
       if (found_.offset_index_fault.empty()) found_.offset_index_fault = indexes.offset_index_fault();
@@ -85,6 +95,31 @@ class Walk {
     uint64_t position = 0;
     Offset first_offset;
   };
+
+  void note_layout(const RecordBatchHeader& batch) {
+    found_.layout.add(batch);
+    if (terms_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch) != batch.leader_epoch)
+      found_.layout.is_dense = false;
+  }
+
+  void compare_layout(bool is_active) {
+    const uint32_t size = found_.size_bytes;
+    const bool has_its_end =
+        next_ >= expected_.end_offset || (!found_.damage.empty() && found_.damage.back().end == size);
+    const bool has_other_headers = expected_.header_crc != 0 && expected_.header_crc != found_.layout.header_crc;
+    // A file that another process has resized may be another one. Then the batches before the damage prove nothing.
+    const std::optional<runtime::FileStamp> stamp = file_->stamp();
+    if (segment_->was_replaced() && stamp && (stamp->size_bytes < size || (stamp->size_bytes > size && !is_active)) &&
+        has_other_headers)
+      found_.damage.clear();
+    // Between gaps nothing shows which batch has changed.
+    if (found_.damage.empty() && (has_its_end || !expected_.is_dense) && has_other_headers &&
+        !MOLDAU_MUTANT("compacted-headers-believed"))
+      found_.damage.push_back(
+          {0, size, segment_->base_offset(), limit_, "its batches are not those that were written"});
+    else if (!has_its_end && next_ < limit_)
+      found_.damage.push_back({size, size, next_, std::min(expected_.end_offset, limit_), "the records are missing"});
+  }
 
   std::string& fault_of(FileKind kind) {
     if (kind == FileKind::offset_index) return found_.offset_index_fault;
@@ -223,6 +258,7 @@ class Walk {
   Offset limit_;
   const ExaminationTerms& terms_;
   FilePtr file_;
+  SegmentLayout expected_;
   Offset next_;
   Bytes block_;
   bool is_stopped_ = false;

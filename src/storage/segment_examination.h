@@ -7,7 +7,9 @@
 
 #include <functional>
 
+#include "base/leader_epochs.h"
 #include "runtime/environment.h"
+#include "storage/seal.h"
 #include "storage/segment.h"
 
 namespace moldau::storage {
@@ -16,6 +18,7 @@ struct ExaminationTerms {
   uint32_t block_bytes = 512 * 1024;
   bool leaves_cache = false;       // does not keep in the page cache what it reads
   bool indexes_have_room = false;  // of a segment that was active when its process died: zeros behind their entries
+  LeaderEpochs epochs;             // of the log
   // Waits until so many bytes more may be read; none: no limit.
   std::function<runtime::task<void>(uint64_t bytes)> throttle;
   // Asked between blocks; true ends the examination.
@@ -27,7 +30,8 @@ struct Examination {
   uint32_t size_bytes = 0;   // of the segment when it began
   uint64_t bytes_read = 0;
   std::vector<DamagedRange> damage;
-  Offset end_offset;  // behind the last sound batch
+  Offset end_offset;     // behind the last sound batch
+  SegmentLayout layout;  // as it was found; means nothing if there is damage
   std::string offset_index_fault;
   std::string time_index_fault;
   std::string transaction_index_fault;

@@ -127,22 +127,23 @@ task<log_result<Segment::IndexedTo>> Segment::resume_indexes() {
   MOLDAU_CO_CHECK(co_await offset_index_.load_after_kill(path(FileKind::offset_index)));
   MOLDAU_CO_TRY(const OffsetPosition last, co_await offset_index_.last_entry(path(FileKind::offset_index)));
   std::optional<RecordBatchHeader> batch;
-  if (offset_index_.entries() > 0 && last.position < size_bytes_) {
-    MOLDAU_CO_TRY(FilePtr file, co_await log_file());
-    BatchScanner scanner(std::move(file), last.position, size_bytes_);
-    if (scanner.next() == ScanStep::need_bytes) MOLDAU_CO_CHECK(co_await scanner.fill());
-    if (scanner.next() == ScanStep::batch) batch = scanner.header();
+  if (offset_index_.entries() > 0) {
+    MOLDAU_CO_TRY(batch, co_await header_at(last.position));
   }
-  if (!batch || batch->base_offset > last.offset || batch->last_offset() < last.offset) {
+  bool is_right = batch && batch->last_offset() == last.offset;
+  if (is_right) {
+    // Entries by time are written before those by offset: up to this batch none is missing.
+    MOLDAU_CO_CHECK(co_await time_index_.load_after_kill(path(FileKind::time_index)));
+    if (time_index_.last_entry().offset > last.offset)
+      MOLDAU_CO_CHECK(co_await time_index_.truncate_to(path(FileKind::time_index), last.offset + 1));
+    is_right = time_index_.last_entry().timestamp_ms >= batch->max_timestamp_ms;
+  }
+  if (!is_right) {
     offset_index_.start_empty();
     time_index_.start_empty();
     max_timestamp_ = TimestampOffset{-1, base_offset_};
     co_return IndexedTo{base_offset_, 0};
   }
-  // Entries by time are written before those by offset: up to this batch none is missing.
-  MOLDAU_CO_CHECK(co_await time_index_.load_after_kill(path(FileKind::time_index)));
-  if (time_index_.last_entry().offset > last.offset)
-    MOLDAU_CO_CHECK(co_await time_index_.truncate_to(path(FileKind::time_index), last.offset + 1));
   max_timestamp_ = time_index_.last_entry();
   co_return IndexedTo{batch->base_offset, last.position};
 }

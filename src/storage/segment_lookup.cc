@@ -1,4 +1,5 @@
 // Finding an offset or a timestamp in a segment.
+#include "base/mutant.h"
 #include "storage/segment.h"
 
 namespace moldau::storage {
@@ -68,6 +69,18 @@ log_result<uint32_t> Segment::begin_beside_damage(Offset offset, uint32_t near) 
   return near;
 }
 
+task<log_result<std::optional<RecordBatchHeader>>> Segment::header_at(uint32_t position) {
+  if (position >= size_bytes_) co_return std::nullopt;
+  MOLDAU_CO_TRY(FilePtr file, co_await log_file());
+  BatchScanner scanner(std::move(file), position, size_bytes_);
+  if (scanner.next() == ScanStep::need_bytes) {
+    const auto filled = co_await scanner.fill();
+    if (!filled && filled.error().code != ErrorCode::corrupt_message) co_return fail(filled.error());
+  }
+  if (scanner.next() != ScanStep::batch) co_return std::nullopt;
+  co_return scanner.header();
+}
+
 task<log_result<Offset>> Segment::read_next_offset() {
   MOLDAU_CO_CHECK(co_await need_offset_index());
   MOLDAU_CO_TRY(const OffsetPosition near,
@@ -93,6 +106,10 @@ task<log_result<Offset>> Segment::read_next_offset() {
 task<log_result<TimestampOffset>> Segment::max_timestamp() {
   if (!max_timestamp_) {
     MOLDAU_CO_CHECK(co_await need_time_index());
+    // Retention would delete the segment too early, and a lookup by time pass it over.
+    const bool is_wrong = !max_timestamp_ && expected_max_timestamp_ms_ != SegmentFacts::unknown_timestamp &&
+                          expected_max_timestamp_ms_ != time_index_.last_entry().timestamp_ms;
+    if (is_wrong && !MOLDAU_MUTANT("time-index-believed")) MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
     if (!max_timestamp_) max_timestamp_ = time_index_.last_entry();
   }
   co_return *max_timestamp_;
@@ -120,13 +137,20 @@ task<log_result<std::optional<Offset>>> Segment::upper_bound_offset(uint32_t pos
   MOLDAU_CO_TRY(
       const std::optional<OffsetPosition> found,
       co_await offset_index_.first_at_or_after(path(FileKind::offset_index), uint64_t{position} + size_bytes));
-  co_return found ? std::optional(found->offset) : std::nullopt;
+  if (!found) co_return std::nullopt;
+  MOLDAU_CO_TRY(const std::optional<RecordBatchHeader> batch, co_await header_at(found->position));
+  const bool is_right = batch && batch->base_offset >= base_offset_ && batch->last_offset() == found->offset;
+  co_return is_right ? std::optional(found->offset) : std::nullopt;
 }
 
 task<log_result<uint32_t>> Segment::position_for_timestamp(int64_t timestamp_ms, Offset start) {
   MOLDAU_CO_CHECK(co_await need_time_index());
   MOLDAU_CO_CHECK(co_await need_offset_index());
-  MOLDAU_CO_TRY(const TimestampOffset before, co_await time_index_.lookup(path(FileKind::time_index), timestamp_ms));
+  MOLDAU_CO_TRY(TimestampOffset before, co_await time_index_.lookup(path(FileKind::time_index), timestamp_ms - 1));
+  if (before.offset > start) {  // an entry counts only if its batch confirms it
+    const auto batch = co_await find(before.offset);
+    if (!batch || !*batch || (*batch)->max_timestamp_ms != before.timestamp_ms) before.offset = base_offset_;
+  }
   MOLDAU_CO_TRY(const OffsetPosition near,
                 co_await offset_index_.lookup(path(FileKind::offset_index), std::max(before.offset, start)));
   co_return near.position;

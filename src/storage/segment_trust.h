@@ -46,6 +46,14 @@ class SegmentTrust {
   [[nodiscard]] uint32_t sound_end(uint32_t position, uint32_t size) const;
   // Where the damage ends that begins at `position`; `position` itself if none does.
   [[nodiscard]] uint32_t damage_end(uint32_t position) const;
+  // All bytes that are not damaged must be checked again before they are read.
+  void forget_verified() { verified_.truncate(0); }
+  // The same after a change of the file: what an examination has found may be out of date too.
+  void forget_verdict() {
+    forget_verified();
+    is_judged_ = false;
+  }
+
   void truncate(uint32_t size);
 
  private:

@@ -4,6 +4,8 @@
 #include <cerrno>
 
 #include "base/bytes.h"
+#include "base/crc32c.h"
+#include "base/mutant.h"
 
 namespace moldau::storage {
 
@@ -33,6 +35,11 @@ AbortedTransaction TransactionIndex::decode(const std::byte* entry) {
           Offset(load_be<int64_t>(entry + 18)), Offset(load_be<int64_t>(entry + 26))};
 }
 
+AbortedDigest TransactionIndex::digest_of(std::span<const AbortedTransaction> entries, AbortedDigest before) {
+  for (const AbortedTransaction& entry : entries) before = {before.count + 1, crc32c(encode(entry), before.crc)};
+  return before;
+}
+
 task<io_result<FilePtr>> TransactionIndex::existing(std::string path) {
   if (!may_exist_) co_return FilePtr{};
   if (FilePtr open = slot_.if_open()) co_return open;
@@ -45,7 +52,9 @@ task<io_result<FilePtr>> TransactionIndex::existing(std::string path) {
 }
 
 task<io_result<>> TransactionIndex::append(std::string path, AbortedTransaction aborted) {
+  const auto turn = co_await changing_.lock();
   unwritten_.push_back(aborted);
+  if (digest_) digest_ = digest_of({&aborted, 1}, *digest_);
   co_return co_await write_waiting(std::move(path));
 }
 
@@ -87,22 +96,25 @@ task<io_result<std::vector<AbortedTransaction>>> TransactionIndex::read_all(std:
   co_return all;
 }
 
-task<io_result<bool>> TransactionIndex::collect(std::string path, Offset fetch_offset, Offset upper_bound,
-                                                std::vector<AbortedTransaction>& found) {
-  if (!may_exist_ && unwritten_.empty()) co_return false;
-  MOLDAU_CO_TRY(const std::vector<AbortedTransaction> all, co_await read_all(std::move(path)));
-  for (const AbortedTransaction& aborted : all) {
-    if (aborted.last_offset >= fetch_offset && aborted.first_offset < upper_bound) found.push_back(aborted);
-    if (aborted.last_stable_offset >= upper_bound) co_return true;
-  }
-  co_return false;
+task<io_result<std::optional<std::vector<AbortedTransaction>>>> TransactionIndex::read_checked(std::string path) {
+  MOLDAU_CO_TRY(std::vector<AbortedTransaction> all, co_await read_all(path));
+  if (!digest_ || digest_of(all) == *digest_ || MOLDAU_MUTANT("transaction-index-believed")) co_return all;
+  const auto turn = co_await changing_.lock();  // perhaps it was being changed
+  MOLDAU_CO_TRY(all, co_await read_all(std::move(path)));
+  if (digest_of(all) != *digest_) co_return std::nullopt;
+  co_return all;
 }
 
 task<io_result<>> TransactionIndex::truncate_to(std::string path, Offset offset) {
-  std::erase_if(unwritten_, [offset](const AbortedTransaction& aborted) { return aborted.last_offset >= offset; });
+  const auto turn = co_await changing_.lock();
   MOLDAU_CO_TRY(const std::vector<AbortedTransaction> all, co_await read_all(path));
+  const size_t written = all.size() - std::min(all.size(), unwritten_.size());
+  std::erase_if(unwritten_, [offset](const AbortedTransaction& aborted) { return aborted.last_offset >= offset; });
   for (size_t kept = 0; kept < all.size(); ++kept) {
     if (all[kept].last_offset < offset) continue;
+    // A damaged file must go on differing from its digest.
+    if (digest_ == digest_of(all)) digest_ = digest_of(std::span(all).first(kept));
+    if (kept >= written) break;
     MOLDAU_CO_TRY(const FilePtr file, co_await existing(std::move(path)));
     if (file == nullptr) co_return io_result<>{};
     co_return co_await file->truncate(kept * entry_size);
@@ -111,13 +123,16 @@ task<io_result<>> TransactionIndex::truncate_to(std::string path, Offset offset)
 }
 
 task<io_result<>> TransactionIndex::reset(std::string path) {
+  const auto turn = co_await changing_.lock();
   unwritten_.clear();
+  digest_.emplace();
   MOLDAU_CO_TRY(const FilePtr file, co_await existing(std::move(path)));
   if (file == nullptr) co_return io_result<>{};
   co_return co_await file->truncate(0);
 }
 
 task<io_result<FilePtr>> TransactionIndex::settle(std::string path) {
+  const auto turn = co_await changing_.lock();
   MOLDAU_CO_CHECK(co_await write_waiting(path));
   co_return co_await existing(std::move(path));
 }

@@ -5,11 +5,15 @@
 // Segment, on its shard. Kafka: TransactionIndex, KIP-98.
 #pragma once
 
+#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
+#include "runtime/signal.h"
 #include "storage/open_files.h"
+#include "storage/seal.h"
 
 namespace moldau::storage {
 
@@ -25,23 +29,33 @@ class TransactionIndex {
  public:
   static constexpr uint32_t entry_size = 34;
 
-  TransactionIndex(OpenFiles& cache, bool may_exist) : slot_(cache, FileUse::index), may_exist_(may_exist) {}
+  TransactionIndex(OpenFiles& cache, bool may_exist) : slot_(cache, FileUse::index), may_exist_(may_exist) {
+    if (!may_exist) digest_.emplace();
+  }
 
   // Reads one entry of a file.
   [[nodiscard]] static AbortedTransaction decode(const std::byte* entry);
+  [[nodiscard]] static AbortedDigest digest_of(std::span<const AbortedTransaction> entries, AbortedDigest before = {});
+
+  // Of the entries that the file should have; null for a file that was found and not checked.
+  [[nodiscard]] const std::optional<AbortedDigest>& digest() const { return digest_; }
+  void set_digest(AbortedDigest digest) { digest_ = digest; }
+  [[nodiscard]] bool may_have_entries() const { return !digest_ || digest_->count > 0; }
 
   // Whether there is, or may be, a file.
   [[nodiscard]] bool may_exist() const { return may_exist_; }
   [[nodiscard]] bool has_unwritten() const { return !unwritten_.empty(); }
-  void set_may_exist() { may_exist_ = true; }
+  void set_may_exist() {
+    may_exist_ = true;
+    digest_.reset();
+  }
 
   // Known to readers at once. What cannot be written (a full disk) is written with the next append or settle().
   runtime::task<runtime::io_result<>> append(std::string path, AbortedTransaction aborted);
   // All entries, up to a torn or unknown one.
   runtime::task<runtime::io_result<std::vector<AbortedTransaction>>> read_all(std::string path);
-  // Adds to `found` what overlaps [fetch_offset, upper_bound). True: later segments hold no more of it.
-  runtime::task<runtime::io_result<bool>> collect(std::string path, Offset fetch_offset, Offset upper_bound,
-                                                  std::vector<AbortedTransaction>& found);
+  // The same, or null if they are not those that were written.
+  runtime::task<runtime::io_result<std::optional<std::vector<AbortedTransaction>>>> read_checked(std::string path);
   // Forgets transactions that ended at `offset` or later.
   runtime::task<runtime::io_result<>> truncate_to(std::string path, Offset offset);
   // Empties the file, if there is one.
@@ -60,6 +74,8 @@ class TransactionIndex {
   CachedFile slot_;
   bool may_exist_;
   std::vector<AbortedTransaction> unwritten_;
+  std::optional<AbortedDigest> digest_;
+  runtime::Mutex changing_;  // held while the file is changed
 };
 
 }  // namespace moldau::storage

@@ -7,6 +7,7 @@
 #include "storage/compaction/segment_groups.h"
 #include "storage/compaction/segment_reader.h"
 #include "storage/run_file.h"
+#include "storage/segment_examination.h"
 
 namespace moldau::storage {
 
@@ -228,12 +229,29 @@ class Round {
 
 }  // namespace
 
+// The output would make a wrong base offset or epoch look right for good.
+static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningTerms& terms) {
+  for (const SegmentPtr& segment : log.segments_between(Offset(0), end)) {
+    if (segment->layout().end_offset == no_offset || MOLDAU_MUTANT("compaction-believes-headers")) continue;
+    MOLDAU_CO_CHECK(co_await segment->log_file());
+    (void)segment->review_trust(log.environment().wall_clock_ms());
+    if (!segment->trust().is_verified(0, segment->size_bytes()))
+      MOLDAU_CO_CHECK(co_await log.examine(segment, {.throttle = terms.throttle, .should_stop = terms.should_stop}));
+    if (segment->trust().has_damage())
+      co_return fail(Error(
+          protocol::ErrorCode::corrupt_message,
+          fmt::format("{} is damaged: {}", segment->path(FileKind::log), segment->trust().damage().front().reason)));
+  }
+  co_return log_result<>{};
+}
+
 task<log_result<CleaningOutcome>> clean_log(Log& log, CleaningRange range, const CleaningTerms& terms) {
   MOLDAU_ASSERT(range.first_dirty <= range.first_uncleanable);
   MOLDAU_ASSERT_MSG(terms.map.keys_max() >= 1, "an offset map without room for a key");
   if (range.first_dirty == range.first_uncleanable)
     co_return CleaningOutcome{.is_finished = true, .next_dirty = range.first_dirty};
   MOLDAU_CO_CHECK(co_await commit_records(log));
+  MOLDAU_CO_CHECK(co_await verify_sources(log, range.first_uncleanable, terms));
   Round round(log, range, terms);
   co_return co_await round.run();
 }

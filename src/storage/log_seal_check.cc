@@ -1,0 +1,264 @@
+// A start compares what it finds with the manifest and the seal (seal.h). What the records imply is rebuilt from them.
+// What only another replica has is noted as damage. docs/internals/damage.md.
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "runtime/file.h"
+#include "storage/batch_scanner.h"
+#include "storage/checkpoints.h"
+#include "storage/log_loader.h"
+
+namespace moldau::storage {
+
+using runtime::FilePtr;
+using runtime::task;
+
+// --- segments ---
+
+task<log_result<>> LogLoader::read_manifest() {
+  if (!log_.options.keeps_manifest || std::ranges::find(other_files_, manifest_file) == other_files_.end())
+    co_return log_result<>{};
+  if (!log_.options.seal || MOLDAU_MUTANT("manifest-ignored")) co_return co_await log_.remove_manifest(held_);
+  const std::string name = fmt::format("{}/{}", log_.directory(), manifest_file);
+  MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), name));
+  manifest_ = decode_manifest(as_text(text));
+  if (manifest_) co_return log_result<>{};
+  if (log_.options.had_clean_shutdown) log_warning("{} is damaged; writing it again from what is there", name);
+  manifest_.emplace();
+  is_manifest_stale_ = is_manifest_damaged_ = true;
+  co_return log_result<>{};
+}
+
+const SegmentFacts* LogLoader::listed(Offset base_offset) const {
+  if (!manifest_) return nullptr;
+  const auto found = std::ranges::lower_bound(*manifest_, base_offset, {}, &SegmentFacts::base_offset);
+  return found != manifest_->end() && found->base_offset == base_offset ? &*found : nullptr;
+}
+
+task<log_result<>> LogLoader::check_segments() {
+  LogOptions& options = log_.options;
+  if (options.seal && has_kept_writes()) {
+    written_end_ = options.had_clean_shutdown ? options.seal->active.layout.end_offset : Offset(0);
+    if (manifest_ && !manifest_->empty()) written_end_ = std::max(written_end_, manifest_->back().layout.end_offset);
+  }
+  if (log_.segments.empty()) co_return log_result<>{};
+  const bool was_clean = options.had_clean_shutdown;
+  for (const SegmentPtr& segment : all_segments(log_.segments)) {
+    const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
+    const bool is_as_sealed = was_clean && options.seal && options.seal->active.base_offset == segment->base_offset() &&
+                              options.seal->active.size_bytes == segment->size_bytes();
+    const SegmentFacts* facts = is_as_sealed ? &options.seal->active : listed(segment->base_offset());
+    // After a power cut, recovery reads whatever was not flushed, and rebuilds the indexes of one more segment.
+    const Offset limit = next == nullptr ? Offset(INT64_MAX) : next->base_offset();
+    const bool may_be_torn = !has_kept_writes() && limit > options.recovery_point;
+    const bool may_have_grown =
+        may_be_torn || (!is_as_sealed && (facts == nullptr || facts == &manifest_->back() || next == nullptr));
+    take_layout(*segment, facts, may_have_grown);
+    if (!may_have_grown && facts->size_bytes != segment->size_bytes())
+      damaged(fmt::format("{} has {} bytes instead of {}", segment->path(FileKind::log), segment->size_bytes(),
+                          facts->size_bytes),
+              {.from = segment->base_offset()});
+    if (!has_kept_writes() && limit >= options.recovery_point) continue;
+    MOLDAU_CO_CHECK(co_await check_transaction_index(
+        segment, facts != nullptr ? std::optional(facts->aborted) : std::nullopt, may_have_grown));
+  }
+  note_missing_segments();
+  if (!manifest_ || is_manifest_damaged_) MOLDAU_CO_CHECK(co_await check_without_manifest());
+  if (was_clean && options.seal) MOLDAU_CO_CHECK(co_await check_sealed_end());
+  if (!recover_from_) co_return log_result<>{};
+  // Recovery begins with the segment before the recovery point. What was flushed is still no torn tail.
+  written_end_ = std::max(written_end_, options.recovery_point);
+  options.recovery_point = std::min(options.recovery_point, *recover_from_ + 1);
+  options.had_clean_shutdown = options.was_only_killed = false;
+  co_return log_result<>{};
+}
+
+void LogLoader::take_layout(Segment& segment, const SegmentFacts* facts, bool may_have_grown) {
+  if (!may_have_grown) {
+    segment.layout() = facts->layout;
+    segment.expect_max_timestamp(facts->max_timestamp_ms);
+    return;
+  }
+  // A gap is written only after the manifest says so; a power cut may take that back. After a clean shutdown, the
+  // segment would be as sealed unless somebody had replaced it.
+  const LogOptions& options = log_.options;
+  if (!options.seal || options.had_clean_shutdown || (!options.was_only_killed && log_.config().is_compacted)) return;
+  const SegmentFacts& sealed = options.seal->active;
+  if (facts != nullptr)
+    segment.layout().is_dense = facts->layout.is_dense;
+  else if (!manifest_ && segment.base_offset() == sealed.base_offset)
+    segment.layout().is_dense = sealed.layout.is_dense;
+  else if (segment.base_offset() > sealed.base_offset && (!manifest_ || !manifest_->empty()))
+    segment.layout().is_dense = !log_.config().is_compacted || (!manifest_ && log_.segments.size() == 1);
+}
+
+task<log_result<>> LogLoader::check_transaction_index(SegmentPtr segment, std::optional<AbortedDigest> expected,
+                                                      bool may_have_more) {
+  const std::string name = segment->path(FileKind::transaction_index);
+  MOLDAU_CO_TRY(const std::vector<AbortedTransaction> found, co_await segment->transactions().read_all(name));
+  segment->transactions().set_digest(TransactionIndex::digest_of(found));
+  if (!expected || MOLDAU_MUTANT("transaction-index-believed")) co_return log_result<>{};
+  const size_t compared = may_have_more ? std::min<size_t>(expected->count, found.size()) : found.size();
+  if (TransactionIndex::digest_of(std::span(found).first(compared)) != *expected)
+    recover_from(segment->base_offset(), name + " is damaged");
+  co_return log_result<>{};
+}
+
+// Those behind the last segment make the log end too early, which check_end() finds.
+void LogLoader::note_missing_segments() {
+  if (!manifest_) return;
+  for (const SegmentFacts& facts : *manifest_) {
+    const SegmentPtr next = higher_segment(log_.segments, facts.base_offset);
+    if (log_.segments.contains(facts.base_offset) || next == nullptr || facts.size_bytes == 0 ||
+        next->base_offset() <= log_.options.log_start_offset)
+      continue;
+    // Readers must not pass over the offsets either, if this replica is the only one.
+    const SegmentPtr before = floor_segment(log_.segments, facts.base_offset);
+    if (before != nullptr && before->base_offset() < facts.base_offset)
+      before->layout().end_offset = next->base_offset();
+    damaged(fmt::format("{} is missing", file_path(log_.directory(), facts.base_offset, FileKind::log)),
+            {.from = facts.base_offset});
+  }
+}
+
+// Then only invariants show that a segment is missing. A log that was compacted once is replicated again needlessly.
+task<log_result<>> LogLoader::check_without_manifest() {
+  if (MOLDAU_MUTANT("gap-between-segments-believed")) co_return log_result<>{};
+  // Retention trims the history before it deletes segments.
+  const Offset first = log_.segments.begin()->first;
+  if (const auto earliest = log_.epochs.earliest();
+      earliest && std::max(earliest->start_offset, log_.options.log_start_offset) < first)
+    damaged(fmt::format("the segments with offsets {} to {} are missing", earliest->start_offset, first - 1),
+            {.from = earliest->start_offset});
+  if (log_.config().is_compacted) {
+    if (log_.options.seal && has_kept_writes() && log_.segments.size() > 1)
+      damaged(fmt::format("{} is damaged or missing, and nothing else shows whether this compacted log is whole",
+                          manifest_file),
+              {.from = first});
+    co_return log_result<>{};
+  }
+  for (const SegmentPtr& segment : all_segments(log_.segments)) {
+    const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
+    if (next == nullptr || (!has_kept_writes() && next->base_offset() > log_.options.recovery_point)) break;
+    const auto end = co_await segment->read_next_offset();
+    if (end && *end < next->base_offset() && next->base_offset() > log_.options.log_start_offset)
+      damaged(fmt::format("offsets {} to {} are missing behind {}", *end, next->base_offset() - 1,
+                          segment->path(FileKind::log)),
+              {.from = segment->base_offset()});
+  }
+  co_return log_result<>{};
+}
+
+// After a clean shutdown the end of the log is read from the last index entry and the headers behind it.
+task<log_result<>> LogLoader::check_sealed_end() {
+  const SegmentFacts& sealed = log_.options.seal->active;
+  Segment& last = log_.active();
+  if (sealed.layout.end_offset == no_offset) co_return log_result<>{};
+  MOLDAU_CO_TRY(found_end_, co_await last.read_next_offset());
+  if (last.base_offset() != sealed.base_offset || last.size_bytes() != sealed.size_bytes ||
+      found_end_ != sealed.layout.end_offset)
+    recover_from(last.base_offset(), fmt::format("{} is not as the last shutdown left it", last.path(FileKind::log)));
+  co_return log_result<>{};
+}
+
+void LogLoader::recover_from(Offset offset, const std::string& why) {
+  damaged(fmt::format("{}; recovering the log from offset {}", why, offset));
+  recover_from_ = std::min(offset, recover_from_.value_or(offset));
+}
+
+// --- leader epochs ---
+
+task<log_result<>> LogLoader::check_epochs(Offset end) {
+  const std::optional<LogSeal>& seal = log_.options.seal;
+  if (log_.log_start == end || MOLDAU_MUTANT("epoch-history-believed")) co_return log_result<>{};
+  if (!seal || seal->epochs_crc != log_.epochs_crc(end)) {
+    // The history is trimmed as soon as the log start moves, and a kill may take that move back.
+    const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
+    if (covered_from > log_.log_start && !MOLDAU_MUTANT("trimmed-history-taken-for-damage"))
+      MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
+    MOLDAU_CO_TRY(const std::optional<Offset> wrong, co_await first_wrong_epoch(end));
+    if (wrong) {
+      // If the history has changed since it was sealed, either one may be wrong.
+      const bool is_in_doubt = seal && has_epochs_ && !log_.options.had_clean_shutdown;
+      damaged(fmt::format("{} and the batches differ from offset {} on; rebuilding it", leader_epoch_file, *wrong),
+              {.from = is_in_doubt ? *wrong : no_offset});
+      MOLDAU_CO_CHECK(co_await rebuild_epochs_below(end));
+    }
+  }
+  for (const EpochEntry& entry : log_.epochs.entries())
+    if (entry.epoch > log_.options.leader_epoch)
+      damaged(fmt::format("offset {} has leader epoch {}, but the partition is in epoch {}", entry.start_offset,
+                          entry.epoch, log_.options.leader_epoch),
+              {.from = entry.start_offset});
+  co_return log_result<>{};
+}
+
+// Epochs never fall, so it is enough to look at both sides of each change, and at both ends of the log.
+task<log_result<std::optional<Offset>>> LogLoader::first_wrong_epoch(Offset end) {
+  std::vector<Offset> probes{log_.log_start};
+  for (const EpochEntry& entry : log_.epochs.entries())
+    if (entry.start_offset > log_.log_start) probes.insert(probes.end(), {entry.start_offset - 1, entry.start_offset});
+  probes.push_back(end - 1);
+  Offset agreed = log_.log_start;
+  for (const Offset offset : probes) {
+    const auto batch = co_await floor_segment(log_.segments, offset)->find(offset);
+    if (!batch && batch.error().io_error_number != 0) co_return fail(batch.error());
+    if (!batch || !*batch || (*batch)->leader_epoch == no_leader_epoch) continue;
+    if (log_.epochs.epoch_of((*batch)->last_offset) != (*batch)->leader_epoch) co_return agreed;
+    agreed = offset;
+  }
+  co_return std::nullopt;
+}
+
+task<log_result<>> LogLoader::rebuild_epochs_below(Offset offset) {
+  const LeaderEpochs before = std::exchange(log_.epochs, {});
+  log_.epochs_changed = true;
+  has_epochs_ = false;
+  for (const SegmentPtr& segment : segments_between(log_.segments, log_.log_start, offset)) {
+    MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
+    BatchScanner headers(std::move(file), 0, segment->size_bytes());
+    for (ScanStep step = headers.next(); step == ScanStep::batch || step == ScanStep::need_bytes;
+         step = headers.next()) {
+      if (step == ScanStep::need_bytes)
+        MOLDAU_CO_CHECK(co_await headers.fill());
+      else if (segment->can_hold(headers.header().base_offset) && headers.header().base_offset < offset)
+        note_epoch(headers.header());
+    }
+  }
+  for (const EpochEntry& entry : before.entries())
+    if (entry.start_offset >= offset) (void)log_.epochs.assign(entry.epoch, entry.start_offset);
+  (void)log_.epochs.truncate_from_start(log_.log_start);
+  co_return log_result<>{};
+}
+
+// --- the end ---
+
+void LogLoader::check_end(Offset end) {
+  const LogSeal& seal = *log_.options.seal;
+  if (seal.damage.is_any()) damaged("the last run found damage that is not repaired yet", seal.damage);
+  if (MOLDAU_MUTANT("short-log-taken-for-clean")) return;
+  const LeaderEpoch epoch = log_.epochs.epoch_of(std::min(end, seal.high_watermark) - 1).value_or(no_leader_epoch);
+  if (seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch) {
+    log_.options.high_watermark = Offset(0);  // an unclean election has replaced these records since
+  } else if (end < seal.high_watermark || (epoch != no_leader_epoch && epoch < seal.committed_epoch)) {
+    damaged(fmt::format("the log ends at offset {} and lacks committed records: its high watermark was {}", end,
+                        seal.high_watermark),
+            {.is_incomplete = true});
+  }
+  if (end < written_end_ && !log_.damage.is_incomplete)
+    damaged(fmt::format("the log ends at offset {}, but was written up to {}", end, written_end_),
+            {.is_incomplete = true});
+}
+
+// A log with one segment and no aborted transactions needs none, until it is rolled or gets a gap.
+task<> LogLoader::renew_manifest() {
+  const bool is_needed = manifest_ || log_.segments.size() > 1 || log_.active().facts().aborted.count > 0;
+  if (is_needed && (!manifest_ || is_manifest_stale_ || !log_.options.had_clean_shutdown))
+    co_await log_.write_manifest(held_);
+  log_.listed_aborted = log_.active().facts().aborted;
+}
+
+}  // namespace moldau::storage
