@@ -76,7 +76,50 @@ task<log_result<>> LogDirectory::load() {
   MOLDAU_CO_TRY(high_watermarks_, co_await read(high_watermark_file));
   MOLDAU_CO_TRY(cleaner_offsets_, co_await read(cleaner_file));
   MOLDAU_CO_TRY(last_run_, co_await read_run_file(environment_, path()));
-  co_return co_await read_marker();
+  MOLDAU_CO_CHECK(co_await read_marker());
+  co_return co_await read_seal();
+}
+
+task<log_result<>> LogDirectory::read_seal() {
+  const std::string name = fmt::format("{}/{}", path(), seal_file);
+  const auto text = co_await runtime::read_file(environment_.files(), name);
+  if (!text && text.error().error_number == ENOENT) co_return log_result<>{};
+  if (!text) co_return fail(Error(text.error()));
+  std::optional<DirectorySeal> seal = decode_seal(as_text(*text));
+  seal_state_ = seal ? SealState::current : SealState::damaged;
+  if (seal)
+    seal_ = std::move(*seal);
+  else
+    log_error("{} is damaged: using the checkpoints instead", name);
+  // A clean shutdown seals before it leaves its marker, and Apache Kafka would have a newer epoch: this is an old one.
+  if (seal && !seal_.is_final && previous_broker_epoch_.value_or(-1) <= seal_.broker_epoch) {
+    had_clean_shutdown_ = false;
+    previous_broker_epoch_.reset();
+  }
+  co_return log_result<>{};
+}
+
+// The seal counts only if no other run, such as one of Apache Kafka, has followed the one that wrote it.
+task<log_result<>> LogDirectory::renew_seal(int64_t found) {
+  if (seal_state_ != SealState::current) co_return log_result<>{};
+  if (seal_.broker_epoch != found || MOLDAU_MUTANT("seal-ignored")) {
+    seal_state_ = SealState::none;
+    seal_ = {};
+    co_return log_result<>{};
+  }
+  seal_.broker_epoch = broker_epoch_;
+  seal_.is_final = false;
+  auto written = co_await write_seal(seal_);
+  if (!written && written.error().may_pass()) co_return log_result<>{};
+  co_return written;
+}
+
+task<log_result<>> LogDirectory::write_seal(const DirectorySeal& seal) {
+  return write(seal_file, to_bytes(encode_seal(seal)));
+}
+
+bool LogDirectory::was_only_killed(int64_t found) const {
+  return !had_clean_shutdown_ && last_run_.is_of_this_boot && last_run_.broker_epoch == found;
 }
 
 std::string_view LogDirectory::last_stop() const {
@@ -93,18 +136,18 @@ task<log_result<>> LogDirectory::forget_older_boot() {
 
 task<log_result<>> LogDirectory::begin_run(int64_t found, int64_t own) {
   broker_epoch_ = own;
-  was_only_killed_ = !had_clean_shutdown_ && last_run_.is_of_this_boot && last_run_.broker_epoch == found;
+  was_only_killed_ = was_only_killed(found);
   co_await be_ready_to_fail();
-  if (had_clean_shutdown_) {
+  MOLDAU_CO_CHECK(co_await renew_seal(found));
+  if (has_marker_) {
     // The marker speaks of the stop before this start; it must be gone before a log is written to.
     if (MOLDAU_MUTANT("clean-shutdown-marker-kept")) co_return log_result<>{};
     MOLDAU_CO_CHECK(co_await environment_.files().remove(fmt::format("{}/{}", path(), clean_shutdown_file)));
-    MOLDAU_CO_CHECK(co_await environment_.files().sync_directory(path()));
-    co_return log_result<>{};
   }
   // Makes the renames of a killed process last: a later power cut must not bring back a log beside the one that
   // replaced it.
   MOLDAU_CO_CHECK(co_await environment_.files().sync_directory(path()));
+  if (had_clean_shutdown_) co_return log_result<>{};
   if (last_run_.had_failed_flush)
     log_warning("{}: a flush failed in the last run; what was not flushed is read, checked and written again", path());
   else if (was_only_killed_)
@@ -137,7 +180,7 @@ task<log_result<>> LogDirectory::read_marker() {
     if (text.error().error_number == ENOENT) co_return log_result<>{};
     co_return fail(Error(text.error()));
   }
-  had_clean_shutdown_ = true;
+  has_marker_ = had_clean_shutdown_ = true;
   previous_broker_epoch_ = broker_epoch_in(as_text(*text));
   co_return log_result<>{};
 }
@@ -181,6 +224,16 @@ void LogDirectory::fill(LogOptions& options) const {
   options.recovery_point = find(recovery_points_, options.topic, options.partition);
   options.log_start_offset = find(log_starts_, options.topic, options.partition);
   options.high_watermark = find(high_watermarks_, options.topic, options.partition);
+  if (seal_state_ == SealState::damaged) options.seal.emplace();
+  if (seal_state_ != SealState::current) return;
+  // The checkpoints have no checksums, and are never newer than the seal. A log without an entry was created since.
+  const SealEntry* entry = seal_.find(options.topic, options.partition);
+  // One that could never be opened has no topic id.
+  const bool is_sealed = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
+  options.seal = is_sealed ? entry->log : LogSeal{.active = {.base_offset = no_offset}};
+  options.recovery_point = options.seal->recovery_point;
+  options.log_start_offset = options.seal->log_start;
+  options.high_watermark = options.seal->high_watermark;
 }
 
 std::vector<PartitionOffset> LogDirectory::list(const Offsets& offsets) {
@@ -192,7 +245,11 @@ std::vector<PartitionOffset> LogDirectory::list(const Offsets& offsets) {
 
 std::optional<Offset> LogDirectory::cleaner_offset(const std::string& topic, int32_t partition) const {
   const auto found = cleaner_offsets_.find({topic, partition});
-  return found == cleaner_offsets_.end() ? std::nullopt : std::optional(found->second);
+  if (found == cleaner_offsets_.end()) return std::nullopt;
+  if (seal_state_ != SealState::current) return found->second;
+  // Records that were wrongly taken for clean would outlive their tombstones.
+  const SealEntry* entry = seal_.find(topic, partition);
+  return entry == nullptr ? std::nullopt : std::optional(std::min(found->second, entry->cleaner_offset));
 }
 
 LogDirectory::Checkpointed LogDirectory::checkpointed(const std::string& topic, int32_t partition) const {
@@ -263,6 +320,15 @@ task<log_result<>> LogDirectory::mark_clean_shutdown(int64_t broker_epoch) {
   MOLDAU_CO_CHECK(co_await remove_run_file(environment_.files(), path()));
   co_return co_await write(clean_shutdown_file,
                            to_bytes(fmt::format("{{\"version\":0,\"brokerEpoch\":{}}}", broker_epoch)));
+}
+
+task<log_result<>> LogDirectory::renew_clean_shutdown(int64_t broker_epoch) {
+  if (!had_clean_shutdown_) co_return log_result<>{};
+  if (was_sealed() && !seal_.is_final) {
+    seal_.is_final = true;
+    MOLDAU_CO_CHECK(co_await write_seal(seal_));
+  }
+  co_return co_await mark_clean_shutdown(broker_epoch);
 }
 
 std::string LogDirectory::deletion_name(const std::string& topic, int32_t partition,

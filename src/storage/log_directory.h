@@ -16,6 +16,7 @@
 #include "storage/log_types.h"
 #include "storage/partition_directory.h"
 #include "storage/run_file.h"
+#include "storage/seal.h"
 
 namespace moldau::storage {
 
@@ -42,6 +43,10 @@ class LogDirectory {
   [[nodiscard]] std::optional<int64_t> previous_broker_epoch() const { return previous_broker_epoch_; }
   // How the last run ended: "clean", "killed" (and the machine ran on), "failed_flush" or "unknown".
   [[nodiscard]] std::string_view last_stop() const;
+  // Whether the last run was killed while the machine ran on, so that it has lost nothing. `found`: as for begin_run().
+  [[nodiscard]] bool was_only_killed(int64_t found) const;
+  // Whether the last run stopped in order and sealed where each log ends. Valid after begin_run().
+  [[nodiscard]] bool was_sealed() const { return seal_state_ == SealState::current && had_clean_shutdown_; }
   // Of the last run, if that did not stop in order.
   [[nodiscard]] bool had_failed_flush() const { return last_run_.had_failed_flush; }
   // Removes the run file of an older start of the machine. A flush that failed early in this run would be noted in it,
@@ -78,6 +83,10 @@ class LogDirectory {
   [[nodiscard]] std::vector<PartitionOffset> high_watermarks() const { return list(high_watermarks_); }
   [[nodiscard]] std::vector<PartitionOffset> cleaner_offsets() const { return list(cleaner_offsets_); }
 
+  // The seal as it was found; without entries unless the last run wrote it. Valid after begin_run().
+  [[nodiscard]] const DirectorySeal& seal() const { return seal_; }
+  runtime::task<log_result<>> write_seal(const DirectorySeal& seal);
+
   // Replace a checkpoint. `offsets` are all partitions of this directory (log starts: only where the start lies above
   // the base of the first segment).
   runtime::task<log_result<>> write_recovery_points(std::vector<PartitionOffset> offsets);
@@ -86,6 +95,9 @@ class LogDirectory {
   runtime::task<log_result<>> write_cleaner_offsets(std::vector<PartitionOffset> offsets);
   // The last thing in a clean stop, when every log is flushed and closed and the checkpoints are written.
   runtime::task<log_result<>> mark_clean_shutdown(int64_t broker_epoch);
+
+  // The same after a start that opened no log, if the shutdown before it was clean.
+  runtime::task<log_result<>> renew_clean_shutdown(int64_t broker_epoch);
 
   // A name for Log::rename_directory when its topic was deleted, or the partition is not this node's any more.
   [[nodiscard]] std::string deletion_name(const std::string& topic, int32_t partition,
@@ -102,6 +114,8 @@ class LogDirectory {
   LogDirectory(runtime::Environment& environment, std::string path);
   runtime::task<log_result<>> load();
   runtime::task<log_result<>> read_marker();
+  runtime::task<log_result<>> read_seal();
+  runtime::task<log_result<>> renew_seal(int64_t found);
   runtime::task<log_result<>> sync_all();
   runtime::task<log_result<Offsets>> read(std::string_view file);
   runtime::task<log_result<>> write(std::string_view file, Bytes contents);
@@ -118,6 +132,10 @@ class LogDirectory {
   bool was_only_killed_ = false;
   int64_t broker_epoch_ = -1;
   std::optional<int64_t> previous_broker_epoch_;
+  enum class SealState : uint8_t { none, damaged, current };
+  SealState seal_state_ = SealState::none;
+  DirectorySeal seal_;
+  bool has_marker_ = false;
   Offsets recovery_points_;
   Offsets log_starts_;
   Offsets high_watermarks_;

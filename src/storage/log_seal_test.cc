@@ -1,0 +1,309 @@
+// What no checksum of Kafka's covers is checked against the manifest and the seal.
+#include <gtest/gtest.h>
+
+#include "protocol/transaction_marker.h"
+#include "storage/checkpoints.h"
+#include "storage/compaction/log_cleaning.h"
+#include "storage/log_directory.h"
+#include "storage/log_for_test.h"
+#include "storage/seal.h"
+
+namespace moldau::storage::test {
+namespace {
+
+using protocol::ErrorCode;
+
+// Three segments of four batches of two records each, at offsets 0, 8 and 16. Epoch 1 begins at offset 4, epoch 3
+// at 18.
+struct SealedLog {
+  static constexpr int64_t first_ms = 1'750'000'000'000;
+  static constexpr size_t base_offset_byte = 7, epoch_byte = 15;
+
+  LogWorld world;
+  LogSeal seal;
+  size_t batch_bytes = batch_of(2).size();
+
+  SealedLog() {
+    world.config.index_interval_bytes = 1;
+    open(true);
+    for (int i = 0; i < 12; ++i) {
+      if (i == 4 || i == 8) EXPECT_TRUE(now(log().roll()));
+      EXPECT_TRUE(append(world, batch_of(2, first_ms + i), i < 2 ? 0 : i < 9 ? 1 : 3));
+    }
+    log().update_high_watermark(Offset(24));
+  }
+
+  [[nodiscard]] Log& log() { return *world.log; }
+  [[nodiscard]] static std::string path(int64_t base, FileKind kind = FileKind::log) {
+    return file_path("/data/t-0", Offset(base), kind);
+  }
+  [[nodiscard]] Bytes& file(int64_t base, FileKind kind = FileKind::log) {
+    return world.environment.disk.bytes_of(path(base, kind));
+  }
+  void flip(int64_t base, size_t batch, size_t byte, int bits) {
+    file(base).at(batch * batch_bytes + byte) ^= static_cast<std::byte>(bits);
+  }
+
+  void stop() {
+    EXPECT_TRUE(now(log().flush()));
+    seal = log().seal();
+    EXPECT_TRUE(now(log().close()));
+    world.log.reset();
+  }
+  // The seal is older than the last batches.
+  void kill() {
+    seal = log().seal();
+    seal.high_watermark = Offset(18);
+    seal.committed_epoch = LeaderEpoch(1);
+    world.crash();
+  }
+  [[nodiscard]] LogOptions options() {
+    LogOptions made = world.options();
+    made.keeps_manifest = true;
+    made.seal = seal;
+    made.recovery_point = seal.recovery_point;
+    made.high_watermark = seal.high_watermark;
+    made.leader_epoch = LeaderEpoch(4);
+    return made;
+  }
+  void open(bool is_clean) {
+    LogOptions with = options();
+    with.had_clean_shutdown = is_clean;
+    with.was_only_killed = !is_clean;
+    world.open(std::move(with));
+  }
+
+  [[nodiscard]] ErrorCode error_at(int64_t offset) {
+    const auto read = now(log().read(Offset(offset), 1, true, ReadIsolation::log_end));
+    return read ? ErrorCode::none : read.error().code;
+  }
+
+  // Appends a batch as a follower, wherever it says.
+  void follow(int64_t base_offset) {
+    Bytes batch = batch_of(2);
+    store_be(batch.data(), base_offset);
+    store_be(batch.data() + 12, int32_t{3});
+    EXPECT_TRUE(now(log().append_as_follower(batch, LeaderEpoch(3))));
+  }
+
+  void abort_a_transaction() {
+    EXPECT_TRUE(append(world,
+                       batch_of(2, first_ms,
+                                {.producer_id = ProducerId(7),
+                                 .producer_epoch = ProducerEpoch(0),
+                                 .base_sequence = 0,
+                                 .is_transactional = true}),
+                       3));
+    Bytes marker = protocol::marker_batch({.producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0)}, first_ms);
+    EXPECT_TRUE(now(log().append_as_leader(
+        {.records = marker, .leader_epoch = LeaderEpoch(3), .origin = AppendOrigin::coordinator})));
+    log().update_high_watermark(log().log_end_offset());
+  }
+  [[nodiscard]] log_result<ReadInfo> read_committed() {
+    return now(log().read(Offset(24), 1000, true, ReadIsolation::committed));
+  }
+};
+
+TEST(LogSeal, a_sound_log_has_no_damage_after_either_kind_of_shutdown) {
+  for (const bool is_clean : {true, false}) {
+    SealedLog sealed;
+    sealed.abort_a_transaction();
+    sealed.follow(40);
+    is_clean ? sealed.stop() : sealed.kill();
+    sealed.open(is_clean);
+    EXPECT_TRUE(sealed.world.report.damage.empty());
+    EXPECT_EQ(sealed.log().log_end_offset(), Offset(42));
+    for (int64_t offset = 0; offset < 42; ++offset) EXPECT_EQ(sealed.error_at(offset), ErrorCode::none) << offset;
+  }
+}
+
+TEST(LogSeal, a_log_that_ends_too_early_is_incomplete_until_it_has_caught_up) {
+  SealedLog sealed;
+  sealed.stop();
+  sealed.file(16).resize(2 * sealed.batch_bytes);
+  sealed.open(true);
+  EXPECT_TRUE(sealed.log().damage().is_incomplete);
+  EXPECT_EQ(sealed.log().log_end_offset(), Offset(20));
+
+  sealed.stop();
+  sealed.open(true);
+  EXPECT_TRUE(sealed.log().damage().is_incomplete) << "a restart does not repair it";
+}
+
+TEST(LogSeal, a_missing_or_short_segment_must_be_replicated_again) {
+  for (const int64_t base : {0, 8}) {
+    for (const bool is_missing : {true, false}) {
+      SealedLog sealed;
+      sealed.kill();
+      if (is_missing)
+        sealed.world.environment.disk.files.erase(SealedLog::path(base));
+      else
+        sealed.file(base).resize(sealed.batch_bytes);
+      sealed.open(false);
+      ASSERT_EQ(sealed.log().damage().from, Offset(base));
+      EXPECT_NE(sealed.error_at(base + 4), ErrorCode::none) << "a reader skips records";
+
+      ASSERT_TRUE(now(sealed.log().truncate_damage(LeaderEpoch(4))));
+      EXPECT_LE(sealed.log().log_end_offset(), Offset(base));
+      EXPECT_EQ(sealed.log().damage(), LogDamage{.is_incomplete = true});
+    }
+  }
+}
+
+TEST(LogSeal, a_missing_segment_is_found_without_the_manifest_and_the_seal) {
+  for (const int64_t base : {0, 8}) {
+    SealedLog sealed;
+    sealed.stop();
+    sealed.world.environment.disk.files.erase(SealedLog::path(base));
+    LogOptions options = sealed.options();
+    options.had_clean_shutdown = true;
+    options.seal.reset();
+    sealed.world.open(std::move(options));
+    EXPECT_EQ(sealed.log().damage().from, Offset(0)) << base;
+  }
+}
+
+TEST(LogSeal, a_log_start_that_a_kill_takes_back_is_no_damage) {
+  for (const int64_t start : {3, 10, 24}) {
+    SealedLog sealed;
+    const LogSeal before = sealed.log().seal();
+    ASSERT_TRUE(now(sealed.log().delete_records_before(Offset(start))));
+    sealed.kill();
+    sealed.seal = before;
+    sealed.open(false);
+    EXPECT_TRUE(sealed.world.report.damage.empty()) << start;
+    EXPECT_EQ(sealed.log().leader_epochs().epoch_of(Offset(5)), LeaderEpoch(1));
+  }
+}
+
+TEST(LogSeal, compaction_does_not_make_a_flipped_epoch_look_right) {
+  SealedLog sealed;
+  sealed.stop();
+  sealed.flip(8, 3, SealedLog::epoch_byte, 2);
+  sealed.world.config.is_compacted = true;
+  sealed.open(true);
+  const auto cleaned = now(clean_log(sealed.log(), {.first_dirty = Offset(0), .first_uncleanable = Offset(16)}, {}));
+  ASSERT_FALSE(cleaned);
+  EXPECT_EQ(cleaned.error().code, ErrorCode::corrupt_message);
+}
+
+TEST(LogSeal, a_batch_with_another_base_offset_or_epoch_is_not_served) {
+  for (const size_t byte : {SealedLog::base_offset_byte, SealedLog::epoch_byte}) {
+    for (size_t batch = 0; batch < 4; ++batch) {
+      SealedLog sealed;
+      sealed.stop();
+      sealed.flip(8, batch, byte, 1);
+      sealed.open(true);
+      EXPECT_EQ(sealed.error_at(8 + 2 * static_cast<int64_t>(batch)), ErrorCode::corrupt_message)
+          << byte << " " << batch;
+      ASSERT_EQ(sealed.log().quarantined().size(), 1U);
+      EXPECT_EQ(sealed.log().quarantined()[0].size_bytes, sealed.batch_bytes);
+    }
+  }
+}
+
+TEST(LogSeal, a_base_offset_that_moves_within_a_gap_is_found) {
+  SealedLog sealed;
+  sealed.follow(40);
+  sealed.follow(60);
+  sealed.stop();
+  sealed.flip(16, 4, SealedLog::base_offset_byte, 4);
+  sealed.open(true);
+  EXPECT_EQ(sealed.error_at(24), ErrorCode::corrupt_message);
+}
+
+TEST(LogSeal, recovery_makes_no_hole_of_a_flipped_base_offset) {
+  SealedLog sealed;
+  sealed.kill();
+  sealed.flip(16, 2, SealedLog::base_offset_byte, 32);
+  sealed.world.environment.disk.files.erase(SealedLog::path(16, FileKind::offset_index));
+  sealed.open(false);
+  EXPECT_EQ(sealed.log().log_end_offset(), Offset(20));
+}
+
+TEST(LogSeal, a_closed_segment_that_has_lost_whole_batches_leaves_no_hole_after_a_power_cut) {
+  for (const int64_t flushed : {8, 16, 24}) {
+    SealedLog sealed;
+    sealed.kill();
+    sealed.file(8).resize(sealed.batch_bytes);
+    LogOptions options = sealed.options();
+    options.recovery_point = Offset(flushed);
+    sealed.world.open(std::move(options));
+    if (flushed == 8)
+      EXPECT_EQ(sealed.log().log_end_offset(), Offset(10));
+    else
+      EXPECT_EQ(sealed.error_at(12), ErrorCode::corrupt_message) << flushed;
+  }
+}
+
+TEST(LogSeal, a_follower_that_truncates_into_a_gap_fetches_the_offsets_before_it) {
+  SealedLog sealed;
+  sealed.follow(40);
+  ASSERT_TRUE(now(sealed.log().truncate_to(Offset(30), LeaderEpoch(3))));
+  EXPECT_EQ(sealed.log().log_end_offset(), Offset(24));
+}
+
+TEST(LogSeal, a_damaged_epoch_history_is_rebuilt) {
+  for (const char* text :
+       {"", "0\n3\n0 0\n1 6\n3 18\n", "0\n3\n0 0\n1 4\n2 18\n", "0\n2\n0 0\n1 4\n", "0\n3\n0 0\n1"}) {
+    SealedLog sealed;
+    const auto entries = sealed.log().leader_epochs().entries();
+    const std::vector<EpochEntry> written(entries.begin(), entries.end());
+    sealed.stop();
+    put_file(sealed.world, "leader-epoch-checkpoint", to_bytes(std::string_view(text)));
+    sealed.open(true);
+    EXPECT_TRUE(std::ranges::equal(sealed.log().leader_epochs().entries(), written)) << text;
+    EXPECT_FALSE(sealed.log().damage().is_any()) << text;
+  }
+}
+
+TEST(LogSeal, a_damaged_transaction_index_never_shows_aborted_records) {
+  SealedLog sealed;
+  sealed.abort_a_transaction();
+  sealed.file(16, FileKind::transaction_index).at(9) ^= std::byte{1};
+  EXPECT_FALSE(sealed.read_committed());
+
+  sealed.stop();
+  sealed.open(true);
+  sealed.log().update_high_watermark(sealed.log().log_end_offset());
+  const auto read = sealed.read_committed();
+  ASSERT_TRUE(read);
+  EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(7), Offset(24)}}));
+}
+
+TEST(LogSeal, retention_does_not_believe_a_damaged_time_index) {
+  SealedLog sealed;
+  sealed.stop();
+  sealed.file(0, FileKind::time_index).resize(12);
+  sealed.world.environment.clock_ms = SealedLog::first_ms + sealed.world.config.retention_ms + 2;
+  sealed.open(true);
+  EXPECT_EQ(now(sealed.log().delete_old_segments()).value(), 0);
+}
+
+TEST(LogSeal, what_was_verified_minutes_ago_is_verified_again) {
+  SealedLog sealed;
+  ASSERT_EQ(sealed.error_at(10), ErrorCode::none);
+  sealed.flip(8, 1, sealed.batch_bytes - 2, 1);
+  sealed.world.environment.clock_ms += 600'000;
+  EXPECT_EQ(sealed.error_at(10), ErrorCode::corrupt_message);
+}
+
+TEST(LogSeal, it_counts_instead_of_the_checkpoints_unless_another_run_has_followed) {
+  for (const int64_t last_epoch : {7, 9}) {
+    LogWorld world;
+    auto directory = now(LogDirectory::open(world.environment, "/data")).value();
+    ASSERT_TRUE(now(
+        directory->write_seal({7, false, {{.topic = "t", .topic_id = Uuid{1, 2}, .log = {.log_start = Offset(10)}}}})));
+    ASSERT_TRUE(now(directory->write_log_starts({{"t", 0, Offset(90)}})));
+    directory.reset();
+
+    directory = now(LogDirectory::open(world.environment, "/data")).value();
+    ASSERT_TRUE(now(directory->begin_run(last_epoch, 11)));
+    LogOptions options = world.options();
+    directory->fill(options);
+    EXPECT_EQ(options.log_start_offset, Offset(last_epoch == 7 ? 10 : 90));
+  }
+}
+
+}  // namespace
+}  // namespace moldau::storage::test
