@@ -34,6 +34,8 @@ Partition with_change(const Partition& partition, const protocol::PartitionChang
   }
   if (change.leader_recovery_state >= 0)
     next.leader_recovery_state = static_cast<LeaderRecoveryState>(change.leader_recovery_state);
+  if (change.leader >= 0 && next.leader_recovery_state == LeaderRecoveryState::recovering)
+    next.clean_since = {next.leader_epoch};
   next.partition_epoch = partition.partition_epoch + 1;
   return next;
 }
@@ -85,6 +87,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionRecord& re
   partition.leader = record.leader;
   partition.leader_recovery_state = static_cast<LeaderRecoveryState>(record.leader_recovery_state);
   partition.leader_epoch = record.leader_epoch;
+  partition.clean_since = {record.leader_epoch};
   partition.partition_epoch = record.partition_epoch;
 
   const auto at = std::ranges::lower_bound(topic->partitions, record.partition_id, {}, &Partition::index);

@@ -40,6 +40,11 @@ const Endpoint* Broker::find_endpoint(std::string_view listener) const {
   return found == endpoints.end() ? nullptr : &*found;
 }
 
+bool Partition::is_eligible(int32_t broker) const {
+  return std::ranges::find(isr, broker) != isr.end() ||
+         std::ranges::find(eligible_leader_replicas, broker) != eligible_leader_replicas.end();
+}
+
 bool Broker::has_online_directory(const Uuid& directory) const {
   if (directory == unassigned_directory || directory == migrating_directory) return true;
   if (directory == lost_directory) return false;

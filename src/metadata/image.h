@@ -45,9 +45,20 @@ struct Partition {
   int32_t leader_epoch = -1;
   int32_t partition_epoch = -1;
 
+  // No leader was elected uncleanly after this leader epoch. No record stores it: a snapshot knows only the epoch that
+  // it was taken in. So it takes no part in comparisons.
+  struct CleanSince {
+    int32_t leader_epoch = INT32_MAX;
+    friend bool operator==(const CleanSince&, const CleanSince&) { return true; }
+  } clean_since;
+
   [[nodiscard]] bool has_replica(int32_t broker) const;
   // The log directory of the broker's replica, or a reserved id if unknown.
   [[nodiscard]] Uuid directory_of(int32_t broker) const;
+  // Whether the broker is in the ISR or the ELR, whose members hold every committed record.
+  [[nodiscard]] bool is_eligible(int32_t broker) const;
+  // Whether the broker has reported its replica as lost, so that it is not elected (KIP-858).
+  [[nodiscard]] bool is_lost(int32_t broker) const { return directory_of(broker) == lost_directory; }
   friend bool operator==(const Partition&, const Partition&) = default;
 };
 

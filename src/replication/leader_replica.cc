@@ -21,7 +21,7 @@ static bool contains(std::span<const int32_t> brokers, int32_t broker) {
 // Whether the controller would let the follower into an ISR now. What a process has fetched says nothing about the one
 // that was started after it, so the epoch of the fetch has to be the registered one.
 static bool is_eligible(const Follower& follower, const Brokers& brokers) {
-  if (follower.log_end == no_offset) return false;
+  if (follower.log_end == no_offset || (follower.is_lost && !MOLDAU_MUTANT("damaged-replica-joins-isr"))) return false;
   const auto registration = brokers.find(follower.broker);
   if (!registration || registration->is_fenced || registration->is_shutting_down) return false;
   return follower.broker_epoch == -1 || follower.broker_epoch == registration->epoch;
@@ -56,6 +56,7 @@ void LeaderReplica::take(const PartitionState& state, int64_t now_ms) {
           {.broker = broker, .caught_up_time_ms = contains(state.isr, broker) ? now_ms : Follower::never});
     }
   }
+  for (Follower& follower : followers) follower.is_lost = contains(state.lost_replicas, follower.broker);
   followers_ = std::move(followers);
   partition_epoch_ = state.partition_epoch;
   is_recovering_ = state.is_recovering;

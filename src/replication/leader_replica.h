@@ -26,6 +26,7 @@ struct PartitionState {
   std::span<const int32_t> adding_replicas;  // those of `replicas` that a reassignment adds
   std::span<const int32_t> isr;              // holds the leader
   bool is_recovering = false;                // LeaderRecoveryState 1: this leader was elected uncleanly
+  std::span<const int32_t> lost_replicas;    // those that their brokers have withdrawn as damaged
 };
 
 // What the newest metadata says of other brokers.
@@ -54,6 +55,8 @@ struct Follower {
   int32_t broker = -1;
   bool is_in_isr = false;    // as committed by the controller
   bool is_proposed = false;  // a member of the ISR that was proposed and not yet decided on
+  bool is_lost = false;      // its broker has withdrawn it as damaged
+
   // Of its last fetch in this leader epoch; no_offset before the first.
   int64_t broker_epoch = -1;
   Offset log_end = no_offset;

@@ -289,5 +289,17 @@ TEST_F(LeaderReplicaTest, finds_the_low_watermark_among_live_replicas) {
   EXPECT_EQ(leader.low_watermark(Offset(6), brokers_), Offset(4));
 }
 
+TEST_F(LeaderReplicaTest, a_withdrawn_replica_does_not_join_however_far_it_is) {
+  const Ids replicas{1, 2}, isr{1}, lost{2};
+  PartitionState withdrawn = state(replicas, isr, 21);
+  withdrawn.lost_replicas = lost;
+  LeaderReplica leader = lead(replicas, isr);
+  leader.update(withdrawn, now_ms_);
+  fetch(leader, 2, 10);
+  EXPECT_FALSE(leader.propose(Offset(10), now_ms_, brokers_));
+  leader.update(state(replicas, isr, 22), now_ms_);
+  EXPECT_TRUE(leader.propose(Offset(10), now_ms_, brokers_));
+}
+
 }  // namespace
 }  // namespace moldau::replication
