@@ -37,7 +37,7 @@ class Elections {
       return result;
     }
     const bool preferred = type_ == ElectionType::preferred;
-    if (auto record = sweep_.election(topic, partition, preferred)) {
+    if (auto record = sweep_.election(topic, partition, preferred, !preferred)) {
       records_.push_back(std::move(*record));
       return result;
     }

@@ -105,10 +105,15 @@ void elect(const Partition& partition, const PartitionEvent& event, const Partit
     return;
   }
   if (!rules.unclean_leader_election && !MOLDAU_MUTANT("unclean-leader-unasked")) return;
-  if (const auto found = std::ranges::find_if(replicas, may_lead); found != replicas.end()) {
-    target.leader = *found;
-    target.is_unclean = true;
+  auto found = std::ranges::find_if(replicas, may_lead);
+  if (found == replicas.end() && event.accepts_lost_log) {
+    found = std::ranges::find_if(replicas, rules.is_active);
+    if (found != replicas.end())
+      target.directories.at(static_cast<size_t>(found - replicas.begin())) = rules.default_directory(*found);
   }
+  if (found == replicas.end()) return;
+  target.leader = *found;
+  target.is_unclean = true;
 }
 
 // Also takes the new leader out of the target's ELR.

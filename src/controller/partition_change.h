@@ -27,6 +27,7 @@ struct PartitionEvent {
   int32_t broker_of_directory = metadata::no_leader;         // now has its replica in `directory`
   Uuid directory = metadata::unassigned_directory;
   bool elects_preferred = false;            // the first replica leads if it is in sync, whoever does now
+  bool accepts_lost_log = false;            // as a last resort, a broker leads whose log is damaged or gone
   std::optional<std::vector<int32_t>> isr;  // as the leader proposes it
   std::optional<metadata::LeaderRecoveryState> recovery_state;  // likewise
   std::optional<Assignment> assignment;                         // a reassignment begins or is cancelled

@@ -51,12 +51,14 @@ class PartitionSweep {
     return partition_change(topic.id, partition, event, rules_);
   }
   // An election without a cause: of the preferred leader, or of any replica that is left, whatever records it lacks.
-  // Null if the partition would not get another leader.
+  // An operator may also accept a replica whose log is lost. Null if the partition would not get another leader.
   [[nodiscard]] std::optional<metadata::MetadataRecord> election(const metadata::Topic& topic,
-                                                                 const metadata::Partition& partition, bool preferred) {
+                                                                 const metadata::Partition& partition, bool preferred,
+                                                                 bool accepts_lost_log = false) {
     take_rules_of(topic);
     if (!preferred) rules_.unclean_leader_election = true;
-    auto record = partition_change(topic.id, partition, {.elects_preferred = preferred}, rules_);
+    auto record = partition_change(topic.id, partition,
+                                   {.elects_preferred = preferred, .accepts_lost_log = accepts_lost_log}, rules_);
     if (!record || std::get<protocol::PartitionChangeRecord>(record->message).leader < 0) return std::nullopt;
     return record;
   }
