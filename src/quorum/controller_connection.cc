@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/mutant.h"
+
 namespace moldau::quorum {
 
 using client::BrokerConnection;
@@ -19,6 +21,10 @@ task<ControllerConnection::Opened> ControllerConnection::to(raft::Server server)
   server_ = std::move(server);
   if (is_closed_) connection_->close();
   co_return connection_;
+}
+
+void ControllerConnection::drop() {
+  if (connection_ != nullptr && !MOLDAU_MUTANT("connection-to-wrong-voter-kept")) connection_->close();
 }
 
 void ControllerConnection::close() {

@@ -20,6 +20,9 @@ class ControllerConnection {
 
   using Opened = client::client_result<std::shared_ptr<client::BrokerConnection>>;
   [[nodiscard]] runtime::task<Opened> to(raft::Server server);
+  // Closes the connection, because it may have reached another node than was meant: names and addresses change.
+  void drop();
+
   // Ends it for good, with all calls under way. join() returns once nothing of it is left.
   void close();
   [[nodiscard]] runtime::task<void> join();

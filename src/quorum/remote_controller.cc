@@ -47,6 +47,7 @@ task<client_result<Answer>> RemoteController::exchange(client::AnyRequest reques
       last = {.kind = Error::Kind::server,
               .code = protocol::ErrorCode::not_controller,
               .message = fmt::format("{} is not the active controller", (*connection)->address())};
+      lane_of(request.key).drop();
     }
     const int64_t deadline_us = std::min(patience_ends_us, last_try_us_);
     if (stopping_ || shard.now_us() >= deadline_us) co_return fail(std::move(last));

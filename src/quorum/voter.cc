@@ -235,7 +235,12 @@ template <class Response>
 task<std::optional<Response>> Voter::call(int32_t voter, client::AnyRequest request) {
   std::optional<raft::Server> server = server_of(voter);
   if (!server) co_return std::nullopt;
-  co_return co_await peers_.call<Response>(*std::move(server), std::move(request));
+  auto response = co_await peers_.call<Response>(*std::move(server), std::move(request));
+  if (!response) co_return std::nullopt;
+  const bool is_another_voter = !response->topics.empty() && !response->topics[0].partitions.empty() &&
+                                response->topics[0].partitions[0].error_code == ErrorCode::invalid_voter_key;
+  if (is_another_voter || response->error_code == ErrorCode::inconsistent_cluster_id) peers_.drop(voter);
+  co_return response;
 }
 
 // Returns the part of a request or a response that is about the metadata log.

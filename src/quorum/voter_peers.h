@@ -31,6 +31,11 @@ class VoterPeers {
     if (!reply) co_return std::nullopt;
     co_return std::move(reply->message);
   }
+  // See ControllerConnection::drop.
+  void drop(int32_t node) {
+    if (const auto found = peers_.find(node); found != peers_.end()) found->second.drop();
+  }
+
   [[nodiscard]] runtime::task<void> stop();
 
  private:
