@@ -64,6 +64,11 @@ static Reply refuse_before_login(const ClientConnection& connection, int16_t api
                             name, connection.listener_name));
 }
 
+static bool is_served_unformatted(ApiKey key) {
+  return key == ApiKey::api_versions || key == ApiKey::sasl_handshake || key == ApiKey::sasl_authenticate ||
+         key == ApiKey::describe_cluster;
+}
+
 task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView frame,
                           std::shared_ptr<void> bytes) {
   RequestContext context{.broker = broker, .shard = shard, .connection = connection, .bytes = std::move(bytes)};
@@ -86,6 +91,8 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   if (connection.sasl != nullptr &&
       !connection.sasl->may_send(static_cast<ApiKey>(context.api_key), context.received_us))
     co_return refuse_before_login(connection, context.api_key, context.received_us);
+  if (broker.is_unformatted && !is_served_unformatted(static_cast<ApiKey>(context.api_key)))
+    co_return refuse(RefusalKind::unanswered, "this node has not joined a cluster yet");
   // ApiVersions answers every version, because clients use it to find out which versions are supported (KIP-511).
   const bool is_api_versions = context.api_key == static_cast<int16_t>(ApiKey::api_versions);
   if (!handler.versions.contains(context.version) && !is_api_versions)

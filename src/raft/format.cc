@@ -1,7 +1,6 @@
 #include "raft/format.h"
 
 #include <fmt/format.h>
-#include <xxhash.h>
 
 #include <algorithm>
 #include <charconv>
@@ -139,16 +138,6 @@ std::vector<FileToWrite> files_of_format(const FormatRequest& request) {
   return files;
 }
 
-std::string cluster_id_of(std::vector<Voter> voters) {
-  std::ranges::sort(voters, {}, &Voter::id);
-  std::string text;
-  for (const Voter& voter : voters)
-    for (const VoterEndpoint& endpoint : voter.endpoints)
-      text += fmt::format("{}@{}:{},", voter.id, endpoint.host, endpoint.port);
-  const XXH128_hash_t hash = XXH3_128bits(text.data(), text.size());
-  return Uuid{static_cast<int64_t>(hash.high64), static_cast<int64_t>(hash.low64)}.to_string();
-}
-
 result<DirectoriesState, std::string> recognise_directories(const std::vector<DirectoryFound>& found, int32_t node_id,
                                                             const std::optional<std::string>& cluster_id) {
   DirectoriesState state;
@@ -159,7 +148,7 @@ result<DirectoriesState, std::string> recognise_directories(const std::vector<Di
       if (other != one.entries.end() || one.has_metadata_log)
         return fail(
             fmt::format("{} holds {} but no meta.properties: put that file back, or name an empty directory in "
-                        "log.dirs",
+                        "log.dirs; hidden files count too",
                         one.directory, one.has_metadata_log ? "a metadata log" : *other));
       state.to_format.push_back(one.directory);
       continue;
@@ -222,7 +211,8 @@ result<void, std::string> check_metadata_directory(const std::vector<DirectoryFo
     if (!std::ranges::all_of(other.entries, is_of_format))
       return fail(
           fmt::format("metadata.log.dir: {} is empty, but {} holds partitions whose topics only the cluster's metadata "
-                      "knows: name the directory that holds {} in metadata.log.dir",
+                      "knows: name the directory that holds {} in metadata.log.dir. If it is lost and other "
+                      "controllers run, start with all log directories empty",
                       metadata_directory, other.directory, metadata_partition_directory));
   }
   return {};

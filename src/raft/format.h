@@ -68,10 +68,6 @@ struct FormatRequest {
 // Returns meta.properties of the metadata directory last, so that an interrupted format leaves it unformatted.
 [[nodiscard]] std::vector<FileToWrite> files_of_format(const FormatRequest& request);
 
-// The cluster id that the voters of a new static quorum give themselves if nobody has formatted their directories: all
-// of them find the same one.
-[[nodiscard]] std::string cluster_id_of(std::vector<Voter> voters);
-
 // The contents of one data directory.
 struct DirectoryFound {
   std::string directory;

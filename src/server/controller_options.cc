@@ -99,7 +99,6 @@ replicas::StorageFormat first_format(const metadata::NodeConfig& config) {
   // Whichever controller leads first begins the log with the same features.
   if (config.may_have_company()) format.bootstrap = bootstrap_of_cluster();
   if (config.is_controller && config.quorum.voters.size() > 1) {
-    format.new_cluster_id = raft::cluster_id_of(static_voters(config));
     format.voters.emplace();
     format.kraft_version = 0;
   }

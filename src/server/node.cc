@@ -134,9 +134,8 @@ task<Outcome> Node::open_directories() {
       set_obstacle("the node is looking for the other controllers");
       MOLDAU_CO_TRY(format.cluster_id, co_await quorum_.find_cluster());
       format.voters.emplace();
-    } else if (const std::string id = co_await quorum_.ask_voters_for_cluster(); !id.empty()) {
-      // Perhaps the disk was replaced, and the others have an id that somebody chose.
-      format.new_cluster_id = id;
+    } else {
+      MOLDAU_CO_TRY(format.new_cluster_id, co_await agree_on_cluster_id());
     }
   }
   MOLDAU_CO_TRY(replicas_.directories,
@@ -149,6 +148,27 @@ task<Outcome> Node::open_directories() {
   if (prepared) prepared = is_new ? co_await quorum_.read(broker_.cluster_id) : co_await directories.format();
   if (!prepared) co_await directories.take_back();
   co_return prepared;
+}
+
+// Meanwhile the other voters must be able to see that this one has none.
+task<result<std::string, std::string>> Node::agree_on_cluster_id() {
+  set_obstacle("the node is looking for the other voters");
+  make_sessions();
+  broker_.is_unformatted = true;
+  serves_nodes_ = true;
+  auto id = co_await quorum_.agree_on_cluster_id();
+  serves_nodes_ = false;
+  co_await stop_sessions();
+  sessions_.clear();
+  broker_.is_unformatted = false;
+  co_return id;
+}
+
+task<void> Node::stop_sessions() {
+  if (sessions_.empty()) co_return;
+  co_await replicas_.shards.on_all([this](const replicas::ReplicaShard& shard) {
+    return sessions_[static_cast<size_t>(shard.shard.index())]->stop();
+  });
 }
 
 // With eligible leader replicas, this setting is in the metadata, and a file has no say in it (KIP-966).
@@ -415,10 +435,7 @@ task<void> Node::stop() {
   co_await groups_.stop();
   co_await transactions_.stop();
   co_await remote_verifier_.stop();
-  if (!sessions_.empty())
-    co_await replicas_.shards.on_all([this](const replicas::ReplicaShard& shard) {
-      return sessions_[static_cast<size_t>(shard.shard.index())]->stop();
-    });
+  co_await stop_sessions();
   co_await background_.join();
   if (!replicas_.directories) co_return;
   co_await quorum_.stop();  // first: changes of the metadata open and remove partitions

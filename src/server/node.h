@@ -88,6 +88,8 @@ class Node final : private replicas::Subscriber {
 
  private:
   [[nodiscard]] runtime::task<result<void, std::string>> open_directories();
+  [[nodiscard]] runtime::task<result<std::string, std::string>> agree_on_cluster_id();
+  [[nodiscard]] runtime::task<result<void, std::string>> check_replicas();
   [[nodiscard]] runtime::task<result<void, std::string>> register_controller();
   [[nodiscard]] runtime::task<result<void, std::string>> start_broker();
   [[nodiscard]] bool has_other_brokers(const metadata::MetadataImage& image) const;
@@ -97,6 +99,7 @@ class Node final : private replicas::Subscriber {
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   void set_connection_limits(const metadata::ConfigMap& effective, const quotas::ClientQuotas& quotas);
   void make_sessions();
+  [[nodiscard]] runtime::task<void> stop_sessions();
   void end(const std::string& why);
   [[nodiscard]] runtime::task<void> close_a_clients_connection();
   [[nodiscard]] runtime::task<void> measure_and_tell(Tell tell);

@@ -19,6 +19,8 @@ using Done = result<void, std::string>;
 static constexpr int64_t maintenance_interval_ms = 30'000;
 static constexpr int64_t broker_watch_interval_ms = 200;
 static constexpr int64_t find_retry_ms = 500;
+static constexpr int64_t agree_retry_ms = 50;
+static constexpr int64_t slow_write_shown_ms = 60'000;
 static constexpr int64_t find_warning_ms = 10'000;
 static constexpr int64_t wait_step_us = 200'000;
 static constexpr int8_t controllers_endpoint = 2;  // EndpointType in DescribeCluster (KIP-919)
@@ -117,13 +119,26 @@ task<result<std::string, std::string>> NodeQuorum::find_cluster() {
   }
 }
 
-task<std::string> NodeQuorum::ask_voters_for_cluster() {
-  for (const raft::Server& server : controllers_of(config_.node)) {
-    const Found found =
-        co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
-    if (!found.cluster_id.empty()) co_return found.cluster_id;
+// An id that followed from the configuration would be that of every installation with these names.
+task<result<std::string, std::string>> NodeQuorum::agree_on_cluster_id() {
+  const std::vector<raft::Server> others = controllers_of(config_.node);
+  const bool is_first =
+      std::ranges::all_of(others, [this](const auto& other) { return other.id > config_.node.node_id.value(); });
+  while (!replicas_.is_stopping) {
+    std::vector<raft::Server> silent;
+    for (const raft::Server& server : others) {
+      const Found found =
+          co_await ask_for_cluster(environment_, server, config_.node.quorum.fetch_timeout_ms, to_controllers_);
+      if (!found.cluster_id.empty()) co_return found.cluster_id;
+      if (!found.problem.empty()) silent.push_back(server);
+    }
+    if (silent.empty() && is_first) co_return std::string();
+    set_problem(silent.empty() ? ""
+                               : fmt::format("the first start of a cluster needs all voters, and {} did not respond",
+                                             names_of(silent)));
+    co_await runtime::sleep_ms(agree_retry_ms);
   }
-  co_return std::string();
+  co_return fail(std::string("the node was asked to stop"));
 }
 
 // --- reading ---

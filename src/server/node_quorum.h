@@ -4,6 +4,7 @@
 // Owned by the node and called on shard 0. The parts live on the quorum's shard.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -35,9 +36,12 @@ class NodeQuorum {
   // Asks the controllers for the id of their cluster; for a node that is only a broker. Waits for them up to
   // initial.broker.registration.timeout.ms. The error is a sentence that says what to do, as in the next two.
   [[nodiscard]] runtime::task<result<std::string, std::string>> find_cluster();
-  // For a voter whose disk is empty: the id that another one has, or an empty string if none of them answers now.
-  [[nodiscard]] runtime::task<std::string> ask_voters_for_cluster();
-  // Reads the metadata log and its newest snapshot. Writes nothing.
+  // For a static voter whose disk is empty: the cluster id that another one has. If all others respond that they have
+  // none, the voter with the lowest node id gets an empty string, and chooses one. Waits until then.
+  [[nodiscard]] runtime::task<result<std::string, std::string>> agree_on_cluster_id();
+
+  // Reads the metadata log and its newest snapshot. Writes nothing, unless these are damaged and the other controllers
+  // have a leader: then they are set aside, to be replicated again.
   [[nodiscard]] runtime::task<result<void, std::string>> read(std::string cluster_id);
   // An only voter leads the next epoch. Others take part in the elections, or observe them, and follow the leader.
   // Returns once this node has all that is committed.
@@ -59,6 +63,10 @@ class NodeQuorum {
   [[nodiscard]] storage::LogOptions log_options() const;
   [[nodiscard]] quorum::Feed::Steps steps() const;
   [[nodiscard]] runtime::task<Done> read_here(std::string cluster_id);
+  [[nodiscard]] runtime::task<Done> set_damaged_log_aside(std::string cluster_id, std::string damage);
+  [[nodiscard]] runtime::task<bool> have_others_a_leader(std::string cluster_id);
+  void set_problem(std::string text) { problem_.store(std::make_shared<const std::string>(std::move(text))); }
+  void look_for_problem();
   [[nodiscard]] runtime::task<Done> open_controller(const std::string& cluster_id);
   [[nodiscard]] Done check_only_log() const;
   void open_replica(const std::string& cluster_id);
@@ -77,6 +85,8 @@ class NodeQuorum {
   quorum::ControllerChannel& channel_;
   client::SecurityPtr to_controllers_;
   std::function<void(const std::string&)> end_node_;
+  std::atomic<std::shared_ptr<const std::string>> problem_{std::make_shared<const std::string>()};
+
   // All on the quorum's shard.
   std::unique_ptr<quorum::MetadataState> state_;
   std::unique_ptr<raft::Quorum> quorum_;  // this and the next two: of a controller
