@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "base/mutant.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::quorum {
@@ -40,6 +41,13 @@ int32_t replica_of(const FetchRequest& request) {
   return request.replica_state.replica_id >= 0 ? request.replica_state.replica_id : request.replica_id;
 }
 
+// Until a new leader has begun its epoch, a truncation from its time as a follower may still be under way. Whoever
+// fetched such a record would take it for the one that is committed in its place.
+bool is_elected_only(const raft::Quorum& quorum) {
+  return quorum.elections().role() == raft::Elections::Role::leader &&
+         quorum.history().last_epoch() != quorum.epoch() && !MOLDAU_MUTANT("metadata-served-before-epoch-begins");
+}
+
 bool has_news(const FileResponse<FetchResponse>& fetched) {
   const auto& partition = fetched.response.responses[0].partitions[0];
   return partition.error_code != ErrorCode::none || fetched.file != nullptr ||
@@ -51,6 +59,7 @@ bool has_news(const FileResponse<FetchResponse>& fetched) {
 ErrorCode FollowerFetches::check_epoch(int32_t leader_epoch) const {
   if (leader_epoch < quorum_.epoch().value()) return ErrorCode::fenced_leader_epoch;
   if (leader_epoch > quorum_.epoch().value()) return ErrorCode::unknown_leader_epoch;
+  if (is_elected_only(quorum_)) return ErrorCode::unknown_leader_epoch;
   const bool is_leader = quorum_.elections().role() == raft::Elections::Role::leader;
   return is_leader ? ErrorCode::none : ErrorCode::not_leader_or_follower;
 }
@@ -139,6 +148,7 @@ task<FileResponse<FetchResponse>> FollowerFetches::fetch(FetchRequest request, F
   const runtime::Shard& shard = runtime::Shard::current();
   const int64_t deadline_us = shard.now_us() + int64_t{request.max_wait_ms} * 1000;
   const auto is_over = [&] { return shard.now_us() >= deadline_us || *caller.is_gone; };
+  while (is_elected_only(quorum_) && !is_over()) (void)co_await changed_.wait_until(deadline_us);
   for (bool is_first = true;; is_first = false) {
     const uint64_t changes = changes_;
     Fetched fetched = co_await read(request, caller, is_first);
@@ -178,6 +188,7 @@ task<FileResponse<FetchSnapshotResponse>> FollowerFetches::fetch_snapshot(FetchS
   // The first voters' snapshot, 0-0, is not for others: the log begins with what it says.
   const raft::SnapshotId id{Offset(asked.snapshot_id.end_offset), LeaderEpoch(asked.snapshot_id.epoch)};
   std::optional<SnapshotFile> snapshot;
+  if (id != raft::SnapshotId{} && asked.position == 0) co_await log_.verify_snapshot(id);
   if (id != raft::SnapshotId{}) snapshot = co_await log_.open_snapshot(id);
   if (!snapshot) {
     partition.error_code = ErrorCode::snapshot_not_found;

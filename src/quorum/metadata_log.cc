@@ -9,6 +9,7 @@
 #include "protocol/legacy_batch.h"
 #include "raft/format.h"
 #include "storage/batch_scanner.h"
+#include "storage/checkpoints.h"
 #include "storage/damage_check.h"
 #include "storage/file_names.h"
 
@@ -17,9 +18,16 @@ namespace moldau::quorum {
 using runtime::task;
 using Done = result<void, std::string>;
 
-task<result<std::unique_ptr<MetadataLog>, std::string>> MetadataLog::open(storage::LogOptions options) {
+task<result<std::unique_ptr<MetadataLog>, std::string>> MetadataLog::open(storage::LogOptions options,
+                                                                          bool compares_epochs) {
   std::unique_ptr<MetadataLog> opened(new MetadataLog(std::move(options)));
-  const auto checked = co_await storage::check_for_damage(opened->files_, opened->directory());
+  LeaderEpochs epochs;
+  if (compares_epochs && !MOLDAU_MUTANT("metadata-epochs-believed")) {
+    const auto text = co_await runtime::read_file(
+        opened->files_, fmt::format("{}/{}", opened->directory(), storage::leader_epoch_file));
+    if (text) epochs = storage::decode_leader_epochs(*text).value_or(LeaderEpochs());
+  }
+  const auto checked = co_await storage::check_for_damage(opened->files_, opened->directory(), std::move(epochs));
   if (!checked) co_return fail(fmt::format("the metadata log: {}", checked.error().message));
   co_return opened;
 }
@@ -28,8 +36,14 @@ task<Done> MetadataLog::begin(Offset end) {
   MOLDAU_ASSERT(log_ == nullptr);
   storage::LogOptions options = options_;
   options.open_files = &open_files_;
+  options.is_dense = true;
   // A log that the newest snapshot has overtaken has nothing to say: the next record goes behind the snapshot.
   if (read_to_ < end) options.log_start_offset = end;
+  // Its topic id is a constant, so opening the log can write that again.
+  const std::string topic_file = fmt::format("{}/{}", directory(), storage::partition_metadata_file);
+  if (const auto text = co_await runtime::read_file(files_, topic_file);
+      text && storage::decode_partition_metadata(*text).value_or(Uuid{}) != options.topic_id)
+    (void)co_await files_.remove(topic_file);
   storage::LoadReport report;
   auto log = co_await storage::Log::open(std::move(options), &report);
   if (!log) co_return fail(fmt::format("the metadata log: {}", log.error().message));
@@ -86,6 +100,15 @@ task<std::optional<SnapshotFile>> MetadataLog::open_snapshot(raft::SnapshotId id
   const auto size_bytes = co_await (*file)->size();
   if (!size_bytes) co_return std::nullopt;
   co_return SnapshotFile{*file, *size_bytes};
+}
+
+task<void> MetadataLog::verify_snapshot(raft::SnapshotId id) const {
+  const auto bytes = co_await runtime::read_file(files_, path_of(id));
+  if (std::ranges::find(snapshot_ids_, id) == snapshot_ids_.end() || !on_damage) co_return;
+  if (!bytes && !bytes.error().is_shortage()) on_damage(bytes.error().message());
+  if (!bytes) co_return;
+  if (const auto snapshot = raft::read_snapshot(*bytes); !snapshot)
+    on_damage(fmt::format("{}: {}", path_of(id), snapshot.error()));
 }
 
 task<result<raft::SnapshotFound, std::string>> MetadataLog::describe_snapshot(raft::SnapshotId id) const {
@@ -160,6 +183,13 @@ task<Done> MetadataLog::remove_mark(std::string_view file_name) {
   co_return Done{};
 }
 
+task<Done> MetadataLog::set_mark(std::string_view file_name) {
+  const auto written =
+      co_await runtime::write_file_atomically(files_, fmt::format("{}/{}", directory(), file_name), {});
+  if (!written) co_return fail(written.error().message());
+  co_return Done{};
+}
+
 // --- the log ---
 
 task<result<bool, std::string>> MetadataLog::replay_segment(std::string path, Offset from, Offset& next,
@@ -208,6 +238,24 @@ task<Done> MetadataLog::replay(Offset from, const Apply& apply) {
 }
 
 task<result<void, AppendFailure>> MetadataLog::append(ByteView batches, LeaderEpoch epoch) {
+  const int64_t began_ms = options_.environment->uptime_ms();
+  writing_since_ms_ = began_ms;
+  auto appended = co_await append_and_flush(batches, epoch);
+  writing_since_ms_.reset();
+  written_ms_ = options_.environment->uptime_ms();
+  times_ = {.last_ms = written_ms_ - began_ms, .last_end = log_->log_end_offset()};
+  co_return appended;
+}
+
+MetadataLog::WriteTimes MetadataLog::write_times() const {
+  const int64_t now_ms = options_.environment->uptime_ms();
+  WriteTimes times = times_;
+  times.pending_ms = now_ms - writing_since_ms_.value_or(now_ms);
+  times.since_last_ms = now_ms - written_ms_;
+  return times;
+}
+
+task<result<void, AppendFailure>> MetadataLog::append_and_flush(ByteView batches, LeaderEpoch epoch) {
   const Offset before = log_->log_end_offset();
   if (const auto appended = co_await log_->append_as_follower(batches, epoch); !appended) {
     // A full disk leaves the log as it was, and the next batches may find room.
@@ -234,11 +282,14 @@ task<result<void, AppendFailure>> MetadataLog::append_copy(ByteView batches, Lea
   co_return result<void, AppendFailure>{};
 }
 
-task<result<Offset, std::string>> MetadataLog::truncate_to(raft::Observer::Truncate leader) {
+Offset MetadataLog::truncation_offset(raft::Observer::Truncate leader) const {
   const auto own = log_->end_offset_for_epoch(leader.epoch);
-  Offset to = own ? own->end_offset : log_->log_start_offset();
-  if (own && own->epoch == leader.epoch) to = std::min(to, leader.end_offset);
-  if (const auto truncated = co_await log_->truncate_to(to); !truncated) co_return fail(truncated.error().message);
+  if (!own) return log_->log_start_offset();
+  return own->epoch == leader.epoch ? std::min(own->end_offset, leader.end_offset) : own->end_offset;
+}
+
+task<result<Offset, std::string>> MetadataLog::truncate_to(Offset offset) {
+  if (const auto truncated = co_await log_->truncate_to(offset); !truncated) co_return fail(truncated.error().message);
   co_return log_->log_end_offset();
 }
 
@@ -269,7 +320,9 @@ raft::LeaderLog MetadataLog::describe() const {
 task<storage::log_result<storage::ReadInfo>> MetadataLog::read(Offset from, uint32_t max_bytes) {
   const auto isolation = MOLDAU_MUTANT("unflushed-metadata-served") ? storage::ReadIsolation::log_end
                                                                     : storage::ReadIsolation::high_watermark;
-  return log_->read(from, max_bytes, true, isolation);
+  auto read = co_await log_->read(from, max_bytes, true, isolation);
+  if (!read && read.error().code == protocol::ErrorCode::corrupt_message && on_damage) on_damage(read.error().message);
+  co_return read;
 }
 
 task<void> MetadataLog::close() {

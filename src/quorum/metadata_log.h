@@ -49,7 +49,10 @@ class MetadataLog {
   // Checks an existing log for damage. `options` is complete but for its open files. The error is a sentence that says
   // what to do.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataLog>, std::string>> open(
-      storage::LogOptions options);
+      storage::LogOptions options, bool compares_epochs = false);
+
+  // Called with a sentence when another node asks for something that turns out to be damaged.
+  std::function<void(const std::string&)> on_damage;
 
   [[nodiscard]] runtime::task<result<SnapshotRead, std::string>> newest_snapshot() const;
   [[nodiscard]] runtime::task<result<std::optional<raft::QuorumState>, std::string>> read_state() const;
@@ -69,13 +72,17 @@ class MetadataLog {
   // Files without content, which say something of the log: raft::blank_log_file_name, raft::sole_voter_file_name.
   [[nodiscard]] runtime::task<bool> has_mark(std::string_view file_name) const;
   [[nodiscard]] runtime::task<result<void, std::string>> remove_mark(std::string_view file_name);
+  [[nodiscard]] runtime::task<result<void, std::string>> set_mark(std::string_view file_name);
 
   // Appends batches and flushes them.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch);
   // The same without the flush: a broker's copy commits nothing.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append_copy(ByteView batches, LeaderEpoch epoch);
-  // Takes back what differs from the leader's log, which ends `epoch` at `end_offset`. Returns the new end.
-  [[nodiscard]] runtime::task<result<Offset, std::string>> truncate_to(raft::Observer::Truncate leader);
+  [[nodiscard]] Offset end() const { return log_->log_end_offset(); }
+  // Where this log begins to differ from the leader's, which ends `epoch` at `end_offset`.
+  [[nodiscard]] Offset truncation_offset(raft::Observer::Truncate leader) const;
+  // Returns the new end.
+  [[nodiscard]] runtime::task<result<Offset, std::string>> truncate_to(Offset offset);
   // Deletes the whole log and goes on behind a snapshot, which must be on disk.
   [[nodiscard]] runtime::task<result<void, std::string>> begin_behind(raft::SnapshotId id);
   // Other nodes may fetch what lies before `end`: it is on disk here, or only observers follow this node.
@@ -91,6 +98,17 @@ class MetadataLog {
   [[nodiscard]] runtime::task<storage::log_result<storage::ReadInfo>> read(Offset from, uint32_t max_bytes);
   // Null if there is no such snapshot.
   [[nodiscard]] runtime::task<std::optional<SnapshotFile>> open_snapshot(raft::SnapshotId id) const;
+  // Reads it, and calls on_damage if that fails.
+  [[nodiscard]] runtime::task<void> verify_snapshot(raft::SnapshotId id) const;
+
+  // How long append() takes, in milliseconds.
+  struct WriteTimes {
+    int64_t pending_ms = 0;  // of the one under way
+    int64_t last_ms = 0;     // of the last one that has finished
+    int64_t since_last_ms = 0;
+    Offset last_end{0};
+  };
+  [[nodiscard]] WriteTimes write_times() const;
 
   [[nodiscard]] runtime::task<void> close();
 
@@ -105,6 +123,8 @@ class MetadataLog {
   [[nodiscard]] runtime::task<result<std::vector<raft::SnapshotId>, std::string>> snapshots() const;
   [[nodiscard]] std::string path_of(raft::SnapshotId id) const;
 
+  [[nodiscard]] runtime::task<result<void, AppendFailure>> append_and_flush(ByteView batches, LeaderEpoch epoch);
+
   static constexpr size_t max_open_files = 16;
 
   runtime::FileSystem& files_;
@@ -112,6 +132,9 @@ class MetadataLog {
   storage::LogOptions options_;
   std::shared_ptr<storage::Log> log_;           // null before begin()
   std::vector<raft::SnapshotId> snapshot_ids_;  // of those on disk, ascending; empty before begin()
+  std::optional<int64_t> writing_since_ms_;     // this and the next: uptime
+  int64_t written_ms_ = 0;
+  WriteTimes times_;
   Offset read_to_{0};                           // where replay() found the log's end
   std::vector<raft::SnapshotFound> described_;  // snapshots whose size and time are known
 };

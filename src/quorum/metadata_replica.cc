@@ -100,28 +100,31 @@ task<Done> MetadataReplica::fetch_once(BrokerConnection& connection) {
   if (const auto* retry = std::get_if<raft::Observer::Retry>(&step)) {
     // Whoever was asked as the leader leads no more. An observer's elections do not find that out by themselves.
     if (asked && !observer_.leader() && options_.watch != nullptr) options_.watch->lose_leader(asked->id);
-    if (!retry->is_urgent) co_await retry_later(fmt::format("{}: {}", connection.address(), retry->reason));
+    if (retry->is_urgent) co_return Done{};
+    std::string why = fmt::format("{}: {}", connection.address(), retry->reason);
+    connection_.drop();
+    co_await retry_later(std::move(why));
     co_return Done{};
   }
-  // This node was in its cluster when it started, so the controller has changed. The right one may come back.
+  // Either of the two may be the stranger. The right controller may come back.
   if (std::holds_alternative<raft::Observer::WrongCluster>(step)) {
     observer_.on_silence();
-    co_await retry_later(
-        fmt::format("{} belongs to another cluster: a controller with an empty or foreign log directory has taken the "
-                    "place of this "
-                    "cluster's",
-                    connection.address()));
+    connection_.drop();
+    co_await retry_later(fmt::format(
+        "a controller belongs to another cluster than this node, which is in cluster {}. If the other nodes work "
+        "together, this node has a volume of another installation: stop it, and start it with empty log directories",
+        options_.observer.cluster_id.value_or("")));
     co_return Done{};
   }
   if (!is_current) co_return Done{};
-  last_problem_.clear();
   if (const auto* download_step = std::get_if<raft::Observer::Download>(&step))
     co_return co_await download(connection, download_step->id);
   const runtime::Mutex::Held held = co_await state_.changing().lock();
   // Elections go on meanwhile.
   if (!co_await may_go_on()) co_return Done{};
   if (const auto* truncate = std::get_if<raft::Observer::Truncate>(&step)) {
-    MOLDAU_CO_CHECK(co_await state_.truncate(*truncate));
+    if (auto truncated = co_await state_.truncate(*truncate, observer_.epoch()); !truncated)
+      co_return co_await handle(std::move(truncated.error()));
     if (options_.watch != nullptr) options_.watch->log_changed();
     co_return Done{};
   }
@@ -131,13 +134,12 @@ task<Done> MetadataReplica::fetch_once(BrokerConnection& connection) {
 task<Done> MetadataReplica::append(raft::Observer::Append append, int64_t asked_us) {
   if (!append.records.empty()) {
     const bool is_voter = options_.watch != nullptr;
-    if (const auto appended = co_await state_.append(append.records, append.leader_epoch, is_voter); !appended) {
-      if (!appended.error().is_undone) co_return fail(appended.error().message);
-      co_await retry_later(appended.error().message);  // the disk is full
-      co_return Done{};
-    }
+    if (auto appended = co_await state_.append(append.records, append.leader_epoch, is_voter); !appended)
+      co_return co_await handle(std::move(appended.error()));
     if (is_voter) options_.watch->log_changed();
   }
+  last_problem_.clear();
+  logged_problem_.clear();
   // A new leader does not know its high watermark until it has committed a record of its own epoch.
   if (append.high_watermark >= Offset(0)) {
     high_watermark_ = std::max(high_watermark_, std::min(append.high_watermark, state_.history().end()));
@@ -177,7 +179,8 @@ task<Done> MetadataReplica::download(BrokerConnection& connection, raft::Snapsho
   log_info("downloaded the snapshot of the metadata at offset {}: {} bytes", id.end_offset, snapshot.size());
   const runtime::Mutex::Held held = co_await state_.changing().lock();
   if (!co_await may_go_on()) co_return Done{};
-  MOLDAU_CO_CHECK(co_await state_.start_from(id, std::move(snapshot)));
+  if (auto started = co_await state_.start_from(id, std::move(snapshot), observer_.epoch()); !started)
+    co_return co_await handle(std::move(started.error()));
   high_watermark_ = id.end_offset;
   if (options_.watch != nullptr) options_.watch->log_changed();
   co_return Done{};
@@ -196,13 +199,19 @@ task<void> MetadataReplica::note_epoch() {
   if (state.data_version == 0)
     for (const raft::Server& server : options_.observer.bootstrap)
       if (server.id >= 0) state.current_voters.push_back(server.id);
-  if (const Done written = co_await state_.log().write_state(raft::write_quorum_state(state)); !written)
-    log_warning("{}", written.error());
+  if (const Done written = co_await state_.save_quorum_state(state); !written) log_warning("{}", written.error());
+}
+
+task<Done> MetadataReplica::handle(AppendFailure failure) {
+  if (!failure.is_undone) co_return fail(std::move(failure.message));
+  co_await retry_later(std::move(failure.message));
+  co_return Done{};
 }
 
 task<void> MetadataReplica::retry_later(std::string why) {
   const runtime::Shard& shard = runtime::Shard::current();
-  if (!stopping_ && why != last_problem_ && shard.now_us() >= next_warning_us_) {
+  if (!stopping_ && why != logged_problem_ && shard.now_us() >= next_warning_us_) {
+    logged_problem_ = why;
     log_warning("cannot fetch the cluster's metadata; trying again: {}", why);
     next_warning_us_ = shard.now_us() + warning_interval_us;
   }

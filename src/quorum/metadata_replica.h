@@ -44,6 +44,9 @@ class MetadataReplica {
   // The active controller; null while it is unknown.
   [[nodiscard]] const std::optional<raft::Server>& leader() const { return observer_.leader(); }
 
+  // Why the last fetch has failed; empty if it has not.
+  [[nodiscard]] const std::string& problem() const { return last_problem_; }
+
   [[nodiscard]] runtime::task<void> stop();
 
  private:
@@ -57,6 +60,8 @@ class MetadataReplica {
   [[nodiscard]] runtime::task<bool> may_go_on();
   void lose_leader();
   runtime::task<void> note_epoch();
+  // An error that has changed nothing is tried again later; any other one is returned.
+  [[nodiscard]] runtime::task<Done> handle(AppendFailure failure);
   runtime::task<void> retry_later(std::string why);
 
   MetadataState& state_;
@@ -68,6 +73,7 @@ class MetadataReplica {
   bool was_cut_off_ = false;       // in the last fetch
   LeaderEpoch written_epoch_{-1};  // in quorum-state, by an observer
   std::string last_problem_;
+  std::string logged_problem_;
   int64_t next_warning_us_ = 0;
   runtime::Signal advanced_;
   runtime::Signal stop_asked_;

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 
+#include "base/checksummed_text.h"
 #include "base/log.h"
 #include "base/mutant.h"
 #include "metadata/image_changes.h"
 #include "quorum/snapshots.h"
+#include "raft/format.h"
+#include "raft/quorum.h"
 
 namespace moldau::quorum {
 
@@ -30,23 +33,83 @@ MetadataState::MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOpti
 
 // --- start ---
 
-task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(MetadataStateOptions options) {
-  MOLDAU_CO_TRY(std::unique_ptr<MetadataLog> log, co_await MetadataLog::open(options.log));
+task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(MetadataStateOptions options,
+                                                                              bool is_replaced) {
+  MOLDAU_CO_TRY(std::unique_ptr<MetadataLog> log, co_await MetadataLog::open(options.log, options.has_peers));
   MOLDAU_CO_TRY(const SnapshotRead newest, co_await log->newest_snapshot());
-  MOLDAU_CO_TRY(std::optional<raft::QuorumState> quorum_state, co_await log->read_state());
   MOLDAU_CO_TRY(raft::LogHistory history,
                 raft::LogHistory::open(options.snapshots, newest.snapshot ? &*newest.snapshot : nullptr, newest.id));
   MOLDAU_CO_TRY(metadata::MetadataImagePtr image, image_of_snapshot(newest));
   std::unique_ptr<MetadataState> opened(
       new MetadataState(std::move(log), std::move(options), std::move(history), std::move(image)));
-  opened->quorum_state_ = std::move(quorum_state);
+  MOLDAU_CO_CHECK(co_await opened->check_cluster_id());
+  MOLDAU_CO_CHECK(co_await opened->read_quorum_state());
   if (newest.snapshot && newest.id.end_offset == Offset(0)) {
     MOLDAU_CO_TRY(opened->first_records_, decode_records(newest.snapshot->records));
   }
   opened->loader().set_kraft_version(opened->history_.quorum().kraft_version);
   MOLDAU_CO_CHECK(co_await opened->log_->replay(
       opened->history_.end(), [&opened](const raft::MetadataBatch& batch) { return opened->take(batch); }));
+  MOLDAU_CO_CHECK(co_await opened->check_against_seal(is_replaced));
   co_return opened;
+}
+
+// Nothing in Kafka's files says to which cluster the log belongs, and two logs may well agree in offsets and epochs.
+task<Done> MetadataState::check_cluster_id() {
+  const auto file = co_await runtime::read_file(options_.log.environment->files(), cluster_id_path(), 4096);
+  const std::optional<std::string_view> named = file ? without_checksum(as_text(*file)) : std::nullopt;
+  has_cluster_id_ = named == options_.cluster_id + "\n";
+  if (!named || has_cluster_id_ || !options_.has_peers) co_return Done{};
+  co_return fail(
+      fmt::format("the metadata log in {} belongs to another cluster than meta.properties. Restore the right one; or, "
+                  "if the cluster id was changed on purpose, remove {}",
+                  options_.log.directory, cluster_id_path()));
+}
+
+task<Done> MetadataState::read_quorum_state() {
+  if (controller_)
+    progress_ = co_await SealedProgress::read(options_.log.environment->files(), options_.log.health->path());
+  const std::optional<raft::QuorumState> sealed = progress_ ? progress_->seal().state : std::nullopt;
+  auto in_file = co_await log_->read_state();
+  if (!in_file && !sealed) co_return fail(std::move(in_file.error()));
+  if (!in_file) log_warning("quorum-state cannot be read: using its copy in {}", progress_->path());
+  state_in_file_ = in_file.value_or(std::nullopt);
+  quorum_state_ = raft::newer_state(sealed, state_in_file_);
+  co_return Done{};
+}
+
+task<Done> MetadataState::check_against_seal(bool is_replaced) {
+  if (!progress_) co_return Done{};
+  if (options_.has_peers && quorum_state_ && history_.last_epoch().value() > quorum_state_->leader_epoch)
+    co_return fail(
+        fmt::format("the metadata log in {} has leader epoch {}, but this node has never been in an epoch above {}",
+                    options_.log.directory, history_.last_epoch(), quorum_state_->leader_epoch));
+  // The others would adopt it, and soon have no epoch left.
+  if (quorum_state_ && quorum_state_->leader_epoch - history_.last_epoch().value() > INT32_MAX / 4)
+    co_return fail(fmt::format("quorum-state in {} has epoch {}, which cannot be right: remove the file",
+                               options_.log.directory, quorum_state_->leader_epoch));
+  const raft::VoterSeal& seal = progress_->seal();
+  // The owner of an only log has more to say about one that is empty.
+  const bool is_left_to_owner = !options_.has_peers && options_.has_partitions && history_.end() == Offset(0);
+  if (is_behind() && !is_replaced && !is_left_to_owner)
+    co_return fail(fmt::format(
+        "the metadata log in {} ends at offset {}, but everything below offset {} was committed. Nothing was changed. "
+        "Restore the directory from a backup; or, to go on without the missing changes, remove {}",
+        options_.log.directory, history_.end(), seal.committed_end, progress_->path()));
+  const bool has_forgotten =
+      history_.end() < seal.flushed_end || (history_.end() > Offset(0) ? !quorum_state_ : options_.has_partitions);
+  if (options_.has_peers && progress_->is_copy())
+    log_warning(
+        "{} is a copy. This node votes only together with all other voters until it has caught up with a leader",
+        options_.log.health->path());
+  is_blank_ = co_await log_->has_mark(raft::blank_log_file_name) ||
+              (options_.has_peers && (is_replaced || has_forgotten || progress_->is_copy()));
+  co_return Done{};
+}
+
+task<Done> MetadataState::save_quorum_state(raft::QuorumState state) {
+  if (progress_) MOLDAU_CO_CHECK(co_await progress_->note_state(state));
+  co_return co_await log_->write_state(raft::write_quorum_state(state));
 }
 
 Done MetadataState::take(const raft::MetadataBatch& batch) {
@@ -57,6 +120,16 @@ Done MetadataState::take(const raft::MetadataBatch& batch) {
 
 task<Done> MetadataState::begin() {
   MOLDAU_CO_CHECK(co_await log_->begin(history_.end()));
+  if (is_blank_ && !co_await log_->has_mark(raft::blank_log_file_name))
+    MOLDAU_CO_CHECK(co_await log_->set_mark(raft::blank_log_file_name));
+  if (options_.has_peers && !has_cluster_id_) {
+    const auto written = co_await runtime::write_file_atomically(options_.log.environment->files(), cluster_id_path(),
+                                                                 to_bytes(with_checksum(options_.cluster_id + "\n")));
+    if (!written) log_warning("{}", written.error().message());
+  }
+  // A killed process may have left records that are not flushed yet.
+  if (progress_) MOLDAU_CO_CHECK(co_await progress_->begin(std::min(progress_->seal().flushed_end, history_.end())));
+  if (quorum_state_ != state_in_file_) MOLDAU_CO_CHECK(co_await save_quorum_state(*quorum_state_));
   log_->serve_until(history_.end());
   history_.start_clock(wall_clock_ms());
   is_open_ = true;
@@ -65,9 +138,30 @@ task<Done> MetadataState::begin() {
 
 // --- the log ---
 
+// No checksum covers offsets and epochs. A leader's history has its own batches already.
+result<void, AppendFailure> MetadataState::check_continuation(const std::vector<raft::MetadataBatch>& batches,
+                                                              LeaderEpoch epoch) const {
+  if (batches.empty()) return fail(AppendFailure{"the leader's records hold no whole batch", true});
+  Offset next = log_->end();
+  LeaderEpoch last = history_.last_epoch();
+  for (const raft::MetadataBatch& batch : batches) {
+    if (batch.base_offset != next || batch.epoch < last || batch.epoch > epoch)
+      return fail(
+          AppendFailure{fmt::format("the leader's batch of offset {} and epoch {} cannot follow offset {} of epoch {}",
+                                    batch.base_offset, batch.epoch, next - 1, last),
+                        true});
+    next = batch.next_offset();
+    last = batch.epoch;
+  }
+  return {};
+}
+
 task<result<void, AppendFailure>> MetadataState::append(ByteView batches, LeaderEpoch epoch, bool flushes) {
   const auto read = raft::read_batches(batches);
-  if (!read) co_return fail(AppendFailure{read.error()});
+  if (!read)
+    co_return fail(AppendFailure{"the leader's records are damaged: " + read.error(),
+                                 !MOLDAU_MUTANT("damaged-leader-ends-followers")});
+  MOLDAU_CO_CHECK(check_continuation(read->batches, epoch));
   const ByteView whole = batches.first(read->valid_bytes);
   if (const auto appended = flushes ? co_await log_->append(whole, epoch) : co_await log_->append_copy(whole, epoch);
       !appended)
@@ -78,6 +172,7 @@ task<result<void, AppendFailure>> MetadataState::append(ByteView batches, Leader
       if (const Done taken = history_.append(batch); !taken) co_return fail(AppendFailure{taken.error()});
     pending_.push_back({batch});
   }
+  if (progress_ && flushes) progress_->note_flushed(log_->end());
   log_->serve_until(history_.end());
   co_return result<void, AppendFailure>{};
 }
@@ -117,6 +212,7 @@ Done MetadataState::commit(Offset high_watermark) {
   }
   pending_.erase(pending_.begin(), pending_.begin() + static_cast<ptrdiff_t>(in_image));
   replayed_ -= in_image;
+  if (progress_) progress_->note_committed(std::min(committed_end_, progress_->seal().flushed_end));
   advanced_.notify_all();
   return {};
 }
@@ -130,28 +226,56 @@ void MetadataState::start_loading_from_image() {
   loader().set_kraft_version(history_.quorum().kraft_version);
 }
 
-task<Done> MetadataState::truncate(raft::Observer::Truncate leader) {
-  MOLDAU_CO_TRY(const Offset end, co_await log_->truncate_to(leader));
-  if (end < committed_end_)
-    co_return fail(
+result<void, AppendFailure> MetadataState::check_truncation(Offset end, LeaderEpoch epoch) const {
+  // After `moldau storage take-over`, or on a broker, the controllers have the last word; but what was applied stays.
+  const bool is_accepted = !progress_ || epoch.value() - history_.last_epoch().value() >= raft::take_over_epochs / 2;
+  if (is_accepted && end < committed_end_)
+    return fail(AppendFailure{
         fmt::format("the leader's log differs from offset {} on, but this node has applied everything below {}. The "
                     "controllers have lost committed metadata. Restart this node to take their state",
-                    end, committed_end_));
+                    end, committed_end_)});
+  const Offset committed =
+      std::max(committed_end_, std::min(progress_ ? progress_->seal().committed_end : Offset(0), history_.end()));
+  if (is_accepted || end >= committed || MOLDAU_MUTANT("committed-metadata-truncated")) return {};
+  return fail(AppendFailure{fmt::format("the leader of the metadata quorum lacks committed offsets {} to {}; refusing "
+                                        "to truncate. To keep them, stop the other controllers and start them with "
+                                        "empty metadata logs. To accept their loss, stop this node and remove {}",
+                                        end, committed - 1, progress_->path()),
+                            true});
+}
+
+task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Truncate leader, LeaderEpoch epoch) {
+  const Offset offset = log_->truncation_offset(leader);
+  MOLDAU_CO_CHECK(check_truncation(offset, epoch));
+  if (progress_ && offset < history_.end()) progress_->note_truncation(offset);
+  const auto truncated = co_await log_->truncate_to(offset);
+  if (!truncated) co_return fail(AppendFailure{truncated.error()});
+  const Offset end = *truncated;
   history_.truncate(end);
   while (!pending_.empty() && pending_.back().batch.base_offset >= end) pending_.pop_back();
   if (replayed_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) start_loading_from_image();
-  co_return Done{};
+  co_return result<void, AppendFailure>{};
+}
+
+task<result<void, AppendFailure>> MetadataState::start_from(raft::SnapshotId id, Bytes snapshot, LeaderEpoch epoch) {
+  MOLDAU_CO_CHECK(check_truncation(id.end_offset, epoch));
+  auto read = raft::read_snapshot(snapshot);
+  if (!read) co_return fail(AppendFailure{"the leader's snapshot is damaged: " + read.error(), true});
+  if (const Done loaded = co_await load_snapshot({id, std::move(*read)}, std::move(snapshot)); !loaded)
+    co_return fail(AppendFailure{loaded.error()});
+  co_return result<void, AppendFailure>{};
 }
 
 // The snapshot is on disk before the log that it replaces goes. A restart in between finds both, and begins the log
 // behind the snapshot.
-task<Done> MetadataState::start_from(raft::SnapshotId id, Bytes snapshot) {
-  SnapshotRead read{.id = id};
-  MOLDAU_CO_TRY(read.snapshot, raft::read_snapshot(snapshot));
+task<Done> MetadataState::load_snapshot(SnapshotRead read, Bytes bytes) {
+  const raft::SnapshotId id = read.id;
   MOLDAU_CO_TRY(raft::LogHistory history, raft::LogHistory::open(options_.snapshots, &*read.snapshot, id));
   MOLDAU_CO_TRY(metadata::MetadataImagePtr image, image_of_snapshot(read));
-  MOLDAU_CO_CHECK(co_await log_->write_snapshot(id, std::move(snapshot)));
+  if (progress_ && id.end_offset < history_.end()) progress_->note_truncation(id.end_offset);
+  MOLDAU_CO_CHECK(co_await log_->write_snapshot(id, std::move(bytes)));
   MOLDAU_CO_CHECK(co_await log_->begin_behind(id));
+  if (progress_) progress_->note_flushed(id.end_offset);
   history_ = std::move(history);
   history_.start_clock(wall_clock_ms());
   pending_.clear();

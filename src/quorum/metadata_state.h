@@ -14,6 +14,7 @@
 #include "metadata/loader.h"
 #include "quorum/feed.h"
 #include "quorum/metadata_log.h"
+#include "quorum/sealed_progress.h"
 #include "raft/log_history.h"
 #include "runtime/signal.h"
 
@@ -25,6 +26,9 @@ struct MetadataStateOptions {
   raft::SnapshotPolicy snapshots;
   Feed::Steps steps;                                        // hand an image to the node's shards
   std::optional<controller::ControllerOptions> controller;  // null: the node is only a broker
+  bool has_peers = false;  // other controllers may have the log, should this one be damaged
+  std::string cluster_id;
+  bool has_partitions = false;  // the log directories show that the node has run before
 };
 
 class MetadataState {
@@ -32,8 +36,9 @@ class MetadataState {
   using Done = result<void, std::string>;
 
   // Reads the newest snapshot and the log behind it. Nothing is written. The error is a sentence that says what to do.
+  // `is_replaced`: a damaged log has just been set aside, so it is known to lack records.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataState>, std::string>> open(
-      MetadataStateOptions options);
+      MetadataStateOptions options, bool is_replaced = false);
   // Opens the log for writing.
   [[nodiscard]] runtime::task<Done> begin();
 
@@ -42,6 +47,13 @@ class MetadataState {
   [[nodiscard]] const metadata::MetadataRecords& first_records() const { return first_records_; }
   // The content of quorum-state; null if there is none.
   [[nodiscard]] const std::optional<raft::QuorumState>& saved_quorum_state() const { return quorum_state_; }
+
+  // Writes it, and returns once it is on disk.
+  [[nodiscard]] runtime::task<Done> save_quorum_state(raft::QuorumState state);
+  // Whether this log may lack what its node has acknowledged (see raft::Elections). As found at the start.
+  [[nodiscard]] bool is_blank() const { return is_blank_; }
+  // Whether it still lacks records that this node once knew to be committed.
+  [[nodiscard]] bool is_behind() const { return progress_ && history_.end() < progress_->seal().committed_end; }
 
   [[nodiscard]] MetadataLog& log() { return *log_; }
   [[nodiscard]] raft::LogHistory& history() { return history_; }
@@ -60,10 +72,12 @@ class MetadataState {
   // As leader: has the controller know everything in the log, committed or not, for its next decision. The error is
   // that of commit().
   [[nodiscard]] Done replay_all();
-  // Takes back what the leader's log does not have. Fails if it was committed.
-  [[nodiscard]] runtime::task<Done> truncate(raft::Observer::Truncate leader);
-  // Replaces the log by a snapshot of the leader.
-  [[nodiscard]] runtime::task<Done> start_from(raft::SnapshotId id, Bytes snapshot);
+  // Takes back what the log of the leader of `epoch` does not have. If that was committed, nothing is changed, and the
+  // error says what to do; `is_undone` unless this node cannot go on.
+  [[nodiscard]] runtime::task<result<void, AppendFailure>> truncate(raft::Observer::Truncate leader, LeaderEpoch epoch);
+  // Replaces the log by a snapshot of the leader. Errors as above; a damaged snapshot changes nothing either.
+  [[nodiscard]] runtime::task<result<void, AppendFailure>> start_from(raft::SnapshotId id, Bytes snapshot,
+                                                                      LeaderEpoch epoch);
 
   // Returns once the image contains the record at `offset`, or the deadline has passed.
   [[nodiscard]] runtime::task<bool> reached(Offset offset, int64_t deadline_us);
@@ -82,6 +96,14 @@ class MetadataState {
     bool is_whole = false;  // replayed, and no metadata transaction is open behind it
   };
 
+  [[nodiscard]] std::string cluster_id_path() const { return options_.log.directory + "/moldau.cluster"; }
+  [[nodiscard]] runtime::task<Done> check_cluster_id();
+  [[nodiscard]] runtime::task<Done> read_quorum_state();
+  [[nodiscard]] runtime::task<Done> check_against_seal(bool is_replaced);
+  [[nodiscard]] result<void, AppendFailure> check_continuation(const std::vector<raft::MetadataBatch>& batches,
+                                                               LeaderEpoch epoch) const;
+  [[nodiscard]] result<void, AppendFailure> check_truncation(Offset end, LeaderEpoch epoch) const;
+  [[nodiscard]] runtime::task<Done> load_snapshot(SnapshotRead read, Bytes bytes);
   [[nodiscard]] Done take(const raft::MetadataBatch& batch);
   [[nodiscard]] Done replay(Pending& next);
   void start_loading_from_image();
@@ -98,6 +120,10 @@ class MetadataState {
   Feed feed_;
   metadata::MetadataRecords first_records_;
   std::optional<raft::QuorumState> quorum_state_;
+  std::optional<raft::QuorumState> state_in_file_;
+  std::optional<SealedProgress> progress_;  // of a controller
+  bool is_blank_ = false;
+  bool has_cluster_id_ = false;  // the log's directory names this cluster
   std::deque<Pending> pending_;
   size_t replayed_ = 0;      // how many of them the loader has seen
   Offset committed_end_{0};  // all before it is committed, and in the image unless a metadata transaction is open

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "quorum/follower_fetches.h"
 #include "raft/metadata_batch.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "runtime/simulated/world.h"
@@ -11,14 +12,24 @@ namespace {
 
 using runtime::task;
 
-task<std::unique_ptr<MetadataState>> open(runtime::Environment& environment) {
+MetadataStateOptions options_in(runtime::Environment& environment) {
   MetadataStateOptions options;
   options.log.environment = &environment;
   options.log.health = std::make_shared<storage::DirectoryHealth>("/data");
   options.log.directory = "/data/__cluster_metadata-0";
   options.steps = {.show = [](const auto&) { return runtime::ready(); },
                    .apply = [](const auto&) { return runtime::ready(); }};
-  auto opened = co_await MetadataState::open(std::move(options));
+  static const metadata::ConfigMap no_settings;
+  controller::ControllerOptions& controller = options.controller.emplace();
+  controller.config.fixed = &no_settings;
+  controller.random_uuid = [] { return Uuid{}; };
+  controller.random = [] { return uint64_t{0}; };
+  options.has_peers = true;
+  return options;
+}
+
+task<std::unique_ptr<MetadataState>> open(runtime::Environment& environment) {
+  auto opened = co_await MetadataState::open(options_in(environment));
   MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().c_str());
   EXPECT_TRUE(co_await (*opened)->begin());
   co_return std::move(*opened);
@@ -54,13 +65,93 @@ task<void> take_back_a_decision(runtime::Environment& environment, bool& done) {
   MetadataState& state = *opened;
   for (const char* name : {"kept", "lost"}) co_await append_topic(state, name, LeaderEpoch(1));
   EXPECT_TRUE(state.replay_all());
-  EXPECT_TRUE(co_await state.truncate({LeaderEpoch(1), Offset(1)}));
+  EXPECT_TRUE(co_await state.truncate({LeaderEpoch(1), Offset(1)}, LeaderEpoch(2)));
   co_await append_topic(state, "new", LeaderEpoch(2));
   EXPECT_TRUE(state.commit(state.history().end()));
   EXPECT_NE(state.image()->find_topic("kept"), nullptr);
   EXPECT_EQ(state.image()->find_topic("lost"), nullptr);
   EXPECT_NE(state.image()->find_topic("new"), nullptr);
   co_await state.stop();
+  done = true;
+}
+
+constexpr auto first_metadata_segment = "/data/__cluster_metadata-0/00000000000000000000.log";
+
+// Leaves three committed batches of the epochs 1, 3 and 3, and a vote in epoch 4. Returns the size of a batch.
+task<size_t> write_three_batches(runtime::Environment& environment) {
+  const auto state = co_await open(environment);
+  EXPECT_TRUE(co_await state->save_quorum_state({.leader_epoch = 4, .voted_id = 2}));
+  co_await append_topic(*state, "a", LeaderEpoch(1));
+  for (const char* name : {"b", "c"}) co_await append_topic(*state, name, LeaderEpoch(3));
+  EXPECT_TRUE(state->commit(Offset(3)));
+  co_await state->stop();
+  co_return (co_await environment.files().status(first_metadata_segment))->size_bytes / 3;
+}
+
+task<void> change_file(runtime::Environment& environment, std::string path, std::function<void(Bytes&)> change) {
+  Bytes bytes = (co_await runtime::read_file(environment.files(), path)).value();
+  change(bytes);
+  EXPECT_TRUE(co_await runtime::write_file_atomically(environment.files(), path, std::move(bytes)));
+}
+
+task<void> lose_a_whole_batch(runtime::Environment& environment, bool& done) {
+  const size_t batch_bytes = co_await write_three_batches(environment);
+  co_await change_file(environment, first_metadata_segment, [=](Bytes& bytes) { bytes.resize(2 * batch_bytes); });
+  EXPECT_FALSE(co_await MetadataState::open(options_in(environment)));
+  done = true;
+}
+
+task<void> flip_an_epoch(runtime::Environment& environment, bool& done) {
+  const size_t batch_bytes = co_await write_three_batches(environment);
+  co_await change_file(environment, first_metadata_segment,
+                       [=](Bytes& bytes) { bytes.at(batch_bytes + 15) = std::byte{2}; });
+  EXPECT_FALSE(co_await MetadataState::open(options_in(environment)));
+  done = true;
+}
+
+task<void> forget_a_vote(runtime::Environment& environment, bool& done) {
+  co_await write_three_batches(environment);
+  co_await change_file(environment, "/data/__cluster_metadata-0/quorum-state",
+                       [](Bytes& bytes) { bytes = to_bytes(raft::write_quorum_state({.leader_epoch = 3})); });
+  const auto state = co_await open(environment);
+  EXPECT_EQ(state->saved_quorum_state()->voted_id, 2);
+  co_await state->stop();
+  done = true;
+}
+
+task<void> follow_a_damaged_leader(runtime::Environment& environment, bool& done) {
+  co_await write_three_batches(environment);
+  const auto state = co_await open(environment);
+  const auto is_refused = [](const result<void, AppendFailure>& outcome) {
+    return !outcome && outcome.error().is_undone;
+  };
+  EXPECT_TRUE(is_refused(co_await state->truncate({LeaderEpoch(1), Offset(1)}, LeaderEpoch(5))));
+  const std::vector<Bytes> values{metadata::encode_record({protocol::NoOpRecord{}, 0})};
+  const Bytes next = raft::write_data_batch(Offset(3), LeaderEpoch(5), 0, values);
+  for (const size_t byte : {size_t{7}, size_t{14}, size_t{16}, next.size() - 1}) {
+    Bytes batch = next;
+    batch.at(byte) ^= std::byte{1};
+    EXPECT_TRUE(is_refused(co_await state->append(batch, LeaderEpoch(5), true))) << byte;
+  }
+  EXPECT_EQ(state->log().end(), Offset(3));
+  co_await state->stop();
+  done = true;
+}
+
+task<void> fetch_from_one_just_elected(runtime::Environment& environment, bool& done) {
+  co_await write_three_batches(environment);
+  const auto state = co_await open(environment);
+  raft::Quorum quorum = raft::Quorum::open({.elections = {.self = {1, {}}}, .static_voters = {{1, {}, {}}}},
+                                           state->history(), std::nullopt)
+                            .value();
+  quorum.elections().tick(0);
+  FollowerFetches followers(state->log(), quorum, "", environment, [] {});
+  const raft::Observer follower({.node_id = 2, .bootstrap = {{1, "node", 9093}}}, quorum.epoch());
+  const FetchCaller caller{.version = 18, .is_gone = std::make_shared<std::atomic<bool>>(false)};
+  EXPECT_EQ((co_await followers.fetch(follower.fetch({}), caller)).file, nullptr);
+  EXPECT_TRUE(co_await state->append(quorum.begin_epoch(0), quorum.epoch(), true));
+  EXPECT_NE((co_await followers.fetch(follower.fetch({}), caller)).file, nullptr);
+  co_await state->stop();
   done = true;
 }
 
@@ -73,6 +164,11 @@ void run(task<void> (*story)(runtime::Environment&, bool&)) {
 
 TEST(MetadataState, shows_nothing_that_is_not_committed) { run(commit_step_by_step); }
 TEST(MetadataState, forgets_decisions_that_another_leader_takes_back) { run(take_back_a_decision); }
+TEST(MetadataState, is_not_served_before_its_leader_has_begun_its_epoch) { run(fetch_from_one_just_elected); }
+TEST(MetadataState, knows_that_its_log_has_lost_a_whole_batch) { run(lose_a_whole_batch); }
+TEST(MetadataState, does_not_believe_the_epoch_of_a_batch) { run(flip_an_epoch); }
+TEST(MetadataState, keeps_a_vote_that_quorum_state_has_forgotten) { run(forget_a_vote); }
+TEST(MetadataState, neither_truncates_committed_records_nor_ends_for_a_damaged_leader) { run(follow_a_damaged_leader); }
 
 }  // namespace
 }  // namespace moldau::quorum

@@ -43,6 +43,8 @@ Voter::Voter(runtime::Environment& environment, MetadataState& state, raft::Quor
 task<Done> Voter::begin() {
   quorum_.voters_changed(now_ms());
   look_if_leaving();
+  if (quorum_.history().end() > Offset(0) && !MOLDAU_MUTANT("first-two-voters-elect-at-once"))
+    elections().await_all_voters_until(now_ms() + options_.fetch_timeout_ms * 5 / 2);
   elections().tick(now_ms());
   (void)co_await settle();
   background_.spawn(run());
@@ -63,12 +65,28 @@ task<void> Voter::run() {
     // It has led until a majority of the others knew that it is no voter any more.
     if (leads() && !elections().is_voter() && quorum_.high_watermark() > quorum_.history().quorum_since())
       co_await hand_over();
+    else if (leads() && is_slower_than_others())
+      co_await hand_over();
     else if (leads())
       watch_majority();
     else if (!controller_.has_failed())
       elections().tick(now_ms());
     if (!co_await settle()) co_await pause(options_.fetch_timeout_ms);
   }
+}
+
+// Nothing is committed faster than the leader writes it. If all disks are slow, an election would only make it worse.
+bool Voter::is_slower_than_others() const {
+  const MetadataLog::WriteTimes times = state_.log().write_times();
+  const std::vector<raft::ReplicaKey>& voters = quorum_.elections().voters();
+  const Offset end_of_others = quorum_.followers().majority_end(voters, quorum_.elections().self(), Offset(0));
+  const bool hangs = times.pending_ms > 5 * options_.fetch_timeout_ms;
+  const bool is_slow = times.last_ms > options_.fetch_timeout_ms &&
+                       times.since_last_ms < options_.fetch_timeout_ms / 2 && end_of_others >= times.last_end;
+  if (voters.size() < 3 || !(hangs || is_slow) || MOLDAU_MUTANT("slow-controller-stays")) return false;
+  log_warning("this node resigns as the leader of the metadata quorum: a write to its metadata log took {} ms",
+              std::max(times.pending_ms, times.last_ms));
+  return true;
 }
 
 // A leader that no majority hears can commit nothing, and perhaps there is another one.
@@ -99,7 +117,7 @@ task<bool> Voter::write_state() {
   const runtime::Mutex::Held held = co_await writing_.lock();
   const raft::QuorumState now = elections().quorum_state(quorum_.kraft_version());
   if (now != written_ && !MOLDAU_MUTANT("vote-not-persisted")) {
-    if (const Done written = co_await state_.log().write_state(raft::write_quorum_state(now)); !written) {
+    if (const Done written = co_await state_.save_quorum_state(now); !written) {
       log_warning("cannot take part in the elections of the metadata quorum: {}", written.error());
       co_return false;
     }
@@ -180,6 +198,7 @@ task<bool> Voter::learn(LeaderEpoch epoch, int32_t leader) {
 void Voter::look_if_leaving() {
   const bool may_be_voter = quorum_.history().may_be_voter(elections().self(), state_.committed_end());
   elections().set_leaving(may_be_voter && !elections().is_voter(), now_ms());
+  elections().set_behind(state_.is_behind());
 }
 
 void Voter::hear_leader(bool is_caught_up) {

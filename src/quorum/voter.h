@@ -84,6 +84,7 @@ class Voter final : public LeaderWatch {
   [[nodiscard]] std::optional<raft::Server> server_of(int32_t voter) const;
 
   runtime::task<void> run();
+  [[nodiscard]] bool is_slower_than_others() const;
   void watch_majority();
   void look_if_leaving();
   [[nodiscard]] runtime::task<bool> settle();

@@ -17,6 +17,7 @@ Elections::Elections(ElectionOptions options, const std::optional<QuorumState>& 
   if (!state || LeaderEpoch(state->leader_epoch) < epoch_) return;
   epoch_ = LeaderEpoch(state->leader_epoch);
   leader_ = state->leader_id;
+  is_leader_from_disk_ = true;
   if (state->voted_id >= 0) voted_ = ReplicaKey{state->voted_id, state->voted_directory_id};
   // Its own epoch is over: what it had sent before it died may differ from what is on its disk.
   if (leader_ >= 0 && leader_ != options_.self.id) role_ = Role::follower;
@@ -53,7 +54,7 @@ void Elections::set_leaving(bool is_leaving, int64_t now_ms) {
 // --- standing ---
 
 int64_t Elections::wake_ms() const {
-  return (is_voter() || is_leaving_) && role_ != Role::leader ? deadline_ms_ : never;
+  return (is_voter() || is_leaving_) && role_ != Role::leader && !is_behind_ ? deadline_ms_ : never;
 }
 
 void Elections::tick(int64_t now_ms) {
@@ -71,7 +72,7 @@ void Elections::ask(bool is_pre_vote, int64_t now_ms) {
   granted_.clear();
   if (is_voter()) granted_.insert(options_.self.id);
   refused_.clear();
-  blank_votes_ = is_voter() && options_.is_blank ? 1 : 0;
+  blank_votes_ = is_voter() && counts_as_blank(now_ms) ? 1 : 0;
   deadline_ms_ = now_ms + spread(options_.election_timeout_ms);
   count(now_ms);
 }
@@ -93,6 +94,8 @@ void Elections::count(int64_t now_ms) {
     if (ballot_->is_pre_vote) return ask(false, now_ms);
     role_ = Role::leader;
     leader_ = options_.self.id;
+    is_leader_from_disk_ = false;
+    awaits_all_until_ms_ = INT64_MIN;
     ballot_.reset();
     lost_rounds_ = 0;
     lost_leader_ = -1;
@@ -116,6 +119,7 @@ void Elections::enter(LeaderEpoch epoch, int64_t now_ms) {
   MOLDAU_ASSERT(epoch > epoch_);
   epoch_ = epoch;
   leader_ = -1;
+  is_leader_from_disk_ = false;
   voted_.reset();
   role_ = Role::unattached;
   ballot_.reset();
@@ -128,10 +132,11 @@ Elections::Answer Elections::vote(const Question& question, EpochEnd log_end, in
   const bool has_all = question.log_end >= log_end || MOLDAU_MUTANT("vote-for-a-shorter-log");
   // Two empty logs are a new cluster, as far as one can tell.
   const bool are_empty = log_end.end_offset == Offset(0) && question.log_end.end_offset == Offset(0);
-  if (!has_all || (options_.is_blank && !question.knows_blank_logs && !are_empty)) return {};
+  const bool is_blank = counts_as_blank(now_ms);
+  if (!has_all || (is_blank && !question.knows_blank_logs && !are_empty)) return {};
   if (question.is_pre_vote) {
     const bool has_leader = role_ == Role::leader || (role_ == Role::follower && has_heard_leader_);
-    return {.is_granted = !has_leader || MOLDAU_MUTANT("pre-vote-against-a-leader"), .is_blank = options_.is_blank};
+    return {.is_granted = !has_leader || MOLDAU_MUTANT("pre-vote-against-a-leader"), .is_blank = is_blank};
   }
   if (leader_ >= 0 || (voted_ && !(*voted_ == question.candidate) && !MOLDAU_MUTANT("two-votes-in-an-epoch")))
     return {};
@@ -141,7 +146,7 @@ Elections::Answer Elections::vote(const Question& question, EpochEnd log_end, in
     ballot_.reset();
     deadline_ms_ = now_ms + spread(options_.election_timeout_ms);
   }
-  return {.is_granted = true, .is_blank = options_.is_blank};
+  return {.is_granted = true, .is_blank = is_blank};
 }
 
 // --- the leader ---
@@ -150,8 +155,8 @@ bool Elections::learn(LeaderEpoch epoch, int32_t leader, int64_t now_ms) {
   if (epoch < epoch_) return true;
   if (epoch > epoch_) enter(epoch, now_ms);
   if (leader < 0 || leader == options_.self.id) return true;
-  if (leader_ >= 0 && leader_ != leader) return false;
-  if (role_ == Role::follower) return true;
+  if (leader_ >= 0 && leader_ != leader && !is_leader_from_disk_) return false;
+  if (role_ == Role::follower && leader_ == leader) return true;
   // Two nodes that tell each other of a dead leader must not give it time again and again.
   if (leader_ < 0) deadline_ms_ = now_ms + options_.fetch_timeout_ms;
   leader_ = leader;
@@ -164,10 +169,13 @@ bool Elections::learn(LeaderEpoch epoch, int32_t leader, int64_t now_ms) {
 void Elections::hear_leader(bool is_caught_up, int64_t now_ms) {
   if (role_ != Role::follower) return;
   has_heard_leader_ = true;
+  is_leader_from_disk_ = false;
   lost_rounds_ = 0;
   lost_leader_ = -1;
   deadline_ms_ = now_ms + options_.fetch_timeout_ms;
-  if (is_caught_up) options_.is_blank = false;
+  if (!is_caught_up) return;
+  options_.is_blank = false;
+  awaits_all_until_ms_ = INT64_MIN;
 }
 
 void Elections::lose_leader(int64_t now_ms) {

@@ -9,6 +9,9 @@
 // had its log, and committed metadata could be lost. Its log is therefore *blank* until it has once caught up with a
 // leader. A candidate needs a majority of the voters whose logs are not blank, or the votes of all; a new cluster
 // begins with the latter.
+//
+// A volume that was rolled back to a snapshot cannot know it. So for its first seconds every voter counts as blank,
+// unless it hears a leader: of voters that start together, the one with the longest log is elected.
 #pragma once
 
 #include <cstdint>
@@ -55,6 +58,10 @@ class Elections {
   // own log has that record, so nobody else can be elected, and it stands without a vote of its own (Raft
   // thesis, 4.2.2).
   void set_leaving(bool is_leaving, int64_t now_ms);
+  // Until then this voter's own votes count as those of a blank log.
+  void await_all_voters_until(int64_t ms) { awaits_all_until_ms_ = ms; }
+  // While its log lacks records that it knows to be committed, it does not stand: the voters may be others by now.
+  void set_behind(bool is_behind) { is_behind_ = is_behind; }
   [[nodiscard]] const ReplicaKey& self() const { return options_.self; }
 
   [[nodiscard]] Role role() const { return role_; }
@@ -115,6 +122,9 @@ class Elections {
   [[nodiscard]] bool is_blank() const { return options_.is_blank; }
 
  private:
+  [[nodiscard]] bool counts_as_blank(int64_t now_ms) const {
+    return options_.is_blank || now_ms < awaits_all_until_ms_;
+  }
   [[nodiscard]] bool has_won() const;
   [[nodiscard]] bool awaits_answer() const;
   [[nodiscard]] int64_t spread(int64_t ms) const { return ms + static_cast<int64_t>(options_.random() % ms); }
@@ -129,6 +139,9 @@ class Elections {
   LeaderEpoch epoch_;
   int32_t leader_ = -1;  // whom the epoch has elected, even if it is lost meanwhile: there is no other in this epoch
   std::optional<ReplicaKey> voted_;
+  bool is_leader_from_disk_ = false;  // nobody has confirmed `leader_` since the start
+  bool is_behind_ = false;
+  int64_t awaits_all_until_ms_ = INT64_MIN;
   bool has_heard_leader_ = false;
   int32_t lost_leader_ = -1;  // the last leader, if its process seemed to be gone
   int64_t deadline_ms_ = 0;   // of a leader, or of an answer

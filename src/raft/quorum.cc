@@ -106,9 +106,8 @@ void Quorum::voters_changed(int64_t now_ms) {
 // Other survivors may have records of this node's epoch that it lacks, and have seen a few later epochs. They must not
 // take this batch for one of those.
 Bytes Quorum::take_over(int64_t now_ms, int64_t wall_ms) {
-  constexpr int32_t more_than_any_survivor_has_seen = 1000;
   MOLDAU_ASSERT(kraft_version() >= 1);
-  (void)elections_.learn(LeaderEpoch(epoch().value() + more_than_any_survivor_has_seen), -1, now_ms);
+  (void)elections_.learn(LeaderEpoch(epoch().value() + take_over_epochs), -1, now_ms);
   const std::vector<ControlRecord> records{voters_record({{node_id(), elections_.self().directory_id, endpoints()}})};
   return appended(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }

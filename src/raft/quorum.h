@@ -35,6 +35,9 @@ struct QuorumOptions {
   bool may_observe = false;              // the node knows other controllers, so it need not be a voter
 };
 
+// By how much Quorum::take_over raises the epoch. That is how the others know that an operator has accepted a loss.
+inline constexpr int32_t take_over_epochs = 1000;
+
 class Quorum {
  public:
   // `history` is that of the whole log on disk, and `state` the content of quorum-state; null if there is none. The

@@ -1,11 +1,13 @@
 #include "server/node_quorum.h"
 
 #include "base/log.h"
+#include "base/mutant.h"
 #include "metadata/config/host_port.h"
 #include "metadata/finalized_levels.h"
 #include "protocol/messages/describe_cluster_request.h"
 #include "protocol/messages/describe_cluster_response.h"
 #include "protocol/topic_name.h"
+#include "quorum/controller_connection.h"
 #include "raft/format.h"
 #include "replicas/apply_metadata.h"
 #include "replicas/directory_set.h"
@@ -182,17 +184,99 @@ task<Done> NodeQuorum::read_here(std::string cluster_id) {
   options.snapshots = snapshot_policy(config_.node.quorum);
   options.steps = steps();
   if (config_.node.is_controller) options.controller = controller_options(environment_, config_, cluster_id);
-  MOLDAU_CO_TRY(state_, co_await quorum::MetadataState::open(std::move(options)));
+  options.has_peers = !controllers_of(config_.node).empty();
+  options.cluster_id = cluster_id;
+  options.has_partitions = !replicas_.directories->any_partition_found().empty();
+  auto opened = co_await quorum::MetadataState::open(options);
+  if (!opened && options.has_peers) {
+    MOLDAU_CO_CHECK(co_await set_damaged_log_aside(cluster_id, opened.error()));
+    opened = co_await quorum::MetadataState::open(options, true);
+  }
+  MOLDAU_CO_TRY(state_, std::move(opened));
+  set_problem("");
+  state_->log().on_damage = [this](const std::string& what) {
+    if (quorum_ == nullptr || quorum_->is_only_voter()) return;
+    replicas_.first_shard().shard.post([this, what] {
+      end_node_(fmt::format(
+          "its metadata log is damaged: {}. Start it again, and it replicates the log from the other controllers",
+          what));
+    });
+  };
   if (config_.node.is_controller) MOLDAU_CO_CHECK(co_await open_controller(cluster_id));
   if (quorum_ == nullptr || !quorum_->is_only_voter() || config_.node.may_have_company()) open_replica(cluster_id);
   co_return Done{};
+}
+
+// Only the leader responds to a fetch without an error.
+task<bool> NodeQuorum::have_others_a_leader(std::string cluster_id) {
+  const std::vector<raft::Server> servers = controllers_of(config_.node);
+  const int64_t timeout_ms = config_.node.quorum.fetch_timeout_ms;
+  raft::Observer observer(
+      {.node_id = -1, .directory_id = {}, .cluster_id = std::move(cluster_id), .bootstrap = servers, .max_wait_ms = 0},
+      LeaderEpoch(0));
+  quorum::ControllerConnection line(
+      environment_, {.connect_timeout_ms = timeout_ms, .request_timeout_ms = timeout_ms, .security = to_controllers_});
+  bool has_leader = false;
+  for (size_t tries = 0; tries < 2 * servers.size() && !has_leader; ++tries) {
+    std::optional<raft::Observer::Step> step;
+    if (const auto connection = co_await line.to(observer.server()))
+      if (const auto reply = co_await (*connection)->call<protocol::FetchResponse>(observer.fetch({})))
+        step = observer.on_fetched(reply->message);
+    if (!step || std::holds_alternative<raft::Observer::WrongCluster>(*step))
+      observer.on_silence();
+    else
+      has_leader = !std::holds_alternative<raft::Observer::Retry>(*step);
+  }
+  line.close();
+  co_await line.join();
+  co_return has_leader;
+}
+
+// Without a leader elsewhere, this copy may be the best that there is.
+task<Done> NodeQuorum::set_damaged_log_aside(std::string cluster_id, std::string damage) {
+  const std::string waiting = fmt::format(
+      "this node's metadata log is damaged. It is replicated again once the other controllers have a leader: start "
+      "them. Only if they are lost: {}",
+      damage);
+  log_error("{}", waiting);
+  set_problem(waiting);
+  const int64_t deadline_us = registration_deadline_us();
+  while (!co_await have_others_a_leader(cluster_id)) {
+    if (replicas_.is_stopping || runtime::Shard::current().now_us() >= deadline_us) co_return fail(waiting);
+    co_await runtime::sleep_ms(find_retry_ms);
+  }
+  const replicas::LogDir& directory = replicas_.directories->metadata_directory();
+  const std::string stray = directory.path() + "/" +
+                            directory.files->deletion_name(std::string(protocol::cluster_metadata_topic), 0,
+                                                           storage::PartitionDirectoryKind::stray);
+  const auto renamed = co_await environment_.files().rename(log_options().directory, stray);
+  if (!renamed && renamed.error().error_number != ENOENT) co_return fail(renamed.error().message());
+  if (renamed)
+    log_warning("renamed the damaged metadata log to {}, which may be deleted; fetching it from offset 0", stray);
+  co_return Done{};
+}
+
+void NodeQuorum::look_for_problem() {
+  const quorum::MetadataLog::WriteTimes times = state_->log().write_times();
+  const int64_t write_ms = std::max(times.pending_ms, times.since_last_ms < slow_write_shown_ms ? times.last_ms : 0);
+  std::string problem;
+  if (write_ms > config_.node.quorum.fetch_timeout_ms)
+    problem = fmt::format("a write to the metadata log in {} took {} s: check that disk", log_options().directory,
+                          write_ms / 1000);
+  else if (replica_ != nullptr && !replica_->problem().empty() && (controller_ == nullptr || !controller_->is_active()))
+    problem = "this node cannot fetch the cluster's metadata: " + replica_->problem();
+  // Elections come and go.
+  const int64_t now_ms = runtime::Shard::current().now_ms();
+  if (problem.empty() || !problem_since_ms_) problem_since_ms_ = problem.empty() ? std::nullopt : std::optional(now_ms);
+  if (problem_since_ms_ && now_ms - *problem_since_ms_ < config_.node.quorum.fetch_timeout_ms) problem.clear();
+  if (problem != *problem_.load()) set_problem(std::move(problem));
 }
 
 task<Done> NodeQuorum::open_controller(const std::string& cluster_id) {
   const replicas::LogDir& directory = replicas_.directories->metadata_directory();
   const metadata::QuorumConfig& config = config_.node.quorum;
   raft::QuorumOptions options = quorum_options(environment_, config_.node, directory.id);
-  options.elections.is_blank = co_await state_->log().has_mark(raft::blank_log_file_name);
+  options.elections.is_blank = state_->is_blank();
   MOLDAU_CO_TRY(raft::Quorum opened,
                 raft::Quorum::open(std::move(options), state_->history(), state_->saved_quorum_state()));
   quorum_ = std::make_unique<raft::Quorum>(std::move(opened));
@@ -295,6 +379,11 @@ task<Done> NodeQuorum::begin_here() {
   }
   work_ = std::make_unique<runtime::PeriodicWork>();
   work_->every(maintenance_interval_ms, [this] { return state_->maintain(); });
+  look_for_problem();
+  work_->every(find_retry_ms, [this] {
+    look_for_problem();
+    return runtime::ready();
+  });
   // At once too: this node may be elected because a broker has just died, and must have reached it before.
   if (controller_ != nullptr) controller_->watch_brokers_of(*state_->image());
   if (controller_ != nullptr)
@@ -342,6 +431,7 @@ task<Done> NodeQuorum::catch_up() {
   const int64_t deadline_us = config_.node.is_controller ? INT64_MAX : registration_deadline_us();
   const bool is_caught_up = co_await wait_in_steps(
       [this](int64_t until_us) -> task<bool> {
+        look_for_problem();
         if (controller_ != nullptr && controller_->is_active()) co_return true;
         co_return co_await replica_->caught_up(until_us);
       },

@@ -47,6 +47,9 @@ class NodeQuorum {
   // Returns once this node has all that is committed.
   [[nodiscard]] runtime::task<result<void, std::string>> begin();
 
+  // What keeps this node from taking its part, and what to do about it; empty if nothing does. From any thread.
+  [[nodiscard]] std::string problem() const { return *problem_.load(); }
+
   // The newest committed metadata.
   [[nodiscard]] runtime::task<metadata::MetadataImagePtr> image();
   // Returns once the image contains the record at `offset`. False: not within the time of a registration.
@@ -95,6 +98,7 @@ class NodeQuorum {
   std::unique_ptr<quorum::MetadataReplica> replica_;  // this and the next: of a node that is not the only voter
   std::unique_ptr<quorum::RemoteController> remote_;
   std::unique_ptr<runtime::PeriodicWork> work_;
+  std::optional<int64_t> problem_since_ms_;
 };
 
 }  // namespace moldau::server

@@ -102,8 +102,9 @@ std::vector<Refusal> refusals() {
   all.push_back({.name = "unreadable_quorum_state",
                  .says = "quorum-state",
                  .overrides = with_new,
-                 .prepare = [](FileSystem& files, Tree) {
-                   return replace(files, "/data/__cluster_metadata-0/quorum-state", to_bytes("nonsense"));
+                 .prepare = [](FileSystem& files, Tree) -> task<void> {
+                   for (const char* path : {"/data/__cluster_metadata-0/quorum-state", "/data/.moldau_voter"})
+                     co_await replace(files, path, to_bytes("nonsense"));
                  }});
   all.push_back({.name = "metadata_in_another_directory",
                  .says = "set metadata.log.dir=/data",

@@ -94,12 +94,13 @@ TEST(VoterChanges, a_leader_that_is_removed_hands_over_and_follows) {
 
 // The leader's log is the only one that says so when both nodes die.
 TEST(VoterChanges, a_removal_that_only_the_removed_leader_knows_stops_nobody) {
-  for (int64_t after_ms = 0; after_ms < 12; ++after_ms) {
+  for (const int64_t after_ms : {0, 5, 10, 200}) {
     SCOPED_TRACE(after_ms);
     TestCluster cluster(2, 1, "", TestCluster::Controllers::first_broker);
     ASSERT_TRUE(cluster.run_until_ready());
     cluster.run_client([&](Cluster& client) -> task<void> { co_await add(client, 2); });
     cluster.world.run_for(TestCluster::second_us);
+    cluster.world.pause(cluster.machine(2), TestCluster::second_us);  // so it does not get the record
     cluster.spawn_client([](Cluster& client) -> task<void> { (void)co_await client::remove_voter(client, 1); });
     cluster.world.run_for(after_ms * 1000);
     cluster.kill(1);

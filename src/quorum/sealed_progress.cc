@@ -1,0 +1,70 @@
+#include "quorum/sealed_progress.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/log.h"
+#include "base/mutant.h"
+
+namespace moldau::quorum {
+
+using runtime::task;
+
+task<SealedProgress> SealedProgress::read(runtime::FileSystem& files, std::string directory) {
+  SealedProgress progress(files, fmt::format("{}/{}", directory, raft::voter_seal_file_name));
+  const auto text = co_await runtime::read_file(files, progress.path_, 4096);
+  if (!text || MOLDAU_MUTANT("voter-seal-ignored")) co_return progress;
+  const std::optional<raft::VoterSeal> seal = raft::read_voter_seal(as_text(*text));
+  if (!seal) log_warning("{} is damaged; writing it again", progress.path_);
+  progress.seal_ = seal.value_or(raft::VoterSeal{});
+  const auto status = co_await files.status(progress.path_);
+  progress.is_copy_ = status && progress.seal_.created_ns != 0 && status->created_ns != progress.seal_.created_ns;
+  co_return progress;
+}
+
+task<SealedProgress::Done> SealedProgress::begin(Offset flushed_end) {
+  const auto file = co_await files_->open(path_, runtime::OpenMode::create);
+  if (!file) co_return fail(file.error().message());
+  const auto status = co_await files_->status(path_);
+  if (!status) co_return fail(status.error().message());
+  if (const size_t size_bytes = raft::write_voter_seal({}).size(); status->size_bytes > size_bytes)
+    (void)co_await (*file)->truncate(size_bytes);
+  file_ = *file;
+  seal_.created_ns = status->created_ns;
+  seal_.flushed_end = flushed_end;
+  if (const auto written = write(); !written) co_return fail(written.error().message());
+  co_return Done{};
+}
+
+runtime::io_result<> SealedProgress::write() {
+  if (file_ == nullptr) return {};
+  return file_->write_waiting(0, as_bytes(raft::write_voter_seal(seal_)));
+}
+
+void SealedProgress::note_flushed(Offset end) {
+  seal_.flushed_end = end;
+  (void)write();
+}
+
+void SealedProgress::note_committed(Offset end) {
+  if (end <= seal_.committed_end) return;
+  seal_.committed_end = end;
+  (void)write();
+}
+
+void SealedProgress::note_truncation(Offset end) {
+  seal_.committed_end = std::min(seal_.committed_end, end);
+  note_flushed(end);
+}
+
+task<SealedProgress::Done> SealedProgress::note_state(raft::QuorumState state) {
+  if (file_ == nullptr) co_return Done{};
+  seal_.state = std::move(state);
+  auto written = write();
+  if (written) written = co_await file_->sync();
+  if (!written) co_return fail(written.error().message());
+  co_return Done{};
+}
+
+}  // namespace moldau::quorum

@@ -1,0 +1,45 @@
+#include "raft/voter_seal.h"
+
+#include <fmt/format.h>
+
+#include "base/checksummed_text.h"
+#include "base/mutant.h"
+#include "base/words.h"
+
+namespace moldau::raft {
+
+std::string write_voter_seal(const VoterSeal& seal) {
+  constexpr size_t sector_bytes = 512;
+  const size_t text_bytes = sector_bytes - with_checksum("").size() - 1;
+  std::string text = fmt::format("version 0\ncreated.ns {}\nflushed {}\ncommitted {}\n", seal.created_ns,
+                                 seal.flushed_end.value(), seal.committed_end.value());
+  const std::string state = seal.state ? write_quorum_state(*seal.state) : "";
+  if (text.size() + state.size() <= text_bytes) text += state;  // unless there are dozens of voters
+  text.resize(text_bytes, ' ');
+  return with_checksum(text + "\n");
+}
+
+std::optional<VoterSeal> read_voter_seal(std::string_view file) {
+  Words words(without_checksum(file).value_or(""));
+  const auto number_after = [&words](std::string_view name) {
+    words.expect(name);
+    return words.number();
+  };
+  if (number_after("version") != 0) return std::nullopt;
+  VoterSeal seal{number_after("created.ns"), Offset(number_after("flushed")), Offset(number_after("committed")), {}};
+  if (words.has_more())
+    if (auto state = read_quorum_state(words.word())) seal.state = std::move(*state);
+  if (words.failed()) return std::nullopt;
+  return seal;
+}
+
+std::optional<QuorumState> newer_state(const std::optional<QuorumState>& sealed,
+                                       const std::optional<QuorumState>& in_file) {
+  if (!sealed || MOLDAU_MUTANT("quorum-state-believed")) return in_file;
+  if (!in_file) return sealed;
+  if (in_file->leader_epoch != sealed->leader_epoch)
+    return in_file->leader_epoch > sealed->leader_epoch ? in_file : sealed;
+  return sealed->leader_id >= 0 || sealed->voted_id >= 0 ? sealed : in_file;
+}
+
+}  // namespace moldau::raft
