@@ -85,7 +85,7 @@ groups:
           runbook_url: https://moldau.example/docs/bad-days/disk.md#the-disk-has-failed
 
       - alert: MoldauRecordsDamaged
-        expr: moldau_quarantined_partitions > 0
+        expr: moldau_damaged_replicas > 0 or moldau_quarantined_partitions > 0
         for: 5m
         labels: {severity: warning}
         annotations:

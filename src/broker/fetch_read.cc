@@ -33,7 +33,7 @@ struct FetchCall {
   std::shared_ptr<FetchWatch> watch;
 
   // Followers fetch from the leader, and that they do proves that it still leads. Without a leader, replicas complete
-  // their logs with each other's (replicas/after_power_cut.h). Consumers may read anywhere (KIP-392).
+  // their logs with each other's (replicas/unclean_shutdown.h). Consumers may read anywhere (KIP-392).
   [[nodiscard]] bool takes(const Partition& partition) const {
     if (terms->follower) return partition.is_leader() || partition.leader_id() == metadata::no_leader;
     return partition.is_leader() ? partition.may_serve_as_leader() : terms->version >= first_version_from_followers;

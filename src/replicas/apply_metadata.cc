@@ -57,6 +57,7 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
               .is_new = is_new,
               .has_leader =
                   described.leader != metadata::no_leader && described.leader != shard.replicas.config.node_id.value(),
+              .leader_epoch = LeaderEpoch(described.leader_epoch),
               .config = log_config(config)});
   if (!opened_log) {
     const storage::Error& error = opened_log.error();

@@ -42,10 +42,11 @@ static task<void> close_all(ReplicaShard& shard) {
   shard.partitions.clear();
 }
 
-task<void> close_logs(Replicas& replicas) {
+task<void> close_logs(Replicas& replicas, bool is_clean) {
   co_await replicas.shards.on_all(flush_all);
   co_await replicas.directories->checkpoint_recovery_points(replicas);
   co_await replicas.directories->checkpoint_high_watermarks(replicas);
+  if (is_clean) co_await replicas.directories->seal(replicas, true);
   co_await replicas.shards.on_all(close_all);
 }
 

@@ -15,7 +15,8 @@ static constexpr int64_t retry_ms = 1000;
 
 task<void> DirectoryAssignments::opened(ReplicaShard&, Partition& partition, const metadata::Partition& described) {
   const Uuid directory = replicas_.directories->find(partition.log().log_dir())->id;
-  if (described.directory_of(replicas_.config.node_id.value()) == directory) return runtime::ready();
+  const int32_t self = replicas_.config.node_id.value();
+  if (described.directory_of(self) == directory || described.is_lost(self)) return runtime::ready();  // see Withdrawals
   const PartitionKey key{partition.topic_id(), partition.index()};
   return runtime::call_on(replicas_.first_shard().shard, [this, key, directory] {
     note(key, directory);

@@ -23,6 +23,7 @@ class DirectoryAssignments final : public Subscriber {
   void note(PartitionKey key, Uuid directory);
   // Sends the queued assignments. False: the controller did not accept them, and they stay queued.
   [[nodiscard]] runtime::task<bool> send();
+  [[nodiscard]] bool has_queued() const { return !waiting_.empty(); }
   // Ends the background task. send() still works.
   [[nodiscard]] runtime::task<void> stop();
 

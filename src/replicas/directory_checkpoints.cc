@@ -1,5 +1,7 @@
 // Writes the checkpoint files of each log directory, from offsets that all shards contribute.
 #include <array>
+#include <iterator>
+#include <utility>
 
 #include "base/log.h"
 #include "replicas/directory_set.h"
@@ -14,12 +16,13 @@ namespace {
 
 using Offsets = std::vector<PartitionOffset>;
 
-auto name_of(const PartitionOffset& entry) { return std::tie(entry.topic, entry.partition); }
+constexpr auto name_of = [](const auto& entry) { return std::tie(entry.topic, entry.partition); };
 
 struct Checkpointed {
   Offsets recovery_points;
   Offsets log_starts;
   Offsets high_watermarks;
+  std::vector<storage::SealEntry> seals;
 };
 using ByDirectory = std::unordered_map<std::string, Checkpointed>;
 
@@ -27,9 +30,10 @@ void collect(const storage::Log& log, ByDirectory& into) {
   Checkpointed& entries = into[log.log_dir()];
   entries.recovery_points.push_back({log.topic(), log.partition(), log.recovery_point()});
   entries.high_watermarks.push_back({log.topic(), log.partition(), log.high_watermark()});
-  const auto segments = log.segments();
-  if (!segments.empty() && log.log_start_offset() > segments.front().base_offset)
-    entries.log_starts.push_back({log.topic(), log.partition(), log.log_start_offset()});
+  const storage::LogSeal seal = log.seal();
+  if (seal.log_start > Offset(0)) entries.log_starts.push_back({log.topic(), log.partition(), seal.log_start});
+  entries.seals.push_back(
+      {.topic = log.topic(), .partition = log.partition(), .topic_id = *log.topic_id(), .log = seal});
 }
 
 // Includes copies that are being moved to another directory. Their checkpoint entries have the partition's own name, as
@@ -52,23 +56,33 @@ void keep_unopened(const LogDir& directory, Checkpointed& entries) {
     if (kept.recovery_point) entries.recovery_points.push_back({topic, partition, *kept.recovery_point});
     if (kept.log_start) entries.log_starts.push_back({topic, partition, *kept.log_start});
     if (kept.high_watermark) entries.high_watermarks.push_back({topic, partition, *kept.high_watermark});
+    const storage::SealEntry* sealed = directory.files->seal().find(topic, partition);
+    entries.seals.push_back(sealed != nullptr
+                                ? *sealed
+                                : storage::SealEntry{.topic = topic,
+                                                     .partition = partition,
+                                                     .log = {.recovery_point = kept.recovery_point.value_or(Offset(0)),
+                                                             .log_start = kept.log_start.value_or(Offset(0))}});
   }
 }
 
 task<ByDirectory> collect_all(Replicas& replicas) {
   std::vector<ByDirectory> of_shard = co_await replicas.shards.on_all(collect_all_of);
-  static constexpr std::array lists = {&Checkpointed::recovery_points, &Checkpointed::log_starts,
-                                       &Checkpointed::high_watermarks};
+  const auto move_to = [](auto& into, auto& from) { std::ranges::move(from, std::back_inserter(into)); };
   ByDirectory all;
   for (ByDirectory& part : of_shard)
-    for (auto& [path, entries] : part)
-      for (const auto list : lists)
-        (all[path].*list)
-            .insert((all[path].*list).end(), std::make_move_iterator((entries.*list).begin()),
-                    std::make_move_iterator((entries.*list).end()));
+    for (auto& [path, entries] : part) {
+      move_to(all[path].recovery_points, entries.recovery_points);
+      move_to(all[path].log_starts, entries.log_starts);
+      move_to(all[path].high_watermarks, entries.high_watermarks);
+      move_to(all[path].seals, entries.seals);
+    }
   for (const auto& directory : replicas.directories->directories()) keep_unopened(*directory, all[directory->path()]);
-  for (auto& [path, entries] : all)
-    for (const auto list : lists) std::ranges::sort(entries.*list, {}, name_of);
+  for (auto& [path, entries] : all) {
+    for (Offsets* list : {&entries.recovery_points, &entries.log_starts, &entries.high_watermarks})
+      std::ranges::sort(*list, {}, name_of);
+    std::ranges::sort(entries.seals, {}, name_of);
+  }
   co_return all;
 }
 
@@ -81,6 +95,25 @@ task<void> write_if_changed(storage::LogDirectory& directory, Offsets offsets, O
     written = std::move(offsets);
   else
     log_error("{}", done.error().message);
+}
+
+task<storage::log_result<>> replace_seal(LogDir& directory, storage::DirectorySeal seal) {
+  if (directory.is_offline() || seal == directory.written_seal) co_return storage::log_result<>{};
+  MOLDAU_CO_CHECK(co_await directory.files->write_seal(seal));
+  directory.written_seal = std::move(seal);
+  co_return storage::log_result<>{};
+}
+
+task<void> write_seals(Replicas& replicas, ByDirectory& all, bool is_final) {
+  for (const auto& directory : replicas.directories->directories()) {
+    storage::DirectorySeal seal{replicas.broker_epoch, is_final, std::move(all[directory->path()].seals)};
+    for (storage::SealEntry& entry : seal.entries)
+      for (const PartitionOffset& cleaned :
+           std::ranges::equal_range(directory->written_cleaner_offsets, name_of(std::as_const(entry)), {}, name_of))
+        entry.cleaner_offset = cleaned.offset;
+    if (const auto written = co_await replace_seal(*directory, std::move(seal)); !written)
+      log_error("{}", written.error().message);
+  }
 }
 
 // The entry of a partition in a checkpoint that is sorted by name; at most one.
@@ -140,6 +173,13 @@ task<storage::log_result<>> DirectorySet::forget_checkpoints(LogDir& directory, 
   const auto forget = [&](Offsets& written, auto write) {
     return rewrite_without(*directory.files, written, wanted, write);
   };
+  // During a start, the entry is the evidence that a log is missing.
+  if (const auto* sealed = directory.written_seal.find(wanted.topic, wanted.partition);
+      sealed != nullptr && sealed->topic_id == wanted.topic_id && !loading_) {
+    storage::DirectorySeal seal = directory.written_seal;
+    seal.entries.erase(seal.entries.begin() + (sealed - directory.written_seal.entries.data()));
+    MOLDAU_CO_CHECK(co_await replace_seal(directory, std::move(seal)));
+  }
   MOLDAU_CO_CHECK(co_await forget(directory.written_log_starts, &LogDirectory::write_log_starts));
   MOLDAU_CO_CHECK(co_await forget(directory.written_recovery_points, &LogDirectory::write_recovery_points));
   MOLDAU_CO_CHECK(co_await forget(directory.written_high_watermarks, &LogDirectory::write_high_watermarks));
@@ -149,6 +189,7 @@ task<storage::log_result<>> DirectorySet::forget_checkpoints(LogDir& directory, 
 task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
   const auto turn = co_await checkpointing_.lock();
   ByDirectory all = co_await collect_all(replicas);
+  co_await write_seals(replicas, all, false);
   for (const auto& directory : directories_)
     co_await write_if_changed(*directory->files, std::move(all[directory->path()].high_watermarks),
                               directory->written_high_watermarks, &storage::LogDirectory::write_high_watermarks);
@@ -157,6 +198,7 @@ task<void> DirectorySet::checkpoint_high_watermarks(Replicas& replicas) {
 task<void> DirectorySet::checkpoint_recovery_points(Replicas& replicas) {
   const auto turn = co_await checkpointing_.lock();
   ByDirectory all = co_await collect_all(replicas);
+  co_await write_seals(replicas, all, false);
   for (const auto& directory : directories_) {
     Checkpointed& entries = all[directory->path()];
     co_await write_if_changed(*directory->files, std::move(entries.recovery_points), directory->written_recovery_points,
@@ -164,6 +206,12 @@ task<void> DirectorySet::checkpoint_recovery_points(Replicas& replicas) {
     co_await write_if_changed(*directory->files, std::move(entries.log_starts), directory->written_log_starts,
                               &storage::LogDirectory::write_log_starts);
   }
+}
+
+task<void> DirectorySet::seal(Replicas& replicas, bool is_final) {
+  const auto turn = co_await checkpointing_.lock();
+  ByDirectory all = co_await collect_all(replicas);
+  co_await write_seals(replicas, all, is_final);
 }
 
 }  // namespace moldau::replicas

@@ -1,6 +1,7 @@
 // Finds or creates the log of a replica: searches the log directories, resolves duplicates and copies that an
 // interrupted move has left, and chooses the directory of a new log.
 #include "base/log.h"
+#include "base/mutant.h"
 #include "metadata/image.h"
 #include "replicas/directory_set.h"
 #include "storage/future_log.h"
@@ -33,6 +34,9 @@ storage::LogOptions DirectorySet::options_of(ReplicaShard& shard, const WantedLo
   storage::LogOptions options;
   options.topic = wanted.topic;
   options.partition = wanted.partition;
+  options.topic_id = wanted.topic_id;
+  options.leader_epoch = wanted.leader_epoch;
+  options.keeps_manifest = true;
   const auto found = directory.found.find(name);
   if (found != directory.found.end() && found->second.load() != LogDir::Found::opened)
     directory.files->fill(options);
@@ -42,7 +46,6 @@ storage::LogOptions DirectorySet::options_of(ReplicaShard& shard, const WantedLo
   options.open_files = &shard.open_files;
   options.health = directory.files->health();
   options.directory = directory.path() + "/" + name;
-  options.topic_id = wanted.topic_id;
   options.config = wanted.config;
   options.clock = &shard.replicas.clock;
   options.producers.producer_id_expiration_ms = config_.logs.producer_id_expiration_ms;
@@ -60,8 +63,13 @@ task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const Wanted
   mark(LogDir::Found::claimed);
   storage::LoadReport report;
   auto log = co_await Log::open(std::move(options), &report);
+  if (!log && log.error().code != ErrorCode::inconsistent_topic_id && log.error().io_error_number == 0 &&
+      wanted.has_leader && !directory.is_offline()) {
+    log_error("{}: the log cannot be opened, so it is replicated again from the leader: {}", name, log.error().message);
+    log.error().code = ErrorCode::inconsistent_topic_id;
+  }
   if (!log && log.error().code == ErrorCode::inconsistent_topic_id) {
-    // The log belongs to an earlier topic with this name, which was deleted while the directory was offline.
+    // Else the log belongs to an earlier topic with this name, which was deleted while the directory was offline.
     mark(LogDir::Found::opened);
     --directory.partitions;
     co_await set_aside(directory, name, wanted.topic, wanted.partition);
@@ -76,9 +84,6 @@ task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const Wanted
   if (report.bytes_cut > 0 || report.segments_cut > 0)
     log_warning("{}: truncated a torn tail of {} bytes and {} segments after it; the log now ends at offset {}", name,
                 report.bytes_cut, report.segments_cut, (*log)->log_end_offset());
-  for (const std::string& damage : report.damage) log_error("{}: {}", name, damage);
-  if (report.bytes_cut > 0 || report.segments_cut > 0 || !report.damage.empty())
-    shard.cut_logs.push_back({wanted.topic_id, wanted.partition});
   co_return log;
 }
 
@@ -156,8 +161,8 @@ task<log_result<LogPtr>> DirectorySet::make_log(ReplicaShard& shard, const Wante
     if (!wanted.directory.is_reserved_directory() && find(wanted.directory) == nullptr)
       co_return refused(
           fmt::format("it is in the log directory with id {}, which is offline or missing from log.dirs. Restore that "
-                      "directory and restart the node. If it is lost, other replicas may have the records: see moldau "
-                      "cluster status",
+                      "directory and restart the node. If it is lost, start the brokers of the other replicas; if "
+                      "there are none, accept the loss with moldau cluster elect --unclean",
                       wanted.directory));
     const LogDir* assigned = find(wanted.directory);
     if (assigned != nullptr ? assigned->is_offline() : any_offline())
@@ -171,6 +176,17 @@ task<log_result<LogPtr>> DirectorySet::make_log(ReplicaShard& shard, const Wante
   auto log = co_await open_in(shard, wanted, *home, name);
   if (!log) --home->partitions;
   co_return log;
+}
+
+void DirectorySet::note_if_lost(Log& created) const {
+  for (const auto& directory : directories_) {
+    const storage::SealEntry* sealed = directory->files->seal().find(created.topic(), created.partition());
+    if (sealed == nullptr || sealed->topic_id != created.topic_id() || MOLDAU_MUTANT("missing-log-taken-for-new"))
+      continue;
+    if (sealed->log.high_watermark > Offset(0) || sealed->log.damage.is_any())
+      created.note_damage({.is_incomplete = true},
+                          fmt::format("the log is missing; its high watermark was {}", sealed->log.high_watermark));
+  }
 }
 
 task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, WantedLog wanted) {
@@ -196,6 +212,7 @@ task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, WantedLog w
   }
   if (!log) {
     MOLDAU_CO_TRY(log, co_await make_log(shard, wanted, name));
+    if (!wanted.is_new) note_if_lost(*log);
   }
   if (future) shard.futures[{wanted.topic_id, wanted.partition}] = std::move(future);
   co_return log;

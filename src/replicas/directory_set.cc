@@ -58,6 +58,16 @@ int64_t DirectorySet::previous_broker_epoch() const {
   return epoch.value_or(-1);
 }
 
+bool DirectorySet::was_only_killed(int64_t broker_epoch) const {
+  return std::ranges::all_of(
+      directories_, [&](const auto& one) { return one->is_offline() || one->files->was_only_killed(broker_epoch); });
+}
+
+bool DirectorySet::was_sealed() const {
+  return std::ranges::all_of(directories_,
+                             [](const auto& one) { return one->is_offline() || one->files->was_sealed(); });
+}
+
 // --- where new ones go ---
 
 void DirectorySet::prefer(const std::string& topic, int32_t partition, const LogDir& directory) {
@@ -139,7 +149,8 @@ task<void> DirectorySet::set_aside(LogDir& directory, std::string name, const st
   const auto renamed =
       co_await environment_.files().rename(directory.path() + "/" + name, directory.path() + "/" + stray);
   if (renamed)
-    log_warning("{}/{} belongs to no topic of this cluster: renamed to {}", directory.path(), name, stray);
+    log_warning("{}/{} belongs to no topic of this cluster, or cannot be read: renamed to {}", directory.path(), name,
+                stray);
   else
     log_error("{}", renamed.error().message());
 }
@@ -179,6 +190,7 @@ task<storage::log_result<>> DirectorySet::begin_run(int64_t found, int64_t own) 
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
     const auto begun = co_await directory->files->begin_run(found, own);
+    directory->written_seal = directory->files->seal();
     if (begun) continue;
     directory->files->health()->set_offline(begun.error().message);
     if (directory.get() == metadata_directory_ || all_offline()) co_return begun;
@@ -203,19 +215,18 @@ task<void> DirectorySet::measure_room() {
   }
 }
 
-static task<void> mark_as_clean(LogDir& directory, int64_t broker_epoch) {
-  const auto written = co_await directory.files->mark_clean_shutdown(broker_epoch);
+static void report_unmarked(const storage::log_result<>& written) {
   if (!written) log_error("{}: the next start will check the logs", written.error().message);
 }
 
 task<void> DirectorySet::renew_clean_shutdown(int64_t broker_epoch) {
   for (LogDir* directory : online_directories())
-    if (directory->files->had_clean_shutdown()) co_await mark_as_clean(*directory, broker_epoch);
+    report_unmarked(co_await directory->files->renew_clean_shutdown(broker_epoch));
 }
 
 task<void> DirectorySet::mark_clean_shutdown(int64_t broker_epoch) {
   for (const auto& directory : directories_)
-    if (!directory->is_offline()) co_await mark_as_clean(*directory, broker_epoch);
+    if (!directory->is_offline()) report_unmarked(co_await directory->files->mark_clean_shutdown(broker_epoch));
   if (!metadata_only_ || metadata_only_->files->is_offline()) co_return;
   const auto removed = co_await storage::remove_run_file(environment_.files(), metadata_only_->path());
   if (!removed) log_warning("{}", removed.error().message());

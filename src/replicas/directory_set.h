@@ -40,6 +40,7 @@ struct LogDir {
   std::vector<storage::PartitionOffset> written_log_starts;
   std::vector<storage::PartitionOffset> written_high_watermarks;
   std::vector<storage::PartitionOffset> written_cleaner_offsets;
+  storage::DirectorySeal written_seal;
 
   [[nodiscard]] const std::string& path() const { return files->path(); }
   [[nodiscard]] bool is_offline() const { return files->is_offline(); }
@@ -53,6 +54,7 @@ struct WantedLog {
   Uuid directory;           // where the metadata has it; perhaps a reserved id
   bool is_new = false;      // the topic has just been made: there cannot be a log yet
   bool has_leader = false;  // another broker leads, so a lost log can be copied again
+  LeaderEpoch leader_epoch{INT32_MAX};
   storage::LogConfig config;
 };
 
@@ -88,6 +90,11 @@ class DirectorySet {
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
   // Of the last run, if it stopped in order in every directory; else -1 (KIP-966).
   [[nodiscard]] int64_t previous_broker_epoch() const;
+  // Whether the last run, which had this epoch, was only killed: every directory holds all that it wrote.
+  [[nodiscard]] bool was_only_killed(int64_t broker_epoch) const;
+  // Whether it stopped in order and sealed where each log ends. Valid after begin_run().
+  [[nodiscard]] bool was_sealed() const;
+
   [[nodiscard]] LogDir& metadata_directory() const { return *metadata_directory_; }
   [[nodiscard]] const std::vector<std::unique_ptr<LogDir>>& directories() const { return directories_; }
   // Null: there is none.
@@ -129,6 +136,8 @@ class DirectorySet {
   // directory_checkpoints.cc
   [[nodiscard]] runtime::task<void> checkpoint_high_watermarks(Replicas& replicas);
   [[nodiscard]] runtime::task<void> checkpoint_recovery_points(Replicas& replicas);
+  // Those two write the seals as well. `is_final`: the logs will not change any more.
+  [[nodiscard]] runtime::task<void> seal(Replicas& replicas, bool is_final = false);
   [[nodiscard]] runtime::task<void> remove_deleted_partitions();
   // After every log was closed: the last checkpoints were written, so the next start need not recover.
   [[nodiscard]] runtime::task<void> mark_clean_shutdown(int64_t broker_epoch);
@@ -168,6 +177,8 @@ class DirectorySet {
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> make_log(ReplicaShard& shard,
                                                                                            const WantedLog& wanted,
                                                                                            const std::string& name);
+  // Of a log that was created at the start: whether a seal says that there was one with records.
+  void note_if_lost(storage::Log& created) const;
   [[nodiscard]] runtime::task<void> set_aside(LogDir& directory, std::string name, const std::string& topic,
                                               int32_t partition);
 

@@ -92,7 +92,6 @@ void Maintenance::start_for_directories() {
 
 task<void> Maintenance::start() {
   co_await replicas_.shards.on_all([this](ReplicaShard& shard) { start_on(shard); });
-  co_await replicas_.directories->measure_room();
   start_for_directories();
 }
 

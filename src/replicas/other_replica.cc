@@ -65,4 +65,14 @@ task<log_result<OtherReplica::Answer>> OtherReplica::fetch(const Partition& part
   co_return Answer(std::move(*reply));
 }
 
+bool has_gaps(ByteView records, Offset from) {
+  protocol::BatchCursor cursor(records);
+  for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
+    const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+    if (header.magic < 2 || header.base_offset != from || header.count != header.last_offset_delta + 1) return true;
+    from = header.next_offset();
+  }
+  return false;
+}
+
 }  // namespace moldau::replicas

@@ -53,4 +53,7 @@ class OtherReplica {
   std::shared_ptr<client::BrokerConnection> connection_;
 };
 
+// Whether compaction has removed records from these batches, or between `from` and them.
+[[nodiscard]] bool has_gaps(ByteView records, Offset from);
+
 }  // namespace moldau::replicas

@@ -1,7 +1,9 @@
 #include "replicas/partition.h"
 
 #include <algorithm>
+#include <iterator>
 
+#include "base/assert.h"
 #include "base/mutant.h"
 #include "delivery/record_times.h"
 #include "protocol/batch_validation.h"
@@ -32,6 +34,8 @@ Partition::Change Partition::take_state(const metadata::Partition& described) {
   partition_epoch_ = described.partition_epoch;
   leader_epoch_ = described.leader_epoch;
   leader_id_ = described.leader;
+  has_directory_ = !described.directory_of(context_.options.broker).is_reserved_directory();
+  if (is_new_epoch) end_stall();
   if (leader_id_ != context_.options.broker) {
     if (!is_new_epoch) return Change::none;
     log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
@@ -39,13 +43,17 @@ Partition::Change Partition::take_state(const metadata::Partition& described) {
     end_leadership();
     return Change::became_follower;
   }
+  std::vector<int32_t> lost;
+  std::ranges::copy_if(described.replicas, std::back_inserter(lost),
+                       [&](int32_t broker) { return described.is_lost(broker); });
   const replication::PartitionState state{
       .leader_epoch = LeaderEpoch(described.leader_epoch),
       .partition_epoch = described.partition_epoch,
       .replicas = described.replicas,
       .adding_replicas = described.adding_replicas,
       .isr = described.isr,
-      .is_recovering = described.leader_recovery_state == metadata::LeaderRecoveryState::recovering};
+      .is_recovering = described.leader_recovery_state == metadata::LeaderRecoveryState::recovering,
+      .lost_replicas = lost};
   if (!is_new_epoch) {
     leading_->update(state, Shard::current().now_ms());
     check_isr();
@@ -71,6 +79,7 @@ task<void> Partition::end_earlier_terms(const metadata::Partition& described) {
 void Partition::lead(const replication::PartitionState& state) {
   log_->begin_leader_epoch(state.leader_epoch);
   log_->note_epoch_start(state.leader_epoch);
+  if (state.is_recovering) log_->note_complete();  // an unclean election has accepted the loss
   leading_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
   leading_since_ms_ = Shard::current().now_ms();
   released_end_ = log_->recovery_point();  // what was copied last may not be flushed yet
@@ -104,6 +113,7 @@ ErrorCode Partition::refusal() const {
 }
 
 void Partition::end_leadership() {
+  if (leading_ && may_serve_as_leader()) log_->note_caught_up();
   leading_.reset();
   ++ended_leaderships_;
   waiters_.end_all(ErrorCode::not_leader_or_follower);
@@ -178,12 +188,15 @@ void Partition::advance() {
 
 void Partition::set_high_watermark(Offset to) {
   if (to <= log_->high_watermark()) return;
+  MOLDAU_ASSERT_MSG(leading_.has_value() && to <= log_->log_end_offset(),
+                    "only a leader commits, and only what it has");
   const Offset high_watermark = log_->update_high_watermark(to);
   waiters_.reached(high_watermark);
   fire(watches_);  // followers learn it from their next answer
 }
 
 void Partition::followed(Offset high_watermark) {
+  MOLDAU_ASSERT(high_watermark <= log_->log_end_offset());
   if (high_watermark <= log_->high_watermark()) return;
   log_->update_high_watermark(high_watermark);
   fire(watches_);
@@ -385,6 +398,9 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   if (!terms.follower && leading_ && offset > log_->log_end_offset() && !co_await is_leader_beyond_doubt())
     co_return ReadAnswer{.error = refusal()};
   const std::shared_ptr<storage::Log> log = log_;
+  // A damaged log may still extend that of a broker that compares them, but never makes it truncate.
+  const bool is_in_doubt = !leading_ && log->damage().needs_truncation();
+  if (is_in_doubt && !terms.follower) co_return ReadAnswer{.error = refusal()};
   ReadAnswer answer{.high_watermark = log->high_watermark().value(),
                     .last_stable_offset = log->last_stable_offset().value(),
                     .log_start_offset = log->log_start_offset().value()};
@@ -393,6 +409,7 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
     // A newer epoch than all that this log knows: the reader has to find out where this log ends.
     if (!end) co_return ReadAnswer{.error = ErrorCode::offset_out_of_range};
     if (end->epoch.value() < terms.last_fetched_epoch || end->end_offset < offset) {
+      if (is_in_doubt) co_return ReadAnswer{.error = refusal()};
       answer.divergence = Divergence{end->epoch.value(), end->end_offset.value()};
       co_return answer;
     }

@@ -165,6 +165,30 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // The log's directory has failed: waiting requests end with an error.
   void directory_failed();
 
+  // --- damage (withdrawals.h) ---
+
+  // Whether the metadata names a log directory for this replica: it is neither withdrawn nor unassigned.
+  [[nodiscard]] bool has_directory() const { return has_directory_; }
+  // The leader's records are damaged in the same place, or no follower has them: this replica is as good as any.
+  void set_beyond_repair(bool is_beyond_repair) { is_beyond_repair_ = is_beyond_repair; }
+  [[nodiscard]] bool is_beyond_repair() const { return is_beyond_repair_; }
+
+  // Whether this leader has quarantined records, and a follower that may have them.
+  [[nodiscard]] bool awaits_repair() const {
+    return log_->has_damage() && leading_ && !leading_->followers().empty() && !is_beyond_repair_;
+  }
+
+  // Why this follower makes no progress, and since when on the shard's clock.
+  struct Stall {
+    std::string reason;
+    int64_t since_ms = 0;
+  };
+  void note_stall(std::string reason, int64_t now_ms) {
+    stall_ = Stall{std::move(reason), stall_ ? stall_->since_ms : now_ms};
+  }
+  void end_stall() { stall_.reset(); }
+  [[nodiscard]] const std::optional<Stall>& stall() const { return stall_; }
+
   // --- durability ---
   [[nodiscard]] std::shared_ptr<storage::Log> log_to_commit() override { return log_; }
   void on_commit(const storage::log_result<>& outcome) override;
@@ -257,6 +281,9 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   Watches watches_;
   Watches follower_watches_;
   CommitWaiters waiters_;
+  std::optional<Stall> stall_;
+  bool has_directory_ = true;
+  bool is_beyond_repair_ = false;
   bool is_retired_ = false;
   runtime::Mutex entering_;    // appends pass through it only while a move holds it
   runtime::Mutex marking_;     // batches whose delivery times are being read must not overtake each other

@@ -8,6 +8,7 @@
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 #include "protocol/topic_name.h"
+#include "replicas/other_replica.h"
 
 namespace moldau::replicas {
 
@@ -202,7 +203,10 @@ void ReplicaFetcher::disconnect(const client::Error& error) {
   if (connection_ != nullptr) std::exchange(connection_, nullptr)->close();
   session_id_ = 0;
   forgotten_.clear();
-  for (auto& [key, copy] : copies_) copy.in_session.reset();
+  for (auto& [key, copy] : copies_) {
+    copy.in_session.reset();
+    copy.partition->note_stall(error.message, Shard::current().now_ms());
+  }
   if (std::exchange(last_problem_, error.message) != error.message && !stopping_ && !copies_.empty())
     log_warning("cannot copy {} partitions from node {}; trying again: {}", copies_.size(), leader_, error.message);
 }
@@ -228,6 +232,8 @@ FetchRequest ReplicaFetcher::next_request() {
     if (copy.partition->is_throttled_as_follower() && !copy.is_caught_up &&
         throttle.is_exceeded(Shard::current().now_us()))
       copy.paused_until_ms = std::max(copy.paused_until_ms, Shard::current().now_ms() + throttle_pause_ms);
+    if (copy.partition->log().damage().needs_truncation())  // which the ShardRepairer does
+      copy.paused_until_ms = Shard::current().now_ms() + throttle_pause_ms;
     if (!copy.is_entered || copy.awaits_metadata || copy.paused_until_ms > Shard::current().now_ms()) {
       if (copy.in_session) forgotten_.emplace(key, true);
       copy.in_session.reset();
@@ -289,6 +295,7 @@ task<void> ReplicaFetcher::take_partition(PartitionKey key, const FetchResponse:
   if (found == copies_.end() || !found->second.in_session) co_return;
   Copy& copy = found->second;
   const ByteView records = answer.records.bytes;
+  if (copy.partition->log().damage().needs_truncation()) co_return;
   replication::FetchAnswer fetched{.asked = *copy.in_session,
                                    .error = answer.error_code,
                                    .high_watermark = Offset(answer.high_watermark),
@@ -302,12 +309,53 @@ task<void> ReplicaFetcher::take_partition(PartitionKey key, const FetchResponse:
   const Step step = copy.replica.on_answer(fetched, view_of(partition->log()), Shard::current().now_ms());
   if (partition->is_throttled_as_follower())
     shard_.replicas.follower_throttle.record(records.size(), Shard::current().now_us());
+  if (std::holds_alternative<replication::Append>(step) && has_missed_compaction(copy, records)) {
+    co_return partition->log().note_damage(
+        {.from = Offset(0)},
+        "the leader has compacted records that this replica lacks, and may have removed tombstones or transaction "
+        "markers among them (delete.retention.ms)");
+  }
   co_await do_step(key, partition, epoch, step, records);
   if (const auto& told = answer.delivery_progress; told.seen_to >= 0)
     partition->set_delivery_progress({Offset(told.waiting_from), Offset(told.seen_to), LeaderEpoch(told.leader_epoch)});
   if (Copy* same = find(key, epoch))
     same->is_caught_up =
         answer.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;
+  if (std::holds_alternative<replication::Append>(step)) co_await note_caught_up(key, partition, epoch);
+}
+
+// A tombstone or a marker that this log lacks was written after it last was caught up, and stays for
+// delete.retention.ms.
+bool ReplicaFetcher::has_missed_compaction(Copy& copy, ByteView records) const {
+  storage::Log& log = copy.partition->log();
+  if (!log.config().is_compacted || MOLDAU_MUTANT("missed-tombstones-ignored")) return false;
+  if (log.log_start_offset() == log.log_end_offset()) {
+    log.note_caught_up();
+    copy.is_from_start = true;
+  }
+  const bool is_recent =
+      log.caught_up_ms() >= 0 && log.expiry_now_ms() - log.caught_up_ms() <= log.config().delete_retention_ms;
+  // A log that takes longer than that to replicate from its start must get to the end all the same.
+  return !is_recent && !copy.is_from_start && has_gaps(records, log.log_end_offset());
+}
+
+task<void> ReplicaFetcher::note_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch) {
+  Copy* copy = find(key, epoch);
+  if (copy == nullptr || !copy->is_caught_up) co_return;
+  copy->is_from_start = false;
+  partition->log().note_caught_up();
+  if (!partition->log().damage().is_incomplete) co_return;
+  // The high watermark of a new leader may be out of date. Its log holds all that is committed.
+  if (!copy->complete_at) {
+    const std::optional<Offset> end = co_await leader_offset(*partition, storage::latest_timestamp);
+    if (copy = find(key, epoch); copy == nullptr) co_return;
+    copy->complete_at = end;
+    if (!end) co_return pause(key, epoch, ErrorCode::offset_not_available);
+  }
+  if (partition->log().log_end_offset() < *copy->complete_at) co_return;
+  copy->complete_at.reset();
+  partition->log().note_complete();
+  log_info("{}-{}: has caught up with node {} after damage", partition->topic(), partition->index(), leader_);
 }
 
 task<void> ReplicaFetcher::do_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch, Step step,
@@ -318,13 +366,16 @@ task<void> ReplicaFetcher::do_step(PartitionKey key, std::shared_ptr<Partition> 
   } else if (const auto* truncate_step = std::get_if<replication::Truncate>(&step)) {
     done = co_await truncate(*partition, epoch, *truncate_step);
   } else if (const auto* anew = std::get_if<replication::StartAnew>(&step)) {
-    log_warning("{}-{}: the leader, node {}, begins at offset {}; copying it anew from there", partition->topic(),
-                partition->index(), leader_, anew->at);
+    log_warning("{}-{}: the log of the leader, node {}, starts at offset {}; truncating fully and fetching from there",
+                partition->topic(), partition->index(), leader_, anew->at);
     done = co_await partition->shared_log()->truncate_fully_and_start_at(anew->at, epoch);
   } else if (std::holds_alternative<replication::AskForOffsets>(step)) {
     co_await ask_for_offsets(key, partition, epoch);
   } else if (const auto* pause_step = std::get_if<replication::BackOff>(&step)) {
     if (Copy* copy = find(key, epoch)) copy->paused_until_ms = pause_step->until_ms;
+    partition->note_stall(fmt::format("it responds \"{}\" for offset {}", protocol::error_message(pause_step->reason),
+                                      partition->log().log_end_offset()),
+                          Shard::current().now_ms());
     if (pause_step->reason == ErrorCode::offset_moved_to_tiered_storage)
       log_error("cannot copy {}-{}: its leader has moved records to tiered storage, which is not supported",
                 partition->topic(), partition->index());
@@ -332,7 +383,9 @@ task<void> ReplicaFetcher::do_step(PartitionKey key, std::shared_ptr<Partition> 
     if (Copy* copy = find(key, epoch)) copy->awaits_metadata = true;
   }
   // The log refuses a leader that was replaced meanwhile; then there is another copy, or none.
+  if (done && std::holds_alternative<replication::Append>(step)) partition->end_stall();
   if (done || done.error().code == ErrorCode::not_leader_or_follower) co_return;
+  partition->note_stall(done.error().message, Shard::current().now_ms());
   Copy* copy = find(key, epoch);
   const bool is_known = !partition->log().health()->has_room();  // a full directory is reported once, not per partition
   if (copy != nullptr && !is_known && std::exchange(copy->last_problem, done.error().message) != done.error().message)
@@ -344,6 +397,7 @@ task<void> ReplicaFetcher::do_step(PartitionKey key, std::shared_ptr<Partition> 
 task<log_result<>> ReplicaFetcher::append(Partition& partition, LeaderEpoch epoch, const replication::Append& step,
                                           ByteView records) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
+  MOLDAU_ASSERT_MSG(!log->damage().needs_truncation(), "a damaged log confirms nothing to its leader");
   if (step.start_anew_at) MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.start_anew_at, epoch));
   if (!records.empty()) {
     // The last room is for the node itself: its metadata, and the state of groups and transactions.
@@ -359,10 +413,33 @@ task<log_result<>> ReplicaFetcher::append(Partition& partition, LeaderEpoch epoc
   co_return log_result<>{};
 }
 
+// Whether the record was committed and no unclean election has given it up since. Without eligible leader replicas, a
+// broker that has lost records may be elected without a word.
+bool ReplicaFetcher::is_known_committed(const Partition& partition, Offset offset) const {
+  const storage::Log& log = *partition.shared_log();
+  const metadata::Topic* topic = shard_.image->find_topic(partition.topic_id());
+  const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(partition.index());
+  if (described == nullptr || offset >= log.high_watermark() || log.high_watermark() == log.log_start_offset() ||
+      shard_.image->feature_level(metadata::eligible_leader_replicas_feature) < 1)
+    return false;
+  const LeaderEpoch written_in = log.leader_epochs().epoch_of(log.high_watermark() - 1).value_or(no_leader_epoch);
+  return described->is_eligible(shard_.replicas.config.node_id.value()) ||
+         written_in.value() >= described->clean_since.leader_epoch;
+}
+
 task<log_result<>> ReplicaFetcher::truncate(Partition& partition, LeaderEpoch epoch,
                                             const replication::Truncate& step) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   const int64_t lost = log->log_end_offset() - step.to;
+  if (is_known_committed(partition, step.to) && !MOLDAU_MUTANT("committed-records-truncated"))
+    co_return fail(
+        storage::Error(ErrorCode::invalid_record,
+                       fmt::format("the leader lacks committed offsets {} to {}, although no election was unclean; "
+                                   "refusing to truncate. Stop node {}, so that a replica with these records is "
+                                   "elected. To accept their loss instead, stop this node and remove {}",
+                                   step.to, log->high_watermark() - 1, leader_, log->directory())));
+  MOLDAU_ASSERT_MSG((step.to < log->high_watermark()) == (step.committed_lost > 0),
+                    "no committed record goes unreported");
   if (step.committed_lost > 0)
     log_error(
         "{}-{}: offsets {} to {} are lost, among them {} records that were committed: an unclean election has made "

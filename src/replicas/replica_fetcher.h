@@ -47,6 +47,8 @@ class ReplicaFetcher {
     int64_t paused_until_ms = 0;
     bool awaits_metadata = false;
     bool is_caught_up = false;                             // with the leader's high watermark, at the last answer
+    std::optional<Offset> complete_at;                     // the leader's log end, which an incomplete log has to reach
+    bool is_from_start = false;                            // the log was empty, and has not caught up since
     std::string last_problem;                              // of this node's log; it is said once
     bool is_entered = false;                               // no write of an earlier leader is in progress
     std::optional<replication::FetchPosition> in_session;  // as the leader's session has it; null: it has none
@@ -68,6 +70,9 @@ class ReplicaFetcher {
                                                             const replication::Append& step, ByteView records);
   [[nodiscard]] runtime::task<storage::log_result<>> truncate(Partition& partition, LeaderEpoch epoch,
                                                               const replication::Truncate& step);
+  [[nodiscard]] bool is_known_committed(const Partition& partition, Offset offset) const;
+  [[nodiscard]] bool has_missed_compaction(Copy& copy, ByteView records) const;
+  runtime::task<void> note_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);
   runtime::task<void> ask_for_offsets(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);
   [[nodiscard]] runtime::task<std::optional<Offset>> leader_offset(const Partition& partition, int64_t timestamp);
   [[nodiscard]] Copy* find(const PartitionKey& key, LeaderEpoch epoch);

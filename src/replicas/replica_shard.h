@@ -69,8 +69,6 @@ struct ReplicaShard {
   std::unordered_map<PartitionKey, std::shared_ptr<Partition>, PartitionKeyHash> partitions;
   // Copies of partitions that are being moved to another log directory (AlterReplicaLogDirs).
   std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> futures;
-  // Partitions whose log lost its end when it was opened, until AfterPowerCut::complete_logs().
-  std::vector<PartitionKey> cut_logs;
   // Partitions whose log could not be opened. True: because the disk was full, so it is tried again.
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened;
   runtime::Mutex opening;  // serializes changes of metadata and retries of unopened logs

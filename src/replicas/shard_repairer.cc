@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "protocol/legacy_batch.h"
 #include "replicas/cleaner.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
@@ -40,7 +41,7 @@ task<void> ShardRepairer::run() {
     (void)co_await changed_.wait_until(shard_.shard.now_us() + look_interval_us);
     std::vector<PartitionKey> damaged;
     for (const auto& [key, partition] : shard_.partitions)
-      if (partition->log().has_damage()) damaged.push_back(key);
+      if (partition->log().has_damage() || partition->log().damage().needs_truncation()) damaged.push_back(key);
     std::erase_if(attempts_,
                   [&](const auto& attempt) { return std::ranges::find(damaged, attempt.first) == damaged.end(); });
     for (const PartitionKey& key : damaged)
@@ -51,22 +52,27 @@ task<void> ShardRepairer::run() {
 // --- one partition ---
 
 task<void> ShardRepairer::repair(PartitionKey key) {
-  const Partition* partition = shard_.find(key.topic_id, key.partition);
+  const auto found = shard_.partitions.find(key);
+  if (found == shard_.partitions.end()) co_return;
+  const std::shared_ptr<Partition> partition = found->second;
+  const std::shared_ptr<storage::Log> log = partition->shared_log();
+  const bool truncates = log->damage().needs_truncation() && may_truncate(key);
   ShardCleaner& cleaner = cleaner_.of(shard_);
   // A partition that is being moved or compacted comes later, one without other replicas never.
-  if (partition == nullptr || sources(key).empty() || !cleaner.reserve(key)) co_return;
-  const std::shared_ptr<storage::Log> log = partition->shared_log();
+  const bool is_possible =
+      truncates || (log->has_damage() && !log->damage().needs_truncation() && !sources(key).empty());
+  if (!is_possible || !cleaner.reserve(key)) co_return;
   std::string problem;
   if (!log->is_offline()) {
-    // What comes from the other replica may be less compacted than this one was.
+    // What comes from the other replica may be less compacted than this one was. The seal keeps the damage in mind.
     cleaner.forget_checkpoint(key);
-    if (log->config().is_compacted)
+    if (log->config().is_compacted || truncates)
       co_await runtime::call_on(shard_.replicas.first_shard().shard, [this] { return cleaner_.write_checkpoints(); });
-    problem = co_await repair_from_any(key, log);
+    problem = co_await (truncates ? truncate_damage(key, partition) : repair_from_any(key, partition));
   }
   cleaner.end_repair(key, !log->has_damage());
   Attempt& attempt = attempts_[key];
-  attempt.not_before_us = shard_.shard.now_us() + retry_interval_us;
+  attempt.not_before_us = shard_.shard.now_us() + (attempt.problem.empty() ? look_interval_us : retry_interval_us);
   if (problem.empty() || stopping_) co_return;
   counters_.failed->add();
   if (std::exchange(attempt.problem, problem) != problem)
@@ -74,38 +80,117 @@ task<void> ShardRepairer::repair(PartitionKey key) {
                 problem);
 }
 
-std::vector<int32_t> ShardRepairer::sources(PartitionKey key) const {
+const metadata::Partition* ShardRepairer::described(PartitionKey key) const {
   const metadata::Topic* topic = shard_.image->find_topic(key.topic_id);
-  const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(key.partition);
-  if (described == nullptr) return {};
-  std::vector<int32_t> brokers = described->isr;
-  std::erase(brokers, shard_.replicas.config.node_id.value());
-  if (const auto leader = std::ranges::find(brokers, described->leader); leader != brokers.end())
+  return topic == nullptr ? nullptr : topic->find(key.partition);
+}
+
+// The leader first. Any replica gives only what is committed.
+std::vector<int32_t> ShardRepairer::sources(PartitionKey key) const {
+  const metadata::Partition* now = described(key);
+  if (now == nullptr) return {};
+  std::vector<int32_t> brokers = now->replicas;
+  std::erase_if(brokers, [&](int32_t broker) {
+    return broker == shard_.replicas.config.node_id.value() || !shard_.image->is_active(broker);
+  });
+  if (const auto leader = std::ranges::find(brokers, now->leader); leader != brokers.end())
     std::iter_swap(brokers.begin(), leader);
   return brokers;
 }
 
-task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_ptr<storage::Log> log) {
+bool ShardRepairer::may_truncate(PartitionKey key) const {
+  const metadata::Partition* now = described(key);
+  const int32_t self = shard_.replicas.config.node_id.value();
+  return now != nullptr && now->leader != metadata::no_leader && now->leader != self &&
+         (now->is_lost(self) || !shard_.image->metadata_version().has_directory_assignment());
+}
+
+// Fetches what would be truncated, and drops it.
+task<log_result<>> ShardRepairer::read_through(PartitionKey key, OtherReplica source, const storage::Log& log) {
+  const Offset from = log.config().is_compacted ? Offset(0) : log.damage().from;
+  const std::vector<storage::SegmentPtr> segments = log.segments_between(from, Offset(INT64_MAX));
+  for (size_t i = 0; i < segments.size(); ++i) {
+    const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end_offset() + 1;
+    for (Offset next = std::max(segments[i]->base_offset(), log.log_start_offset()); next < end;) {
+      if (stopping_ || cleaner_.of(shard_).must_stop(key))
+        co_return fail(storage::Error(ErrorCode::operation_not_attempted, "it was interrupted"));
+      const auto records = co_await fetch(key, source, next);
+      if (!records && records.error().code == ErrorCode::offset_out_of_range) break;
+      if (!records) co_return fail(records.error());
+      const Offset before = next;
+      protocol::BatchCursor cursor(records->batches);
+      for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
+        next = protocol::read_header_of_any_magic((*batch)->bytes).next_offset();
+      if (next <= before || next >= records->end) co_return log_result<>{};
+    }
+  }
+  co_return log_result<>{};
+}
+
+// Sound records go with the damaged ones, so the leader must show first that it can serve its own.
+task<std::string> ShardRepairer::truncate_damage(PartitionKey key, std::shared_ptr<Partition> partition) {
+  const std::shared_ptr<storage::Log> log = partition->shared_log();
+  const LeaderEpoch epoch(partition->leader_epoch());
+  const int32_t leader = partition->leader_id();
+  std::string problem;
+  runtime::Scope scope;
+  if (const auto source = co_await OtherReplica::connect(shard_, scope, leader)) {
+    if (const auto read = co_await read_through(key, *source, *log); !read) problem = read.error().message;
+    source->close();
+  } else {
+    problem = source.error().message;
+  }
+  co_await scope.join();
+  if (!problem.empty()) co_return fmt::format("node {}: {}", leader, problem);
+  if (!may_truncate(key) || partition->is_leader() || !log->damage().needs_truncation()) co_return std::string();
+  if (const auto truncated = co_await log->truncate_damage(epoch); !truncated) co_return truncated.error().message;
+  log_warning("{}-{}: truncated the damaged log to offset {}; fetching from node {}", log->topic(), log->partition(),
+              log->log_end_offset(), leader);
+  co_return std::string();
+}
+
+task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_ptr<Partition> partition) {
+  const std::shared_ptr<storage::Log> log = partition->shared_log();
   std::string problems;
+  bool is_leader_damaged = false;
+  std::optional<Offset> misfit;  // where the leader's records cannot be put in place, or are of an open transaction
   for (const int32_t broker : sources(key)) {
     std::string problem;
     runtime::Scope scope;
     if (const auto source = co_await OtherReplica::connect(shard_, scope, broker)) {
+      ErrorCode refusal = ErrorCode::none;
+      const auto read = [&](Offset from) -> task<log_result<ReplicaRecords>> {
+        auto records = co_await fetch(key, *source, from);
+        if (!records) refusal = records.error().code;
+        co_return records;
+      };
       const auto outcome = co_await storage::repair_log(
-          *log, {.read = [this, key, source](Offset from) { return fetch(key, *source, from); },
-                 .should_stop = [this, key] { return stopping_ || cleaner_.of(shard_).must_stop(key); }});
+          *log, {.read = read, .should_stop = [this, key] { return stopping_ || cleaner_.of(shard_).must_stop(key); }});
       source->close();
       if (outcome)
         tell(*log, broker, *outcome);
       else
         problem = outcome.error().message;
+      if (!outcome && broker == partition->leader_id() && log->has_damage()) {
+        const ErrorCode error = outcome.error().code;
+        is_leader_damaged = refusal == ErrorCode::corrupt_message;
+        if (refusal == ErrorCode::none &&
+            (error == ErrorCode::corrupt_message || error == ErrorCode::record_list_too_large ||
+             error == ErrorCode::offset_not_available))
+          misfit = log->quarantined().front().first_offset;
+      }
     } else {
       problem = source.error().message;
     }
     co_await scope.join();
-    if (problem.empty()) co_return std::string();
+    if (problem.empty()) {
+      partition->set_beyond_repair(false);
+      co_return std::string();
+    }
     problems += fmt::format("{}node {}: {}", problems.empty() ? "" : "; ", broker, problem);
   }
+  partition->set_beyond_repair(is_leader_damaged || (partition->is_leader() && partition->leading()->isr_size() == 1));
+  if (misfit) log->note_damage({.from = *misfit}, "quarantined records cannot be repaired in place");
   co_return problems;
 }
 

@@ -4,6 +4,9 @@
 // last stable offset (KIP-392). So only committed records are copied, and a leader can repair itself. While a log is
 // repaired, it is reserved as for a round of compaction.
 //
+// Damage that cannot be repaired in place is truncated, once the replica is withdrawn (withdrawals.h) and its leader
+// responds. The fetcher then replicates the rest.
+//
 // Owned by the Repairer, used on its shard.
 #pragma once
 
@@ -34,8 +37,12 @@ class ShardRepairer {
 
   runtime::task<void> run();
   runtime::task<void> repair(PartitionKey key);
-  // Tries the replicas in sync one after the other. Returns why none could help; empty if one did.
-  runtime::task<std::string> repair_from_any(PartitionKey key, std::shared_ptr<storage::Log> log);
+  // These two return why they failed; empty if they did not. The first tries the other replicas one after the other.
+  runtime::task<std::string> repair_from_any(PartitionKey key, std::shared_ptr<Partition> partition);
+  runtime::task<std::string> truncate_damage(PartitionKey key, std::shared_ptr<Partition> partition);
+  runtime::task<storage::log_result<>> read_through(PartitionKey key, OtherReplica source, const storage::Log& log);
+  [[nodiscard]] const metadata::Partition* described(PartitionKey key) const;
+  [[nodiscard]] bool may_truncate(PartitionKey key) const;
   [[nodiscard]] std::vector<int32_t> sources(PartitionKey key) const;
   runtime::task<storage::log_result<storage::ReplicaRecords>> fetch(PartitionKey key, OtherReplica source, Offset from);
   void tell(const storage::Log& log, int32_t source, const storage::RepairOutcome& outcome);

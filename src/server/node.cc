@@ -37,7 +37,8 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       cleaner_(replicas_),
       scrubber_(replicas_),
       repairer_(replicas_, cleaner_),
-      after_power_cut_(replicas_, fetchers_),
+      withdrawals_(replicas_, assignments_),
+      unclean_shutdown_(replicas_),
       mover_(replicas_, {cleaner_, scrubber_, assignments_}),
       directory_failures_(replicas_, mover_, assignments_, lifecycle_, [this](const std::string& why) { end(why); }),
       remote_verifier_(
@@ -203,7 +204,8 @@ task<Outcome> Node::start_broker() {
   set_obstacle("the node is registering with the controller");
   protocol::BrokerRegistrationRequest registration =
       broker_registration(environment_, replicas_, broker_.cluster_id, broker_.advertised_listeners);
-  const bool has_kept_records = is_in_cluster && co_await after_power_cut_.look(*found, registration.incarnation_id);
+  const bool has_kept_records =
+      is_in_cluster && co_await unclean_shutdown_.has_kept_records(*found, registration.incarnation_id);
   if (registration.previous_broker_epoch < 0 && has_kept_records) registration.previous_broker_epoch = last_epoch;
   if (MOLDAU_MUTANT("kill-reported-as-clean-stop")) registration.previous_broker_epoch = last_epoch;
   MOLDAU_CO_CHECK(co_await lifecycle_.register_broker(std::move(registration)));
@@ -214,15 +216,15 @@ task<Outcome> Node::start_broker() {
                                    ? "the node was asked to stop"
                                    : "the controllers registered this broker, but do not send it the metadata"));
   set_obstacle("the node is opening its logs");
+  co_await directories.measure_room();
   co_await quorum_.publish_to_shards();
+  co_await directories.seal(replicas_);  // with the damage that was found
   co_await directories.finish_loading();
   logs_are_open_ = true;
   // Others connect to this broker as soon as it is unfenced. Clients of a single node would find no broker before.
-  if (is_in_cluster) {
-    broker_.ready = true;
-    set_obstacle("the node is comparing its logs with other replicas");
-    co_await after_power_cut_.complete_logs();
-  }
+  if (is_in_cluster) broker_.ready = true;
+  are_logs_in_doubt_ = is_in_cluster && !directories.was_sealed();
+  MOLDAU_CO_CHECK(co_await check_replicas());
   MOLDAU_CO_CHECK(co_await lifecycle_.unfence());
   co_await isr_updates_.start();
   maintenance_ = std::make_unique<replicas::Maintenance>(replicas_, *clock_watch_);
@@ -230,12 +232,29 @@ task<Outcome> Node::start_broker() {
   co_await cleaner_.start();
   co_await scrubber_.start();
   co_await repairer_.start();
+  co_await withdrawals_.start();
   co_await mover_.start();
   co_await directory_failures_.watch();
   cordoned_directories_.start();
   link_watch_.start();
   check_min_insync_replicas(config_.given, *replicas_.first_shard().image);
   broker_.ready = true;
+  co_return Outcome{};
+}
+
+// No replica may be elected that lacks committed records.
+task<Outcome> Node::check_replicas() {
+  set_obstacle("the node is comparing its logs with other replicas");
+  bool is_reported = co_await withdrawals_.report();
+  if (is_reported && are_logs_in_doubt_) {
+    co_await unclean_shutdown_.compare_logs();
+    is_reported = co_await withdrawals_.report();
+  }
+  if (replicas_.is_stopping) co_return fail(std::string("the node was asked to stop"));
+  if (!is_reported)
+    co_return fail(std::string(
+        "the controller does not take this broker's report of its replicas: check that the controllers run"));
+  are_logs_in_doubt_ = false;
   co_return Outcome{};
 }
 
@@ -348,6 +367,11 @@ void Node::make_sessions() {
   acceptor_->on_excess([this] { background_.spawn(close_a_clients_connection()); });
 }
 
+std::string Node::obstacle() const {
+  const std::string problem = quorum_.problem();
+  return problem.empty() ? *obstacle_.load() : fmt::format("{}: {}", *obstacle_.load(), problem);
+}
+
 std::vector<std::string> Node::problems() const {
   std::vector<std::string> all;
   const int64_t heard_us = replicas_.current_since_us;
@@ -355,6 +379,8 @@ std::vector<std::string> Node::problems() const {
   if (is_ready_ && replicas_.first_shard().shard.read_clock_us() - heard_us > session_us)
     all.push_back(
         "this node hears no active controller: start controllers until a majority runs, and check the network");
+  if (std::string problem = quorum_.problem(); !problem.empty()) all.push_back(std::move(problem));
+  for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
   if (std::string problem = link_watch_.problem(); !problem.empty()) all.push_back(std::move(problem));
   for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})
     all.push_back(
@@ -411,6 +437,7 @@ task<void> Node::stop() {
   co_await security_.stop();
   co_await directory_failures_.stop();
   co_await mover_.stop();
+  co_await withdrawals_.stop();
   co_await assignments_.stop();
   co_await cordoned_directories_.stop();
   co_await link_watch_.stop();
@@ -445,9 +472,9 @@ task<void> Node::stop() {
       co_await replicas_.directories->renew_clean_shutdown(replicas_.broker_epoch);
     co_return;
   }
-  co_await replicas::close_logs(replicas_);
+  co_await replicas::close_logs(replicas_, !are_logs_in_doubt_);
   if (!replicas_.directories->metadata_directory().files->is_offline()) co_await clock_watch_->write();
-  co_await replicas_.directories->mark_clean_shutdown(replicas_.broker_epoch);
+  if (!are_logs_in_doubt_) co_await replicas_.directories->mark_clean_shutdown(replicas_.broker_epoch);
 }
 
 }  // namespace moldau::server

@@ -21,7 +21,6 @@
 #include "coordinators/share_readers.h"
 #include "coordinators/transaction_coordinators.h"
 #include "quorum/controller_channel.h"
-#include "replicas/after_power_cut.h"
 #include "replicas/cleaner.h"
 #include "replicas/clock_watch.h"
 #include "replicas/cordoned_directories.h"
@@ -35,6 +34,8 @@
 #include "replicas/replica_fetchers.h"
 #include "replicas/replica_mover.h"
 #include "replicas/scrubber.h"
+#include "replicas/unclean_shutdown.h"
+#include "replicas/withdrawals.h"
 #include "runtime/network.h"
 #include "server/acceptor.h"
 #include "server/node_quorum.h"
@@ -66,7 +67,7 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] broker::Broker& broker() { return broker_; }
   [[nodiscard]] bool is_ready() const { return is_ready_; }
   // Why the node is not ready, a sentence for its operator. From any thread.
-  [[nodiscard]] std::string obstacle() const { return *obstacle_.load(); }
+  [[nodiscard]] std::string obstacle() const;
   // What an operator should mend although the node runs, a sentence each. From any thread.
   [[nodiscard]] std::vector<std::string> problems() const;
   // The bound addresses of the broker's listeners, in the order of `listeners`.
@@ -119,7 +120,8 @@ class Node final : private replicas::Subscriber {
   replicas::Cleaner cleaner_;
   replicas::Scrubber scrubber_;
   replicas::Repairer repairer_;
-  replicas::AfterPowerCut after_power_cut_;
+  replicas::Withdrawals withdrawals_;
+  replicas::UncleanShutdown unclean_shutdown_;
   replicas::ReplicaMover mover_;
   replicas::DirectoryFailures directory_failures_;
   std::unique_ptr<replicas::ClockWatch> clock_watch_;
@@ -141,7 +143,8 @@ class Node final : private replicas::Subscriber {
   std::atomic<bool> serves_nodes_{false};
   std::atomic<std::shared_ptr<const std::string>> obstacle_;
   bool started_ = false;
-  bool logs_are_open_ = false;  // all logs are open and recovered; otherwise a stop must not be marked as clean
+  bool logs_are_open_ = false;      // all logs are open and recovered; otherwise a stop must not be marked as clean
+  bool are_logs_in_doubt_ = false;  // until they are compared with other replicas; likewise
 };
 
 }  // namespace moldau::server

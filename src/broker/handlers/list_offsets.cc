@@ -66,9 +66,12 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
     answer.leader_epoch = partition.leader_epoch();
     co_return;
   }
+  const bool awaited_repair = partition.awaits_repair();
   const auto found = co_await log.offset_for_timestamp(asked.timestamp);
   if (!found) co_return refuse(answer, found.error().code);
   const bool is_a_record = asked.timestamp >= 0 || asked.timestamp == storage::max_timestamp;
+  // The search passes over quarantined records, which will soon be back.
+  if (is_a_record && (awaited_repair || partition.awaits_repair())) co_return refuse(answer, not_available);
   if (!*found || (is_a_record && (*found)->offset >= end)) {
     if (is_a_record && !knows_end) refuse(answer, not_available);
     co_return;

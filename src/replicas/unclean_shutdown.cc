@@ -1,0 +1,248 @@
+#include "replicas/unclean_shutdown.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/checksummed_text.h"
+#include "base/log.h"
+#include "base/mutant.h"
+#include "metadata/config/topic_defaults.h"
+#include "protocol/legacy_batch.h"
+#include "replicas/directory_set.h"
+#include "replicas/other_replica.h"
+#include "replication/follower_replica.h"
+#include "storage/segment_examination.h"
+
+namespace moldau::replicas {
+
+using protocol::ErrorCode;
+using runtime::task;
+using storage::Log;
+using storage::log_result;
+
+namespace {
+
+constexpr std::string_view note_file = ".moldau_kept";
+constexpr int64_t eligible_patience_us = 10'000'000;
+constexpr int64_t patience_us = 30'000'000;
+constexpr int64_t retry_interval_ms = 200;
+
+bool has_log_directory(const Replicas& replicas, const metadata::Topic& topic, int32_t partition) {
+  const std::string name = storage::partition_directory_name(topic.name, partition);
+  return std::ranges::any_of(replicas.directories->directories(),
+                             [&](const auto& directory) { return directory->found.contains(name); });
+}
+
+// Whether all topics of which this broker may be elected leader have moldau.durable.acks, and a log here.
+bool are_durable_and_here(const Replicas& replicas, const metadata::MetadataImage& image) {
+  const int32_t id = replicas.config.node_id.value();
+  const metadata::TopicConfig defaults = metadata::topic_defaults(replicas.effective_config(image));
+  for (const auto& [name, topic] : image.topics_by_name) {
+    const metadata::TopicConfig config =
+        metadata::topic_config(defaults, image.find_configs(metadata::ResourceType::topic, topic->name));
+    for (const metadata::Partition& partition : topic->partitions) {
+      if (!partition.is_eligible(id)) continue;
+      if (config.durable_acks && has_log_directory(replicas, *topic, partition.index)) continue;
+      log_warning("after a power cut, this broker cannot say that it has kept all records: {}-{} {}", topic->name,
+                  partition.index, config.durable_acks ? "has no log here" : "does not have moldau.durable.acks=true");
+      return false;
+    }
+  }
+  return true;
+}
+
+// Compares one log with those of other replicas.
+class Comparison {
+ public:
+  Comparison(ReplicaShard& shard, std::shared_ptr<Partition> partition)
+      : shard_(&shard), partition_(std::move(partition)), log_(partition_->shared_log()) {}
+
+  // The leader, or without one all other replicas; none if this broker cannot be elected.
+  [[nodiscard]] std::vector<int32_t> brokers_to_ask() const {
+    const metadata::Partition* now = described();
+    if (now == nullptr || is_settled_ || log_->is_offline()) return {};
+    if (!now->is_eligible(self()) && now->last_known_elr != std::vector{self()}) return {};
+    std::vector<int32_t> brokers = now->leader == metadata::no_leader ? now->replicas : std::vector{now->leader};
+    std::erase_if(brokers, [this](int32_t broker) { return broker == self() || compared_.contains(broker); });
+    return brokers;
+  }
+
+  [[nodiscard]] bool is_worth_waiting(int64_t waited_us) const {
+    const auto is_eligible = [this](int32_t broker) {
+      return described()->is_eligible(broker) && !described()->is_lost(broker);
+    };
+    if (std::ranges::none_of(brokers_to_ask(), is_eligible) || described()->is_lost(self())) return false;
+    if (waited_us < (compared_.empty() ? patience_us : eligible_patience_us)) return true;
+    if (compared_.empty())
+      log_warning(
+          "{}-{}: no other replica responds after an unclean shutdown. If this disk is damaged and this broker becomes "
+          "the leader, records behind offset {} may be lost",
+          partition_->topic(), partition_->index(), log_->log_end_offset() - 1);
+    return false;
+  }
+
+  // False: the connection has failed.
+  task<bool> compare_with(int32_t broker, OtherReplica other) {
+    const Offset before = log_->log_end_offset();
+    const log_result<> outcome = co_await take_missing(other);
+    if (log_->log_end_offset() != before)
+      log_info(
+          "{}-{}: the log ended at offset {} after an unclean shutdown, and now ends at offset {}, like that of node "
+          "{}",
+          partition_->topic(), partition_->index(), before, log_->log_end_offset(), broker);
+    if (!outcome) co_return outcome.error().code != ErrorCode::network_exception;
+    compared_.insert(broker);
+    const metadata::Partition* now = described();
+    is_settled_ = now == nullptr || (now->is_eligible(broker) && !now->is_lost(broker));
+    co_return true;
+  }
+
+ private:
+  [[nodiscard]] int32_t self() const { return shard_->replicas.config.node_id.value(); }
+
+  [[nodiscard]] const metadata::Partition* described() const {
+    const metadata::Topic* topic = shard_->image->find_topic(partition_->topic_id());
+    return topic == nullptr ? nullptr : topic->find(partition_->index());
+  }
+
+  [[nodiscard]] LeaderEpoch last_epoch() const {
+    if (log_->log_end_offset() == log_->log_start_offset()) return no_leader_epoch;
+    return log_->leader_epochs().epoch_of(log_->log_end_offset() - 1).value_or(no_leader_epoch);
+  }
+
+  // The log with the newer last record is the more complete one, as in an election of Raft.
+  task<log_result<>> take_missing(OtherReplica other) {
+    for (bool has_appended = false;;) {
+      const Offset end = log_->log_end_offset();
+      const auto answer = co_await other.fetch(*partition_, {end, true, last_epoch()});
+      if (!answer && answer.error().code == ErrorCode::offset_out_of_range) co_return log_result<>{};  // ours is newer
+      if (!answer) co_return fail(answer.error());
+      if (partition_->leader_id() != metadata::no_leader)
+        co_return log_result<>{};  // it leads, and is followed already
+      const auto& data = answer->data();
+      const LeaderEpoch epoch(partition_->leader_epoch());
+      if (data.diverging_epoch.epoch >= 0) {
+        const EpochEnd diverging{LeaderEpoch(data.diverging_epoch.epoch), Offset(data.diverging_epoch.end_offset)};
+        const Offset to = replication::truncation_offset(diverging, {.start = log_->log_start_offset(),
+                                                                     .end = end,
+                                                                     .high_watermark = log_->high_watermark(),
+                                                                     .epochs = log_->leader_epochs()});
+        MOLDAU_CO_TRY(const LeaderEpoch newest, co_await newest_epoch(other, to));
+        if (newest <= last_epoch() || to < log_->high_watermark()) co_return log_result<>{};
+        MOLDAU_CO_CHECK(co_await log_->truncate_to(to, epoch));
+        continue;
+      }
+      const ByteView records = data.records.bytes;
+      if (records.size() < protocol::batch_up_to_magic_bytes && !has_appended) co_return log_result<>{};
+      if (records.size() < protocol::batch_up_to_magic_bytes) break;
+      has_appended = true;
+      if (Offset(data.log_start_offset) > end)
+        MOLDAU_CO_CHECK(co_await log_->truncate_fully_and_start_at(Offset(load_be<int64_t>(records.data())), epoch));
+      // Where one replica has dropped a tombstone, the other may still have what it deleted.
+      if (log_->config().is_compacted && has_gaps(records, end)) {
+        log_->note_damage({.from = Offset(0)}, "another replica has compacted records that this one lacks");
+        break;
+      }
+      MOLDAU_CO_CHECK(co_await log_->append_as_follower(records, epoch));
+      if (log_->log_end_offset() <= end) co_return fail(storage::Error(ErrorCode::unknown_server_error, "no progress"));
+    }
+    co_return co_await log_->flush();
+  }
+
+  // Of the other replica's last record, if that is at `from` or later.
+  task<log_result<LeaderEpoch>> newest_epoch(OtherReplica other, Offset from) {
+    LeaderEpoch newest = no_leader_epoch;
+    while (true) {
+      const auto answer = co_await other.fetch(*partition_, {from, true});
+      if (!answer) co_return fail(answer.error());
+      const Offset before = from;
+      protocol::BatchCursor cursor(answer->data().records.bytes);
+      for (auto batch = cursor.next(); batch && *batch; batch = cursor.next()) {
+        const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+        newest = std::max(newest, header.leader_epoch);
+        from = header.next_offset();
+      }
+      if (from == before) co_return newest;
+    }
+  }
+
+  ReplicaShard* shard_;
+  std::shared_ptr<Partition> partition_;
+  std::shared_ptr<Log> log_;
+  std::set<int32_t> compared_;
+  bool is_settled_ = false;  // by an eligible replica
+};
+
+// One connection serves all logs.
+task<void> compare_with_broker(ReplicaShard& shard, int32_t broker, std::vector<Comparison>& open) {
+  runtime::Scope scope;
+  if (const auto other = co_await OtherReplica::connect(shard, scope, broker)) {
+    for (Comparison& comparison : open)
+      if (std::ranges::count(comparison.brokers_to_ask(), broker) > 0 &&
+          !co_await comparison.compare_with(broker, *other))
+        break;
+    other->close();
+  }
+  co_await scope.join();
+}
+
+task<void> compare_on(ReplicaShard& shard) {
+  std::vector<Comparison> open;
+  for (const auto& [key, partition] : shard.partitions) open.emplace_back(shard, partition);
+  const int64_t began_us = shard.shard.now_us();
+  while (!shard.replicas.is_stopping) {
+    std::set<int32_t> brokers;
+    for (const Comparison& comparison : open)
+      for (const int32_t broker : comparison.brokers_to_ask()) brokers.insert(broker);
+    for (const int32_t broker : brokers) co_await compare_with_broker(shard, broker, open);
+    std::erase_if(open, [&](const Comparison& one) { return !one.is_worth_waiting(shard.shard.now_us() - began_us); });
+    if (open.empty()) break;
+    co_await runtime::sleep_ms(retry_interval_ms);
+  }
+}
+
+}  // namespace
+
+// --- what the node calls ---
+
+task<bool> UncleanShutdown::has_kept_records(const metadata::MetadataImage& image, Uuid incarnation) {
+  const metadata::Broker* self = image.find_broker(replicas_.config.node_id.value());
+  const bool was_only_killed =
+      self != nullptr && replicas_.directories->was_only_killed(self->epoch) && !MOLDAU_MUTANT("kill-taken-for-a-loss");
+  if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return was_only_killed;
+  const bool has_kept =
+      self != nullptr && co_await read_notes(self->incarnation_id) && are_durable_and_here(replicas_, image);
+  // If this start ends before the controller knows of it, the metadata still has the last one.
+  const std::string last = has_kept ? self->incarnation_id.to_string() + "\n" : "";
+  co_await write_notes(last + incarnation.to_string() + "\n");
+  co_return has_kept || was_only_killed;
+}
+
+task<void> UncleanShutdown::compare_logs() {
+  if (!MOLDAU_MUTANT("cut-log-may-lead")) co_await replicas_.shards.on_all(compare_on);
+}
+
+task<bool> UncleanShutdown::read_notes(Uuid last_incarnation) {
+  for (const auto& directory : replicas_.directories->directories()) {
+    const auto note = co_await runtime::read_file(replicas_.environment.files(),
+                                                  fmt::format("{}/{}", directory->path(), note_file), 4096);
+    if (directory->is_offline() || !note ||
+        !without_checksum(as_text(*note)).value_or("").contains(last_incarnation.to_string()))
+      co_return false;
+  }
+  co_return true;
+}
+
+task<void> UncleanShutdown::write_notes(std::string incarnations) {
+  const std::string text = with_checksum(std::move(incarnations));
+  for (const auto& directory : replicas_.directories->directories()) {
+    if (directory->is_offline()) continue;
+    const auto written = co_await runtime::write_file_atomically(
+        replicas_.environment.files(), fmt::format("{}/{}", directory->path(), note_file), to_bytes(text));
+    if (!written)
+      log_warning("after a power cut, the controller will not trust the records in {}: {}", directory->path(),
+                  written.error().message());
+  }
+}
+
+}  // namespace moldau::replicas
