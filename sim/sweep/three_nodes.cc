@@ -76,9 +76,12 @@ void ThreeNodes::start(int id) {
 }
 
 void ThreeNodes::stop(int id) {
-  member(id).process->is_asked_to_stop = true;
-  if (node(id) != nullptr && !node(id)->is_ready()) node(id)->give_up_start();
-  insist("an orderly stop", [&] { return machine(id).is_running() ? fmt::format("node {} still runs", id) : ""; });
+  // A suspect that ends by itself meanwhile is started again, and then asked again.
+  insist("an orderly stop", [&] {
+    member(id).process->is_asked_to_stop = true;
+    if (node(id) != nullptr && !node(id)->is_ready()) node(id)->give_up_start();
+    return machine(id).is_running() ? fmt::format("node {} still runs", id) : "";
+  });
 }
 
 void ThreeNodes::kill(int id) { world.kill(machine(id)); }

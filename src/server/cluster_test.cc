@@ -10,81 +10,10 @@
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 #include "server/cluster_for_test.h"
+#include "server/orders_for_test.h"
 
 namespace moldau::server {
 namespace {
-
-using client::Cluster;
-using runtime::task;
-
-constexpr auto topic = "orders";
-
-struct Sent {
-  std::map<int64_t, std::string> acknowledged;  // by offset
-  int failures = 0;
-};
-
-task<int32_t> leader_of(Cluster& cluster) {
-  while (true) {
-    const auto answer = co_await cluster.metadata(std::vector<std::string>{topic});
-    if (answer && !answer->topics.empty() && !answer->topics[0].partitions.empty() &&
-        answer->topics[0].partitions[0].leader_id >= 0)
-      co_return answer->topics[0].partitions[0].leader_id;
-    co_await runtime::sleep_ms(50);
-  }
-}
-
-task<void> make_topic(Cluster& cluster, int16_t replicas, int32_t partitions = 1,
-                      std::vector<std::pair<std::string, std::string>> configs = {}) {
-  const auto made = co_await client::create_topic(
-      cluster,
-      {.name = topic, .partitions = partitions, .replication_factor = replicas, .configs = std::move(configs)});
-  EXPECT_TRUE(made) << made.error().to_string();
-  co_await leader_of(cluster);  // brokers learn of the topic after the controller has answered
-}
-
-// Sends records one after the other, each with acks=all.
-task<void> produce(Cluster& cluster, int from, int count, Sent& sent, int64_t pause_ms = 0, int32_t partition = 0) {
-  client::Producer producer(cluster, {.linger_ms = 0, .allow_auto_create = false});
-  for (int i = from; i < from + count; ++i) {
-    const std::string value = fmt::format("value-{}", i);
-    const auto queued = co_await producer.send({.topic = topic, .partition = partition, .value = to_bytes(value)},
-                                               [&sent, value](const client::client_result<client::Delivery>& delivery) {
-                                                 if (delivery)
-                                                   sent.acknowledged[delivery->offset] = value;
-                                                 else
-                                                   ++sent.failures;
-                                               });
-    EXPECT_TRUE(queued) << queued.error().to_string();
-    co_await producer.flush();
-    if (pause_ms > 0) co_await runtime::sleep_ms(pause_ms);
-  }
-  co_await producer.close();
-}
-
-task<std::map<int64_t, std::string>> read_all(Cluster& cluster, size_t count) {
-  std::map<int64_t, std::string> read;
-  client::Fetcher fetcher(cluster, {});
-  fetcher.assign({topic, 0}, 0);
-  for (int tries = 0; read.size() < count && tries < 200; ++tries) {
-    const auto polled = co_await fetcher.poll(200);
-    if (!polled) continue;
-    for (const auto& partition : *polled)
-      for (const auto& record : partition.records) read[record.offset] = std::string(as_text(*record.value));
-  }
-  co_return read;
-}
-
-task<void> wait_for_isr(Cluster& cluster, size_t size) {
-  for (int tries = 0; tries < 1000; ++tries) {
-    const auto answer = co_await cluster.metadata(std::vector<std::string>{topic});
-    if (answer && !answer->topics.empty() && !answer->topics[0].partitions.empty() &&
-        answer->topics[0].partitions[0].isr_nodes.size() == size)
-      co_return;
-    co_await runtime::sleep_ms(50);
-  }
-  ADD_FAILURE() << "the ISR does not get " << size << " members";
-}
 
 TEST(Cluster, brokers_join_and_replicate) {
   TestCluster cluster(3);
@@ -185,10 +114,10 @@ int32_t write_to_both(TestCluster& cluster, Sent& sent) {
 }
 
 // Once the controller has missed both brokers, the one that lacks records has a head start in the election.
-void expect_no_loss_if_first_back(TestCluster& cluster, int32_t lacking, const Sent& sent) {
+void expect_no_loss_if_first_back(TestCluster& cluster, int32_t lacking, const Sent& sent, int64_t alone_s = 10) {
   cluster.world.run_for(15 * TestCluster::second_us);
   cluster.start(lacking);
-  cluster.world.run_for(10 * TestCluster::second_us);
+  cluster.world.run_for(alone_s * TestCluster::second_us);
   cluster.start(3 - lacking);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -208,9 +137,10 @@ TEST(Cluster, a_broker_that_lost_unflushed_records_is_not_elected) {
   const auto file = first_segment_of(cluster, follower);
   file->seen = file->kept = {};  // the power cut has spared nothing
   file->least_size_bytes = 0;
+  ASSERT_EQ(cluster.machine(follower).disk.remove("/data/.moldau_seal"), 0);  // which would show the loss too
   cluster.world.run_for(15 * TestCluster::second_us);
   cluster.kill(leader);
-  expect_no_loss_if_first_back(cluster, follower, sent);
+  expect_no_loss_if_first_back(cluster, follower, sent, 40);  // longer than it waits to compare its log
 }
 
 TEST(Cluster, with_durable_acks_a_log_that_recovery_has_cut_is_completed_before_it_leads) {

@@ -1,0 +1,260 @@
+// One node's files are damaged, or its disk is slow, or it is not where the others look for it. sim/sweep has many more
+// cases of the first kind.
+#include <array>
+
+#include "client/nodes.h"
+#include "client/reassignments.h"
+#include "server/cluster_for_test.h"
+#include "server/orders_for_test.h"
+#include "storage/seal.h"
+
+namespace moldau::server {
+namespace {
+
+using runtime::simulated::Disk;
+using runtime::simulated::InodePtr;
+using Volume = std::map<std::string, Bytes>;
+
+Volume copy_of(const Disk& disk) {
+  Volume volume;
+  for (const std::string& path : disk.files("/data")) {
+    InodePtr file;
+    EXPECT_EQ(disk.find(path, file), 0);
+    volume[path] = file->seen;
+  }
+  return volume;
+}
+
+// Changes only what differs, so that the run file of a killed process stays believable.
+void restore(Disk& disk, const Volume& volume) {
+  const Volume before = copy_of(disk);
+  for (const auto& [path, bytes] : before) {
+    if (!volume.contains(path)) (void)disk.remove(path);
+    (void)disk.remove(path.substr(0, path.rfind('/')));  // if it is empty now
+  }
+  for (const auto& [path, bytes] : volume) {
+    if (before.contains(path) && before.at(path) == bytes) continue;
+    InodePtr file;
+    (void)disk.create_directories(path.substr(0, path.rfind('/')));
+    ASSERT_EQ(disk.open(path, runtime::OpenMode::truncate, 0, file), 0);
+    ASSERT_EQ(disk.write(*file, 0, bytes, 0), 0);
+  }
+}
+
+struct ThreeWithOrders {
+  static constexpr int64_t second_us = TestCluster::second_us;
+  static constexpr auto segment = "/data/orders-0/00000000000000000000.log";
+
+  explicit ThreeWithOrders(TestCluster::Controllers controllers,
+                           std::vector<std::pair<std::string, std::string>> configs = {}, uint64_t seed = 1)
+      : cluster(3, seed, "log.cleaner.backoff.ms=200\n", controllers) {
+    for (const int id : {1, 2, 3}) cluster.machine(id).disk.preallocation_max_bytes = 4096;
+    EXPECT_TRUE(cluster.run_until_ready());
+    configs.emplace_back("min.insync.replicas", "2");
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      co_await make_topic(client, 3, 1, configs);
+      if (configs.size() == 1) co_await produce(client, 0, 10, sent);
+    });
+    cluster.world.run_for(second_us);
+  }
+
+  void stop(std::initializer_list<int> ids) {
+    for (const int id : ids) {
+      cluster.ask_to_stop(id);
+      EXPECT_TRUE(cluster.world.run_until([&] { return !cluster.machine(id).is_running(); }, 60 * second_us));
+    }
+  }
+  void start(std::initializer_list<int> ids) {
+    for (const int id : ids) cluster.start(id);
+    EXPECT_TRUE(cluster.run_until_ready());
+  }
+  void change(int id, const std::function<void(Volume&)>& harm) {
+    Volume volume = copy_of(cluster.machine(id).disk);
+    harm(volume);
+    restore(cluster.machine(id).disk, volume);
+  }
+  [[nodiscard]] bool complains(int id, std::string_view of) {
+    const auto says_it = [of](const std::string& problem) { return problem.contains(of); };
+    return cluster.world.run_until([&] { return std::ranges::any_of(cluster.problems(id), says_it); }, 60 * second_us);
+  }
+  void expect_whole(size_t in_sync) {
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      co_await wait_for_isr(client, in_sync);
+      EXPECT_EQ(co_await read_all(client, sent.acknowledged.size()), sent.acknowledged);
+    });
+  }
+  [[nodiscard]] int active_controller() {
+    int id = -1;
+    cluster.run_client([&](Cluster& client) -> task<void> {
+      if (const auto quorum = co_await client::describe_quorum(client)) id = quorum->leader_id;
+    });
+    return id;
+  }
+
+  TestCluster cluster;
+  Sent sent;
+};
+
+void halve(Volume& volume) {
+  volume.at(ThreeWithOrders::segment).resize(volume.at(ThreeWithOrders::segment).size() / 2);
+}
+
+void expect_last_to_stop_repaired(const std::function<void(Volume&)>& harm) {
+  ThreeWithOrders three(TestCluster::Controllers::one);
+  three.stop({1, 2, 3});
+  three.change(3, harm);
+  three.start({3});
+  EXPECT_TRUE(three.complains(3, "waits for a leader"));
+  three.start({1, 2});
+  three.expect_whole(3);
+  EXPECT_EQ(copy_of(three.cluster.machine(3).disk).at(three.segment),
+            copy_of(three.cluster.machine(2).disk).at(three.segment));
+}
+
+TEST(DamagedNode, the_last_to_stop_does_not_lead_with_a_short_segment) { expect_last_to_stop_repaired(halve); }
+
+TEST(DamagedNode, the_last_to_stop_does_not_lead_without_its_directory) {
+  expect_last_to_stop_repaired(
+      [](Volume& volume) { std::erase_if(volume, [](const auto& file) { return file.first.contains("orders-0"); }); });
+}
+
+TEST(DamagedNode, followers_keep_committed_records_that_their_leader_has_lost_unnoticed) {
+  ThreeWithOrders three(TestCluster::Controllers::one);
+  three.stop({1, 2, 3});
+  three.change(3, [](Volume& volume) {
+    halve(volume);
+    Bytes& file = volume.at("/data/.moldau_seal");
+    storage::DirectorySeal seal = storage::decode_seal(as_text(file)).value();
+    seal.entries.clear();
+    file = to_bytes(storage::encode_seal(seal));
+  });
+  three.start({3});
+  three.start({1, 2});
+  for (const int id : {1, 2}) EXPECT_TRUE(three.complains(id, "refusing to truncate. Stop node 3")) << id;
+  three.stop({3});
+  three.start({3});
+  three.expect_whole(3);
+}
+
+TEST(DamagedNode, two_of_three_killed_nodes_serve) {
+  for (const int absent : {1, 2, 3}) {
+    ThreeWithOrders three(TestCluster::Controllers::every_broker);
+    for (const int id : {1, 2, 3}) three.cluster.kill(id);
+    three.start({absent % 3 + 1, (absent + 1) % 3 + 1});
+    three.cluster.world.run_for(15 * TestCluster::second_us);
+    three.expect_whole(2);
+  }
+}
+
+TEST(DamagedNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_start) {
+  ThreeWithOrders three(TestCluster::Controllers::one, {{"cleanup.policy", "compact"},
+                                                        {"delete.retention.ms", "1000"},
+                                                        {"segment.ms", "100"},
+                                                        {"min.cleanable.dirty.ratio", "0"}});
+  const auto write = [&](std::string key, std::optional<Bytes> value) {
+    three.cluster.run_client([&](Cluster& client) -> task<void> {
+      client::Producer producer(client, {.linger_ms = 0});
+      EXPECT_TRUE(co_await producer.send({.topic = topic, .partition = 0, .key = to_bytes(key), .value = value},
+                                         [](const auto&) {}));
+      co_await producer.flush();
+      co_await producer.close();
+    });
+    three.cluster.world.run_for(2 * TestCluster::second_us);
+  };
+  const auto has_it = [&](int id) {
+    return std::ranges::any_of(copy_of(three.cluster.machine(id).disk), [](const auto& file) {
+      return file.first.ends_with(".log") && as_text(file.second).contains("deleted value");
+    });
+  };
+  write("deleted", to_bytes(std::string_view("deleted value")));
+  three.stop({3});
+  ASSERT_TRUE(has_it(3));
+  write("deleted", std::nullopt);
+  for (int i = 0; i < 5; ++i) write("other", to_bytes(std::string_view("value")));
+  ASSERT_FALSE(has_it(1));
+  three.start({3});
+  three.expect_whole(3);
+  three.cluster.world.run_for(5 * TestCluster::second_us);
+  EXPECT_FALSE(has_it(3));
+}
+
+TEST(DamagedNode, an_unclean_election_revives_a_partition_whose_only_replica_was_lost) {
+  TestCluster cluster(1);
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client([](Cluster& client) { return make_topic(client, 1); });
+  cluster.kill(1);
+  restore(cluster.machine(1).disk, {});
+  cluster.start(1);
+  ASSERT_TRUE(cluster.run_until_ready());
+  Sent sent;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    EXPECT_TRUE(co_await client::elect_leaders(client, client::Election::unclean,
+                                               std::vector<client::TopicPartition>{{topic, 0}}));
+    co_await leader_of(client);
+    co_await produce(client, 0, 1, sent);
+  });
+  EXPECT_EQ(sent.acknowledged.size(), 1U);
+}
+
+TEST(DamagedNode, a_volume_of_another_installation_is_refused) {
+  ThreeWithOrders earlier(TestCluster::Controllers::every_broker, {}, 2);
+  earlier.stop({3});
+  ThreeWithOrders three(TestCluster::Controllers::every_broker);
+  three.stop({3});
+  restore(three.cluster.machine(3).disk, copy_of(earlier.cluster.machine(3).disk));
+  three.cluster.start(3);
+  three.cluster.world.run_for(10 * TestCluster::second_us);
+  ASSERT_NE(three.cluster.starting_node(3), nullptr);
+  EXPECT_TRUE(three.cluster.starting_node(3)->obstacle().contains("a volume of another installation"));
+  three.expect_whole(2);
+}
+
+TEST(DamagedNode, a_voter_that_was_rolled_back_does_not_elect_one_that_lags) {
+  ThreeWithOrders three(TestCluster::Controllers::every_broker);
+  three.stop({1});
+  const Volume older = copy_of(three.cluster.machine(3).disk);
+  three.cluster.run_client([](Cluster& client) -> task<void> {
+    EXPECT_TRUE(co_await client::create_topic(client, {.name = "meanwhile", .partitions = 1, .replication_factor = 2}));
+  });
+  three.cluster.world.run_for(TestCluster::second_us);
+  three.stop({2, 3});
+  restore(three.cluster.machine(3).disk, older);
+  for (const int id : {1, 3}) three.cluster.start(id);
+  three.cluster.world.run_for(3 * TestCluster::second_us);
+  three.start({2});
+  three.cluster.run_client([](Cluster& client) -> task<void> {
+    EXPECT_EQ((co_await client.metadata(std::vector<std::string>{"meanwhile"}))->topics.at(0).partitions.size(), 1U);
+  });
+}
+
+TEST(DamagedNode, a_controller_with_a_slow_disk_resigns_and_says_why) {
+  ThreeWithOrders three(TestCluster::Controllers::every_broker);
+  const int slow = three.active_controller();
+  three.cluster.machine(slow).disk_faults = {.later = 1, .slow = 1, .slow_us_max = 3 * TestCluster::second_us};
+  three.cluster.spawn_client([](Cluster& client) -> task<void> {
+    for (const char* name : {"a", "b", "c"})
+      (void)co_await client::create_topic(client, {.name = name, .partitions = 1, .replication_factor = 1});
+  });
+  EXPECT_TRUE(three.complains(slow, "check that disk"));
+  three.cluster.world.run_for(20 * TestCluster::second_us);
+  const int successor = three.active_controller();
+  EXPECT_TRUE(successor > 0 && successor != slow) << successor;
+}
+
+TEST(DamagedNode, voters_that_reached_the_wrong_nodes_connect_again) {
+  ThreeWithOrders three(TestCluster::Controllers::every_broker);
+  three.stop({1, 2, 3});
+  const auto host = [&](int id) { return three.cluster.machine((id - 1) % 3 + 1).host; };
+  for (const int id : {1, 2, 3}) {
+    three.cluster.world.wire().misdirect(host(id), host(id + 1), host(id + 2));
+    three.cluster.world.wire().misdirect(host(id), host(id + 2), host(id + 1));
+    three.cluster.start(id);
+  }
+  three.cluster.world.run_for(10 * TestCluster::second_us);
+  three.cluster.world.wire().direct_right();
+  ASSERT_TRUE(three.cluster.run_until_ready());
+  three.expect_whole(3);
+}
+
+}  // namespace
+}  // namespace moldau::server
