@@ -38,3 +38,14 @@ def test_links_lead_somewhere():
             if "://" not in target and (not linked.exists() or (anchor and anchor not in anchors(linked.read_text()))):
                 broken.append(f"{page.relative_to(ROOT)}: {target}")
     check(not broken, "broken links:\n" + "\n".join(broken))
+
+
+def test_survival_table():
+    """Each row of "What survives what" names a test that exists."""
+    section = (ROOT / "docs" / "clusters.md").read_text().split("## What survives what")[1].split("\n## ")[0]
+    rows = [line for line in section.splitlines() if line.startswith("|")][2:]
+    sources = "".join(path.read_text() for path in (ROOT / "src" / "server").glob("*_test.cc"))
+    known = {".".join(test) for test in re.findall(r"TEST(?:_F)?\((\w+),\s*(\w+)\)", sources)}
+    known |= {path.name for path in (ROOT / "tests").glob("**/test_*.py")}
+    check(rows, "the table is missing")
+    equal([row for row in rows if row.split("|")[-2].strip(" `") not in known], [], "rows without a test")
