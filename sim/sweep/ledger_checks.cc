@@ -51,6 +51,15 @@ bool Ledger::is_replaced(const std::string& topic, int64_t offset) const {
          });
 }
 
+// A new coordinator may write the last marker again.
+static int64_t skip_repeated_markers(ByteView records, int64_t end_offset) {
+  protocol::BatchCursor cursor(records);
+  for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
+    if ((*batch)->base_offset == Offset(end_offset) && protocol::read_batch_header((*batch)->bytes).is_control())
+      ++end_offset;
+  return end_offset;
+}
+
 std::string Ledger::read(int broker, const std::string& topic, int64_t from, Batches& batches) {
   const Log& log = logs_.at(topic);
   const auto place = [&](int64_t offset) { return fmt::format("offset {} of {} on node {}", offset, topic, broker); };
@@ -81,7 +90,7 @@ std::string Ledger::read(int broker, const std::string& topic, int64_t from, Bat
     for (const auto& [passed, record] : unread)
       if (passed < fetched.next_offset && record.value && !is_replaced(topic, passed))
         throw BrokenPromise{fmt::format("a reader skips a record: {}", place(passed))};
-    if (fetched.next_offset > log.end_offset)
+    if (fetched.next_offset > skip_repeated_markers(answer.records.bytes, log.end_offset))
       throw BrokenPromise{fmt::format("a reader passes the end: it goes on at {}", place(fetched.next_offset))};
     if (fetched.error) return fmt::format("{}: {}", place(offset), fetched.error->message);
     if (fetched.next_offset == offset) return fmt::format("{}: nothing comes", place(offset));

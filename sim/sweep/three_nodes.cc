@@ -43,6 +43,19 @@ bool is_ever_compacted(const std::string& path) {
   return path.contains("/compacted-") || (path.contains("/__") && !path.contains("/__cluster_metadata-"));
 }
 
+// A metadata segment may go once a snapshot reaches to the first one that is left.
+bool is_replaced_by_snapshot(const runtime::simulated::Disk& disk, const std::string& path) {
+  if (!path.contains("/__cluster_metadata-")) return false;
+  const std::vector<std::string> names = disk.files(path.substr(0, path.rfind('/')));
+  std::optional<std::string> first_segment;
+  std::string newest_snapshot;
+  for (const std::string& name : names) {  // offsets have 20 digits, so names compare as they do
+    if (name.ends_with(".log")) first_segment = std::min(name, first_segment.value_or(name));
+    if (name.ends_with(".checkpoint")) newest_snapshot = std::max(newest_snapshot, name);
+  }
+  return first_segment > path && newest_snapshot >= first_segment->substr(0, first_segment->rfind('.'));
+}
+
 }  // namespace
 
 ThreeNodes::ThreeNodes(uint64_t seed) : world(seed) {
@@ -104,7 +117,8 @@ void ThreeNodes::check_segments() const {
   for (const Segment& segment : committed_) {
     runtime::simulated::InodePtr file;
     const bool is_there = machine(segment.id).disk.find(segment.path, file) == 0 && file == segment.file;
-    if (!is_there && !is_ever_compacted(segment.path))
+    if (!is_there && !is_ever_compacted(segment.path) &&
+        !is_replaced_by_snapshot(machine(segment.id).disk, segment.path))
       throw BrokenPromise{fmt::format("a sound node cuts committed data: {} removed {}", segment.id, segment.path)};
   }
 }
