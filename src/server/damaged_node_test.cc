@@ -230,7 +230,7 @@ TEST(DamagedNode, a_voter_that_was_rolled_back_does_not_elect_one_that_lags) {
 TEST(DamagedNode, a_controller_with_a_slow_disk_resigns_and_says_why) {
   ThreeWithOrders three(TestCluster::Controllers::every_broker);
   const int slow = three.active_controller();
-  three.cluster.machine(slow).disk_faults = {.later = 1, .slow = 1, .slow_us_max = 3 * TestCluster::second_us};
+  three.cluster.machine(slow).disk_faults.sync_us = 2'500'000;
   three.cluster.spawn_client([](Cluster& client) -> task<void> {
     for (const char* name : {"a", "b", "c"})
       (void)co_await client::create_topic(client, {.name = name, .partitions = 1, .replication_factor = 1});

@@ -220,7 +220,7 @@ bool SimulatedFile::draw_failed_sync() {
 
 task<io_result<>> SimulatedFile::sync() {
   SyncUnderWay& sync = Disk::begin_sync(*inode_);
-  co_await later(choose_delay(environment_) + 1);
+  co_await later(choose_delay(environment_) + environment_.node().disk_faults.sync_us + 1);
   const bool fails = draw_failed_sync();
   environment_.world().trace(fails ? "sync fails" : "sync", path_, inode_->seen.size());
   if (fails)
@@ -238,7 +238,7 @@ task<io_result<>> SimulatedFile::sync_file_system() {
     SyncUnderWay& sync = Disk::begin_sync(*file);
     under_way.emplace_back(std::move(file), &sync);
   }
-  co_await later(choose_delay(environment_) + 1);
+  co_await later(choose_delay(environment_) + environment_.node().disk_faults.sync_us + 1);
   const bool fails = draw_failed_sync();
   environment_.world().trace(fails ? "sync of all fails" : "sync of all", path_, under_way.size());
   for (const auto& [file, sync] : under_way) {

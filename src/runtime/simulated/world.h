@@ -33,6 +33,7 @@ struct DiskFaults {
   int64_t latency_us_max = 1000;
   double slow = 0.002;
   int64_t slow_us_max = 200'000;
+  int64_t sync_us = 0;       // what each sync of a file takes in addition
   double no_descriptor = 0;  // EMFILE from opening a file or syncing a directory, which then has no effect
   double read_error = 0;     // EIO
   double write_error = 0;    // EIO, after writing some of the bytes
