@@ -131,10 +131,7 @@ task<void> LogStory::reconcile() {
   for (const NaiveBatch& batch : naive_.batches)
     if (batch.last_offset < first) removed_.push_back(batch);
   naive_.take_back(found);
-  if (last_end_ == End::stop)
-    five_known_from_ = end;
-  else
-    five_known_from_ = config_.is_compacted ? end : start;
+  five_known_from_ = end;
   durable_ = log_->durable_end_offset();
   clean_to_ = std::min(clean_to_, end);
   for (auto& checkpoint : checkpoints_) checkpoint.recovery_point = std::min(checkpoint.recovery_point, end);

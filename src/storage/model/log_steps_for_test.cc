@@ -189,7 +189,8 @@ task<void> LogStory::repeat() {
   Bytes batch = builder.finish();
   note("repeat of " + test::describe(before));
   const auto appended = co_await log_->append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(leader_epoch_)});
-  const bool must_be_known = which + 1 == producer.recent.size() || before.base_offset >= five_known_from_;
+  const bool is_in_log = !config_.is_compacted && before.base_offset >= naive_.start;
+  const bool must_be_known = which + 1 == producer.recent.size() || before.base_offset >= five_known_from_ || is_in_log;
   if (must_be_known || appended) {
     EXPECT_TRUE(appended) << appended.error().message;
     if (!appended) co_return;

@@ -127,7 +127,7 @@ class LogStory {
   Offset clean_to_{0};                // the cleaner's checkpoint
   Offset never_cut_below_{0};         // compaction went by how transactions below had ended
   std::set<ProducerId> retired_;      // producers that write no more
-  Offset five_known_from_{0};         // from here on the last five batches of a producer are known
+  Offset five_known_from_{0};         // from here on a producer's last five batches are known without the log
   Offset epochs_known_from_{0};
   int32_t leader_epoch_ = 0;
   int64_t values_ = 0;
