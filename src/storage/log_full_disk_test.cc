@@ -60,5 +60,24 @@ TEST(LogFullDisk, retention_makes_room_and_forgets_no_producer) {
   }
 }
 
+TEST(LogFullDisk, a_log_is_truncated_fully_without_room_for_a_new_file) {
+  SimulatedLogWorld world(1);
+  world.run([&disk = world.node.disk](Log& log) -> task<void> {
+    Bytes batch = first_batch_of(1);
+    EXPECT_TRUE(co_await log.append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)}));
+    disk.capacity_bytes = 0;
+    (void)co_await log.truncate_fully_and_start_at(Offset(100));  // its leader epochs are written later
+    EXPECT_FALSE(log.is_offline());
+    disk.capacity_bytes = UINT64_MAX;
+    batch = first_batch_of(2);
+    EXPECT_TRUE(co_await log.append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(1)}));
+  });
+  world.run([](Log& log) -> task<void> {
+    EXPECT_EQ(log.log_start_offset(), Offset(100));
+    EXPECT_EQ(log.log_end_offset(), Offset(101));
+    co_return;
+  });
+}
+
 }  // namespace
 }  // namespace moldau::storage::test

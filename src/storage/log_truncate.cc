@@ -123,6 +123,15 @@ task<log_result<>> Log::truncate_damage(LeaderEpoch following) {
   co_return log_result<>{};
 }
 
+// For a disk that has no room even for an empty file. The old records must be gone for good before it has the new name.
+static task<log_result<>> take_file_of(Segment& deleted, Segment& fresh, runtime::FileSystem& files) {
+  MOLDAU_CO_TRY(const runtime::FilePtr file, co_await deleted.log_file());
+  MOLDAU_CO_CHECK(co_await file->truncate(0));
+  MOLDAU_CO_CHECK(co_await file->sync());
+  MOLDAU_CO_CHECK(co_await files.rename(deleted.path(FileKind::log), fresh.path(FileKind::log)));
+  co_return co_await fresh.create();
+}
+
 task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
   log_info("{}: truncating fully from log end {} and starting at offset {}", directory(), end_.offset, offset);
   ++truncations_;
@@ -134,7 +143,8 @@ task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
   MOLDAU_CO_CHECK(co_await state_.remove_segments(held, std::move(removed)));
   MOLDAU_CO_CHECK(co_await last->change_stage(FileStage::deleted));
   SegmentPtr fresh = state_.make_segment(offset);
-  const auto created = co_await fresh->create();
+  auto created = co_await fresh->create();
+  if (!created && created.error().is_full_disk()) created = co_await take_file_of(*last, *fresh, state_.files());
   // Without its file there is nothing that this log could go on with, whatever the reason.
   if (!created) state_.options.health->set_offline(created.error().message);
   state_.note_deleted(*last);
