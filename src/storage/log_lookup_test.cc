@@ -48,6 +48,10 @@ TEST(LogLookup, the_times_of_truncated_records_hide_none_of_their_successors) {
   world.fill(world.start_ms);
   ASSERT_TRUE(now(world.log->truncate_to(Offset(2))));
   world.fill(world.start_ms + 100);
+  // A lookup would rebuild a wrong index, but Apache Kafka believes the file.
+  ASSERT_TRUE(now(world.log->flush()));
+  const Bytes& index = world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::time_index));
+  EXPECT_GE(load_be<int64_t>(index.data()), world.start_ms + 100);
   EXPECT_EQ(world.first_at(world.start_ms + 50), Offset(2));
 }
 

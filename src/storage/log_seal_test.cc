@@ -288,6 +288,16 @@ TEST(LogSeal, what_was_verified_minutes_ago_is_verified_again) {
   EXPECT_EQ(sealed.error_at(10), ErrorCode::corrupt_message);
 }
 
+TEST(LogSeal, a_time_index_that_points_beyond_the_end_is_rebuilt) {
+  SealedLog sealed;
+  sealed.stop();
+  sealed.file(16, FileKind::time_index).back() ^= std::byte{0x80};
+  sealed.open(true);
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(append(sealed.world, batch_of(2, SealedLog::first_ms + 100 + i), 3));
+  sealed.stop();
+  EXPECT_EQ(sealed.file(16, FileKind::time_index).back(), std::byte{27 - 16});
+}
+
 TEST(LogSeal, it_counts_instead_of_the_checkpoints_unless_another_run_has_followed) {
   for (const int64_t last_epoch : {7, 9}) {
     LogWorld world;

@@ -107,8 +107,10 @@ task<log_result<TimestampOffset>> Segment::max_timestamp() {
   if (!max_timestamp_) {
     MOLDAU_CO_CHECK(co_await need_time_index());
     // Retention would delete the segment too early, and a lookup by time pass it over.
+    const TimestampOffset last = time_index_.last_entry();
+    const bool is_beyond_end = size_bytes_ > 0 && layout_.end_offset != no_offset && last.offset >= layout_.end_offset;
     const bool is_wrong = !max_timestamp_ && expected_max_timestamp_ms_ != SegmentFacts::unknown_timestamp &&
-                          expected_max_timestamp_ms_ != time_index_.last_entry().timestamp_ms;
+                          (expected_max_timestamp_ms_ != last.timestamp_ms || is_beyond_end);
     if (is_wrong && !MOLDAU_MUTANT("time-index-believed")) MOLDAU_CO_CHECK(co_await rebuild_indexes(LogConfig()));
     if (!max_timestamp_) max_timestamp_ = time_index_.last_entry();
   }

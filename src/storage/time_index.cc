@@ -62,7 +62,7 @@ void TimeIndex::start_empty() {
 
 void TimeIndex::maybe_append(TimestampOffset entry) {
   if (entry.timestamp_ms <= last_.timestamp_ms) return;
-  MOLDAU_ASSERT_MSG(entries() == 0 || entry.offset >= last_.offset, "offsets in a time index never fall");
+  if (entries() > 0 && entry.offset < last_.offset) return;  // the last entry is damaged; lookups check what they use
   MOLDAU_ASSERT(entry.offset - base_offset_ >= 0 && entry.offset - base_offset_ <= INT32_MAX);
   std::array<std::byte, entry_size> bytes;
   store_be(bytes.data(), entry.timestamp_ms);
