@@ -117,6 +117,14 @@ task<std::optional<Offset>> leave_out_unreadable(FetchedPartition& result, std::
   co_return readable.has_records ? std::nullopt : std::optional(readable.end);
 }
 
+// CORRUPT_MESSAGE ends most applications, or makes them seek past the records. If a sound replica may have them, the
+// consumer had better retry: within seconds they are repaired, or that replica leads.
+ErrorCode error_for_consumer(const Partition& partition, ErrorCode error) {
+  const bool has_other_replica = !partition.is_leader() || partition.leading()->isr_size() > 1;
+  const bool will_pass = error == ErrorCode::corrupt_message && has_other_replica && !partition.is_beyond_repair();
+  return will_pass ? ErrorCode::not_leader_or_follower : error;
+}
+
 // Checks the leader epoch (KIP-320) before the offset, as Kafka does. The caller has checked the topic and the
 // partition.
 task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
@@ -145,7 +153,8 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   replicas::ReadAnswer read = co_await partition.read(Offset(item.fetch_offset), std::move(terms));
   if (read.error != ErrorCode::none) {
     call.result->answer.aborted_transactions.reset();
-    co_return call.refuse(read.error);
+    const bool is_from_broker = call.terms->follower || call.terms->reads_waiting;
+    co_return call.refuse(is_from_broker ? read.error : error_for_consumer(partition, read.error));
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
   call.budget->has_data = call.budget->has_data || read.size_bytes > 0;
