@@ -1,5 +1,7 @@
 #include "storage/directory_health.h"
 
+#include <algorithm>
+
 #include "base/log.h"
 #include "base/mutant.h"
 #include "storage/run_file.h"
@@ -14,6 +16,20 @@ void DirectoryHealth::set_offline(const std::string& why) {
     is_noted_.store(note_failed_flush(*run_file_, why).has_value(), std::memory_order_release);
   if (!is_silent_) log_error("log directory {} is offline: {}", path_, why);
   if (on_offline_) on_offline_();
+}
+
+// Two shards at once may both get the same part of it, which does no harm.
+bool DirectoryHealth::take_verification_budget(uint32_t bytes, int64_t now_ms) {
+  constexpr int64_t bytes_per_ms = 4'000;
+  constexpr int64_t min_cost_ms = 4;  // for the system calls
+  constexpr int64_t max_saved_ms = 4'000;
+  constexpr int64_t max_debt_ms = 60'000;  // more: the clock was set back
+  const int64_t spent_until_ms = budget_spent_until_ms_.load(std::memory_order_relaxed);
+  if (spent_until_ms > now_ms && spent_until_ms < now_ms + max_debt_ms) return false;
+  budget_spent_until_ms_.store(std::clamp(spent_until_ms, now_ms - max_saved_ms, now_ms) +
+                                   std::clamp(bytes / bytes_per_ms, min_cost_ms, max_debt_ms / 2),
+                               std::memory_order_relaxed);
+  return true;
 }
 
 }  // namespace moldau::storage

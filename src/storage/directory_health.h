@@ -56,6 +56,10 @@ class DirectoryHealth {
                  "log directory " + path_ + " is full: the rest is reserved for the node itself");
   }
 
+  // The budget for verifying bytes again that are trusted already: 4 MB per second, of which four seconds can be saved
+  // up. False: it is used up. `now_ms` is the wall clock.
+  [[nodiscard]] bool take_verification_budget(uint32_t bytes, int64_t now_ms);
+
   // The file in which a failure is noted for the next start (run_file.h). To be set before other shards have the
   // health.
   void keep_run_file(runtime::FilePtr file) { run_file_ = std::move(file); }
@@ -84,6 +88,7 @@ class DirectoryHealth {
   std::atomic<bool> needs_recovery_ = false;
   std::atomic<bool> has_failed_flush_ = false;
   std::atomic<int64_t> room_bytes_ = INT64_MAX;
+  std::atomic<int64_t> budget_spent_until_ms_ = 0;
 };
 
 using DirectoryHealthPtr = std::shared_ptr<DirectoryHealth>;

@@ -307,6 +307,7 @@ class Log {
                                                      std::vector<AbortedTransaction>& into);
   runtime::task<log_result<>> make_known(SegmentPtr segment, uint32_t begin, uint32_t end);
   runtime::task<log_result<bool>> check_part(SegmentPtr segment, uint32_t begin, uint32_t end);
+  [[nodiscard]] bool distrust_for_read(Segment& segment, const BatchPlace& first, uint32_t max_bytes);
   runtime::task<log_result<std::optional<BatchPlace>>> find_for_reader(SegmentPtr segment, Offset offset);
   [[nodiscard]] Offset limit_of(const Segment& segment) const;
   void take_verdict(SegmentPtr segment, const Examination& found);

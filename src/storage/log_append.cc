@@ -220,7 +220,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
     if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
     co_return fail(error);
   }
-  segment.note_own_write(now_ms());
+  segment.note_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
   info.size_bytes = size_bytes;
   set_end(prepared.last_offset + 1);
   for (const ProducerAppend& producer : prepared.producers) state_.producers.apply(producer, expiry_now_ms());

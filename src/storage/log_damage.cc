@@ -32,6 +32,20 @@ void Log::review_trust(const SegmentPtr& segment) {
   if (!segment->review_trust(now_ms())) background_.spawn(check_in_background(segment));
 }
 
+// Nothing shows what another process writes between two appends. Verifying each read would double its cost, so reads of
+// all but the newest records are verified as far as the budget goes. True: the bytes of this read are no longer
+// trusted.
+bool Log::distrust_for_read(Segment& segment, const BatchPlace& first, uint32_t max_bytes) {
+  if (!segment.was_appended_to() || MOLDAU_MUTANT("appends-hide-a-foreign-write")) return false;
+  const int64_t now = now_ms();
+  if (segment.is_recent(first.position, now) || first.position >= segment.size_bytes()) return false;
+  const uint32_t end =
+      first.position + std::min(std::max(max_bytes, first.size_bytes), segment.size_bytes() - first.position);
+  if (!state_.options.health->take_verification_budget(end - first.sought_from, now)) return false;
+  segment.trust().forget_verified(first.sought_from, end);
+  return true;
+}
+
 task<> Log::check_in_background(SegmentPtr segment) {
   if (const auto checked = co_await make_known(segment, 0, segment->size_bytes()); !checked)
     log_error("cannot verify {}: {}", segment->path(FileKind::log), checked.error().message);

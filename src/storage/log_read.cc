@@ -83,6 +83,8 @@ task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& requ
        segment != nullptr && segment->base_offset() <= limit.segment_base;
        segment = higher_segment(state_.segments, segment->base_offset())) {
     auto found = co_await find_for_reader(segment, request.from);
+    if (found && *found && distrust_for_read(*segment, **found, request.max_bytes))
+      found = co_await find_for_reader(segment, request.from);
     if (!found) co_return read_failed(segment, request, info, std::move(found.error()));
     if (!*found) continue;
     const uint32_t end = segment->base_offset() == limit.segment_base ? limit.position : segment->size_bytes();

@@ -4,6 +4,7 @@
 #include "protocol/transaction_marker.h"
 #include "storage/checkpoints.h"
 #include "storage/compaction/log_cleaning.h"
+#include "storage/log_bytes.h"
 #include "storage/log_directory.h"
 #include "storage/log_for_test.h"
 #include "storage/seal.h"
@@ -282,6 +283,8 @@ TEST(LogSeal, retention_does_not_believe_a_damaged_time_index) {
 
 TEST(LogSeal, what_was_verified_minutes_ago_is_verified_again) {
   SealedLog sealed;
+  sealed.stop();
+  sealed.open(true);
   ASSERT_EQ(sealed.error_at(10), ErrorCode::none);
   sealed.flip(8, 1, sealed.batch_bytes - 2, 1);
   sealed.world.environment.clock_ms += 600'000;
@@ -296,6 +299,41 @@ TEST(LogSeal, a_time_index_that_points_beyond_the_end_is_rebuilt) {
   for (int i = 0; i < 2; ++i) ASSERT_TRUE(append(sealed.world, batch_of(2, SealedLog::first_ms + 100 + i), 3));
   sealed.stop();
   EXPECT_EQ(sealed.file(16, FileKind::time_index).back(), std::byte{27 - 16});
+}
+
+TEST(LogSeal, damage_between_two_appends_is_not_served) {
+  for (const size_t byte : {SealedLog::base_offset_byte, SealedLog::epoch_byte, size_t{70}}) {
+    SCOPED_TRACE(byte);
+    SealedLog sealed;
+    for (int i = 0; i < 100; ++i) {
+      if (i == 90) sealed.flip(16, 1, byte, 2);
+      sealed.world.environment.clock_ms += 5;
+      ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
+    }
+    EXPECT_EQ(sealed.error_at(18), ErrorCode::corrupt_message);
+    EXPECT_EQ(sealed.error_at(100), ErrorCode::none);
+  }
+}
+
+TEST(LogSeal, verifying_trusted_bytes_again_has_a_budget) {
+  DirectoryHealth health("/data");
+  const auto megabytes_at = [&health](int64_t now_ms) {
+    int taken = 0;
+    while (health.take_verification_budget(1'000'000, SealedLog::first_ms + now_ms)) ++taken;
+    return taken;
+  };
+  EXPECT_EQ(megabytes_at(0), 17);
+  EXPECT_EQ(megabytes_at(1000), 4);
+  EXPECT_GT(megabytes_at(-3'600'000), 0);
+}
+
+TEST(LogSeal, a_file_that_is_shortened_during_a_read_is_not_taken_for_the_log_end) {
+  SealedLog sealed;
+  Bytes bytes;
+  sealed.file(8).resize(sealed.batch_bytes * 3 / 2);
+  const auto read = now(read_log_bytes(sealed.log(), Offset(8), 1000, bytes));
+  ASSERT_FALSE(read);
+  EXPECT_EQ(read.error().code, ErrorCode::corrupt_message);
 }
 
 TEST(LogSeal, it_counts_instead_of_the_checkpoints_unless_another_run_has_followed) {

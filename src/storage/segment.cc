@@ -60,12 +60,12 @@ task<log_result<>> Segment::open_existing() {
 bool Segment::review_trust(int64_t now_ms) {
   constexpr int64_t review_interval_ms = 20;
   constexpr int64_t trusted_ms = 300'000;  // after that the pages may come from the disk again
-  if (std::abs(now_ms - reviewed_ms_) < review_interval_ms || MOLDAU_MUTANT("verified-once-trusted-for-ever"))
-    return true;
+  if (MOLDAU_MUTANT("verified-once-trusted-for-ever")) return true;
   if (std::abs(now_ms - trusted_since_ms_) > trusted_ms) {
     trust_.forget_verified();
     trusted_since_ms_ = now_ms;
   }
+  if (std::abs(now_ms - reviewed_ms_) < review_interval_ms) return true;
   const FilePtr file = log_.if_open();
   const std::optional<runtime::FileStamp> stamp = file == nullptr ? std::nullopt : file->stamp();
   if (!stamp) return true;
@@ -78,6 +78,20 @@ bool Segment::review_trust(int64_t now_ms) {
   if (is_resized || (is_modified && !std::exchange(was_modified_, true))) is_suspect_ = true;
   if (is_modified || is_resized) trust_.forget_verdict();
   return !is_resized;
+}
+
+static constexpr int64_t append_period_ms = 100;
+
+void Segment::note_own_append(uint32_t position, int64_t now_ms) {
+  note_own_write(now_ms);
+  if (was_appended_to() && std::abs(now_ms - newest_appends_ms_) < append_period_ms) return;
+  recent_appends_from_ = is_recent(newest_appends_from_, now_ms) ? newest_appends_from_ : position;
+  newest_appends_from_ = position;
+  newest_appends_ms_ = now_ms;
+}
+
+bool Segment::is_recent(uint32_t position, int64_t now_ms) const {
+  return position >= recent_appends_from_ && std::abs(now_ms - newest_appends_ms_) < 2 * append_period_ms;
 }
 
 SegmentFacts Segment::facts() const {

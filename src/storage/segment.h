@@ -99,6 +99,12 @@ class Segment {
   // Whether another process may have put other batches into the file, which no examination has ruled out since.
   [[nodiscard]] bool was_replaced() const { return is_suspect_; }
   void note_own_write(int64_t now_ms) { modified_until_ms_ = reviewed_ms_ = now_ms; }
+  // The same for an append that began at `position`.
+  void note_own_append(uint32_t position, int64_t now_ms);
+  // Then the file's modification time may not show that another process has written to it between two appends.
+  [[nodiscard]] bool was_appended_to() const { return newest_appends_ms_ >= 0; }
+  // Whether the byte was appended in the last moments, as those are that followers and waiting consumers read.
+  [[nodiscard]] bool is_recent(uint32_t position, int64_t now_ms) const;
 
   // What the batches should look like, whatever the file holds.
   [[nodiscard]] SegmentLayout& layout() { return layout_; }
@@ -195,6 +201,9 @@ class Segment {
   int64_t expected_max_timestamp_ms_ = SegmentFacts::unknown_timestamp;
   int64_t modified_until_ms_;  // the file was not modified later, unless by another process
   int64_t reviewed_ms_ = -1;
+  int64_t newest_appends_ms_ = -1;            // appends are grouped into periods: when the last one began,
+  uint32_t newest_appends_from_ = 0;          // at which position,
+  uint32_t recent_appends_from_ = 0;          // and where the one just before it began
   std::optional<uint64_t> wrong_size_bytes_;  // that the file was last found with
   bool is_suspect_ = false;
   bool was_modified_ = false;  // by another process, or by a file server with a clock of its own

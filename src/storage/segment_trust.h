@@ -48,6 +48,7 @@ class SegmentTrust {
   [[nodiscard]] uint32_t damage_end(uint32_t position) const;
   // All bytes that are not damaged must be checked again before they are read.
   void forget_verified() { verified_.truncate(0); }
+  void forget_verified(uint32_t begin, uint32_t end) { verified_.remove(begin, end); }
   // The same after a change of the file: what an examination has found may be out of date too.
   void forget_verdict() {
     forget_verified();

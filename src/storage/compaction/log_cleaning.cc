@@ -235,12 +235,13 @@ static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningTer
     if (segment->layout().end_offset == no_offset || MOLDAU_MUTANT("compaction-believes-headers")) continue;
     MOLDAU_CO_CHECK(co_await segment->log_file());
     (void)segment->review_trust(log.environment().wall_clock_ms());
-    if (!segment->trust().is_verified(0, segment->size_bytes()))
+    if (segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
       MOLDAU_CO_CHECK(co_await log.examine(segment, {.throttle = terms.throttle, .should_stop = terms.should_stop}));
-    if (segment->trust().has_damage())
-      co_return fail(Error(
-          protocol::ErrorCode::corrupt_message,
-          fmt::format("{} is damaged: {}", segment->path(FileKind::log), segment->trust().damage().front().reason)));
+    if (!segment->trust().has_damage()) continue;
+    const DamagedRange& damage = segment->trust().damage().front();
+    co_return fail(Error(
+        protocol::ErrorCode::corrupt_message,
+        fmt::format("position {} of {} is damaged: {}", damage.begin, segment->path(FileKind::log), damage.reason)));
   }
   co_return log_result<>{};
 }

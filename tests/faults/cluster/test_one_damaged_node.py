@@ -2,12 +2,15 @@
 
 A sample, on real processes, of what the simulator's sweep tries in full (docs/internals/simulation.md).
 """
+import os
 import shutil
 import signal
 import struct
 import subprocess
+import threading
 
 import pytest
+from confluent_kafka import Producer
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually, settle
 from tests.harness.log_files import batches, difference
@@ -160,3 +163,35 @@ def test_one_damaged_node(world, damage, when):
     check(when != "stopped" or "meanwhile" in cluster.look(scene.sound[0]).topics, "the topic that was created meanwhile is there")
     epochs = {batch.leader_epoch for node in scene.sound for log in (PARTITION, METADATA) for batch in batches(node.data / log)}
     check(max(epochs) < 256, f"a flipped epoch has reached the sound nodes: {sorted(epochs)}")
+
+
+@pytest.mark.parametrize("damage", ["base offset", "shortened"])
+def test_damage_between_the_appends_of_a_busy_leader(world, damage):
+    """Its own appends hide in the file's size and modification time that another process has written to it."""
+    scene = Scene(world)
+    scene.cluster.make_whole()
+    scene.cluster.create_topic(TOPIC, [[VICTIM, 1, 2]])
+    producer = Producer({"bootstrap.servers": scene.sound[0].bootstrap, "enable.idempotence": True, "linger.ms": 0})
+    done = threading.Event()
+
+    def write():
+        while not done.wait(0.001):
+            scene.written.append(f"{len(scene.written):04}")
+            producer.produce(TOPIC, scene.written[-1], partition=0)
+
+    writer = threading.Thread(target=write, daemon=True)
+    writer.start()
+    try:
+        eventually(lambda: any(file.stat().st_size > 10_000 for file in scene.segments(PARTITION)), "the leader appends")
+        segment = scene.segments(PARTITION)[0]
+        at = last_batch(segment)
+        eventually(lambda: segment.stat().st_size > at + 50_000, "the followers have this batch")
+        flip(segment, at + BASE_OFFSET + 6) if damage == "base offset" else os.truncate(segment, at)
+        before = len(scene.written)
+        eventually(lambda: len(scene.written) > before + 500, "the producer goes on")
+    finally:
+        done.set()
+        writer.join()
+    equal(producer.flush(TIMEOUT), 0, "records without a response")
+    equal(scene.read(), [f"{offset} {value}" for offset, value in enumerate(scene.written)], "what a consumer reads")
+    settle(scene.what_is_open)
