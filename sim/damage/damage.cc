@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 #include <iterator>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <tuple>
@@ -202,6 +203,10 @@ std::vector<Damage> damages_of_directory(const std::string& path, const Files& o
   };
   add_copy("older copy", older);
   add_copy("foreign copy", foreign);
+  if (std::ranges::any_of(older, is_inside))
+    damages.push_back({"older copy", "over the newer files", path, [&older, is_inside](Files& files) {
+                         for (const auto& [name, bytes] : older | std::views::filter(is_inside)) files[name] = bytes;
+                       }});
   return damages;
 }
 

@@ -53,6 +53,7 @@ class LogLoader {
   void take_layout(Segment& segment, const SegmentFacts* facts, bool may_have_grown);
   void note_missing_segments();
   runtime::task<log_result<>> check_without_manifest();
+  runtime::task<log_result<>> check_ends_of_changed_segments();
   runtime::task<log_result<>> check_sealed_end();
   void recover_from(Offset offset, const std::string& why);
   runtime::task<log_result<>> check_epochs(Offset end);
@@ -96,6 +97,7 @@ class LogLoader {
   std::vector<std::string> other_files_;               // names that are none of a segment's
   std::vector<SegmentFileName> files_;                 // live ones, by base offset
   std::optional<std::vector<SegmentFacts>> manifest_;  // null: there is none to be trusted
+  std::vector<SegmentFacts> void_manifest_;            // of an earlier run than the last one
   Offset written_end_{0};                              // up to which the last run is known to have written
   std::optional<Offset> recover_from_;                 // because something that the records imply is damaged
   Offset found_end_ = no_offset;                       // after a clean shutdown, once it has been read

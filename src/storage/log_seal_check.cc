@@ -21,9 +21,13 @@ using runtime::task;
 task<log_result<>> LogLoader::read_manifest() {
   if (!log_.options.keeps_manifest || std::ranges::find(other_files_, manifest_file) == other_files_.end())
     co_return log_result<>{};
-  if (!log_.options.seal || MOLDAU_MUTANT("manifest-ignored")) co_return co_await log_.remove_manifest(held_);
+  if (MOLDAU_MUTANT("manifest-ignored")) co_return co_await log_.remove_manifest(held_);
   const std::string name = fmt::format("{}/{}", log_.directory(), manifest_file);
   MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), name));
+  if (!log_.options.seal) {
+    void_manifest_ = decode_manifest(as_text(text)).value_or(std::vector<SegmentFacts>());
+    co_return co_await log_.remove_manifest(held_);
+  }
   manifest_ = decode_manifest(as_text(text));
   if (manifest_) co_return log_result<>{};
   if (log_.options.had_clean_shutdown) log_warning("{} is damaged; writing it again from what is there", name);
@@ -67,6 +71,7 @@ task<log_result<>> LogLoader::check_segments() {
   }
   note_missing_segments();
   if (!manifest_ || is_manifest_damaged_) MOLDAU_CO_CHECK(co_await check_without_manifest());
+  MOLDAU_CO_CHECK(co_await check_ends_of_changed_segments());
   if (was_clean && options.seal) MOLDAU_CO_CHECK(co_await check_sealed_end());
   if (!recover_from_) co_return log_result<>{};
   // Recovery begins with the segment before the recovery point. What was flushed is still no torn tail.
@@ -148,6 +153,50 @@ task<log_result<>> LogLoader::check_without_manifest() {
       damaged(fmt::format("offsets {} to {} are missing behind {}", *end, next->base_offset() - 1,
                           segment->path(FileKind::log)),
               {.from = segment->base_offset()});
+  }
+  co_return log_result<>{};
+}
+
+static task<log_result<bool>> is_dense(Segment& segment) {
+  MOLDAU_CO_TRY(FilePtr file, co_await segment.log_file());
+  SegmentLayout layout = SegmentLayout::of_empty(segment.base_offset());
+  BatchScanner headers(std::move(file), 0, segment.size_bytes());
+  for (ScanStep step = headers.next(); layout.is_dense && (step == ScanStep::batch || step == ScanStep::need_bytes);
+       step = headers.next()) {
+    if (step == ScanStep::need_bytes)
+      MOLDAU_CO_CHECK(co_await headers.fill());
+    else
+      layout.add(headers.header());
+  }
+  co_return layout.is_dense;
+}
+
+// A backup that was copied over the directory leaves the newer segments, behind a gap. The manifest is then the older
+// one too, or void. Compaction hardly ever removes nothing but the end of a segment.
+task<log_result<>> LogLoader::check_ends_of_changed_segments() {
+  const std::vector<SegmentFacts>& all = manifest_ ? *manifest_ : void_manifest_;
+  if (all.empty() || MOLDAU_MUTANT("older-manifest-believed")) co_return log_result<>{};
+  for (const SegmentPtr& closed : all_segments(log_.segments)) {
+    Segment& segment = *closed;
+    const SegmentPtr next = higher_segment(log_.segments, segment.base_offset());
+    // Recovery drops an empty segment that follows a gap.
+    if (next == nullptr || (next.get() == &log_.active() && next->size_bytes() == 0)) break;
+    const auto facts = std::ranges::lower_bound(all, segment.base_offset(), {}, &SegmentFacts::base_offset);
+    const bool has_changed =
+        facts == all.end() ? !log_.config().is_compacted
+                           : facts->base_offset == segment.base_offset() &&
+                                 (facts + 1 == all.end() || (!manifest_ && facts->size_bytes != segment.size_bytes()));
+    if (!has_changed || next->base_offset() <= log_.options.log_start_offset) continue;
+    const auto end = co_await segment.read_next_offset();
+    if (!end || *end >= next->base_offset()) continue;
+    bool is_damage = manifest_ && has_kept_writes();  // then the manifest would have been written again
+    if (!is_damage) {
+      MOLDAU_CO_TRY(is_damage, co_await is_dense(segment));
+    }
+    if (is_damage)
+      damaged(fmt::format("offsets {} to {} are missing behind {}", *end, next->base_offset() - 1,
+                          segment.path(FileKind::log)),
+              {.from = segment.base_offset()});
   }
   co_return log_result<>{};
 }

@@ -291,6 +291,29 @@ TEST(LogSeal, what_was_verified_minutes_ago_is_verified_again) {
   EXPECT_EQ(sealed.error_at(10), ErrorCode::corrupt_message);
 }
 
+TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
+  enum Start { sealed_cleanly, without_seal, as_after_power_cut };
+  for (const bool is_compacted : {false, true})
+    for (const Start start : {sealed_cleanly, without_seal, as_after_power_cut}) {
+      SCOPED_TRACE(fmt::format("compacted: {}, start: {}", is_compacted, int{start}));
+      SealedLog sealed;
+      const auto backup =
+          std::pair(sealed.file(16), sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest"));
+      sealed.follow(24);
+      ASSERT_TRUE(now(sealed.log().roll()));
+      sealed.follow(26);
+      sealed.stop();
+      std::tie(sealed.file(16), sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest")) = backup;
+      sealed.world.config.is_compacted = is_compacted;
+      LogOptions options = sealed.options();
+      options.had_clean_shutdown = start != as_after_power_cut;
+      if (start == as_after_power_cut) options.recovery_point = Offset(0);
+      if (start != sealed_cleanly) options.seal.reset();
+      sealed.world.open(std::move(options));
+      EXPECT_EQ(sealed.log().damage().from, Offset(16));
+    }
+}
+
 TEST(LogSeal, a_time_index_that_points_beyond_the_end_is_rebuilt) {
   SealedLog sealed;
   sealed.stop();
