@@ -18,6 +18,8 @@ static task<void> flush_all(ReplicaShard& shard) {
       co_await log.abandon();
     } else if (const auto flushed = co_await log.flush(); !flushed) {
       log_error("{}", flushed.error().message);
+    } else {
+      (void)co_await log.take_producer_snapshot();  // for the final seal; closing tries again, and reports a failure
     }
   }
   for (const auto& [key, future] : shard.futures) {

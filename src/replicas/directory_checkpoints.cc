@@ -40,7 +40,10 @@ void collect(const storage::Log& log, ByDirectory& into) {
 // in Kafka.
 ByDirectory collect_all_of(const ReplicaShard& shard) {
   ByDirectory all;
-  for (const auto& [key, partition] : shard.partitions) collect(partition->log(), all);
+  for (const auto& [key, partition] : shard.partitions) {
+    if (partition->log().config().is_compacted && partition->may_serve_as_leader()) partition->log().note_caught_up();
+    collect(partition->log(), all);
+  }
   for (const auto& [key, future] : shard.futures) collect(*future, all);
   return all;
 }

@@ -333,10 +333,8 @@ bool ReplicaFetcher::has_missed_compaction(Copy& copy, ByteView records) const {
     log.note_caught_up();
     copy.is_from_start = true;
   }
-  const bool is_recent =
-      log.caught_up_ms() >= 0 && log.expiry_now_ms() - log.caught_up_ms() <= log.config().delete_retention_ms;
   // A log that takes longer than that to replicate from its start must get to the end all the same.
-  return !is_recent && !copy.is_from_start && has_gaps(records, log.log_end_offset());
+  return !log.was_recently_caught_up() && !copy.is_from_start && has_gaps(records, log.log_end_offset());
 }
 
 task<void> ReplicaFetcher::note_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch) {

@@ -2,6 +2,7 @@
 // cases of the first kind.
 #include <array>
 
+#include "base/crc32c.h"
 #include "client/nodes.h"
 #include "client/reassignments.h"
 #include "server/cluster_for_test.h"
@@ -225,6 +226,15 @@ TEST(DamagedNode, a_voter_that_was_rolled_back_does_not_elect_one_that_lags) {
   three.cluster.run_client([](Cluster& client) -> task<void> {
     EXPECT_EQ((co_await client.metadata(std::vector<std::string>{"meanwhile"}))->topics.at(0).partitions.size(), 1U);
   });
+}
+
+TEST(DamagedNode, the_final_seal_covers_the_producer_snapshot_of_the_shutdown) {
+  ThreeWithOrders three(TestCluster::Controllers::one);
+  three.stop({3});
+  const Volume volume = copy_of(three.cluster.machine(3).disk);
+  const storage::DirectorySeal seal = storage::decode_seal(as_text(volume.at("/data/.moldau_seal"))).value();
+  EXPECT_EQ(seal.find("orders", 0)->log.snapshot,
+            (storage::SnapshotDigest{Offset(10), crc32c(volume.at("/data/orders-0/00000000000000000010.snapshot"))}));
 }
 
 TEST(DamagedNode, a_controller_with_a_slow_disk_resigns_and_says_why) {

@@ -149,7 +149,7 @@ task<log_result<>> Log::take_producers_of(const Log& current) {
   auto taken = co_await state_.producers.take(held, current.producers(), end_.offset);
   state_.damage = current.damage();
   state_.damage_reason = current.damage_reason();
-  caught_up_ms_ = current.caught_up_ms();
+  caught_up_ = current.caught_up_;
   update_first_unstable();
   if (!taken) co_return fail(noted(std::move(taken.error())));
   co_return log_result<>{};

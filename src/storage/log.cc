@@ -49,7 +49,7 @@ task<log_result<>> Log::load(LoadReport& report) {
   set_end(end);
   // The checkpoint does not speak of the records that a damaged log has in their place.
   update_high_watermark(damage().is_any() ? Offset(0) : state_.options.high_watermark);
-  if (state_.options.seal && !damage().is_any()) caught_up_ms_ = state_.options.seal->caught_up_ms;
+  if (state_.options.seal && !damage().is_any()) caught_up_ = state_.options.seal->caught_up;
   update_first_unstable();
   check_offsets();
   co_return log_result<>{};
@@ -76,9 +76,17 @@ LogSeal Log::seal() const {
           .high_watermark = high_watermark_.offset,
           .committed_epoch = state_.epochs.epoch_of(high_watermark_.offset - 1).value_or(no_leader_epoch),
           .epochs_crc = state_.epochs_crc(end_.offset),
-          .caught_up_ms = config().is_compacted && caught_up_ms_ >= 0 ? caught_up_ms_ / step_ms * step_ms : -1,
+          .caught_up = config().is_compacted && caught_up_.at_ms >= 0
+                           ? CaughtUp{caught_up_.at_ms / step_ms * step_ms, caught_up_.delete_retention_ms}
+                           : CaughtUp{},
+          .snapshot = state_.producers.newest_snapshot(),
           .damage = state_.damage,
           .active = active().facts()};
+}
+
+bool Log::was_recently_caught_up() const {
+  return caught_up_.at_ms >= 0 &&
+         expiry_now_ms() - caught_up_.at_ms <= std::min(caught_up_.delete_retention_ms, config().delete_retention_ms);
 }
 
 // --- offsets ---

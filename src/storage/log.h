@@ -142,9 +142,10 @@ class Log {
   void note_complete() { state_.damage.is_incomplete = false; }
   // There is no other replica: what is left is all there is.
   void accept_damage() { state_.damage = {}; }
-  // When this replica last had all that was committed, or was empty; on the clock of expiry_now_ms(). -1: not known.
-  [[nodiscard]] int64_t caught_up_ms() const { return caught_up_ms_; }
-  void note_caught_up() { caught_up_ms_ = expiry_now_ms(); }
+  // This replica has all that is committed, or is empty.
+  void note_caught_up() { caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
+  // Whether other replicas still have every tombstone and transaction marker that was written since.
+  [[nodiscard]] bool was_recently_caught_up() const;
   // For the directory's seal.
   [[nodiscard]] LogSeal seal() const;
 
@@ -362,7 +363,7 @@ class Log {
   Place high_watermark_;
   std::optional<Offset> first_unstable_;
   Offset released_before_{0};
-  int64_t caught_up_ms_ = -1;
+  CaughtUp caught_up_;
   Place unstable_place_;                   // where first_unstable_ is, once a reader asked
   uint64_t truncations_ = 0;               // counted for a flush or commit that runs meanwhile
   uint64_t swaps_ = 0;                     // of compaction, counted for a read that runs meanwhile

@@ -314,6 +314,37 @@ TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
     }
 }
 
+TEST(LogSeal, a_snapshot_from_another_offset_does_not_end_an_open_transaction) {
+  SealedLog sealed;
+  ASSERT_TRUE(append(sealed.world,
+                     batch_of(2, SealedLog::first_ms,
+                              {.producer_id = ProducerId(7),
+                               .producer_epoch = ProducerEpoch(0),
+                               .base_sequence = 0,
+                               .is_transactional = true}),
+                     3));
+  ASSERT_TRUE(now(sealed.log().take_producer_snapshot()));
+  sealed.log().update_high_watermark(Offset(26));
+  sealed.stop();
+  sealed.file(26, FileKind::producer_snapshot) = Bytes(sealed.file(8, FileKind::producer_snapshot));
+  sealed.open(true);
+  EXPECT_EQ(sealed.log().last_stable_offset(), Offset(24));
+}
+
+TEST(LogSeal, a_longer_delete_retention_does_not_bring_back_tombstones_that_are_gone) {
+  SealedLog sealed;
+  sealed.world.config.is_compacted = true;
+  sealed.world.config.delete_retention_ms = 2 * 3'600'000;
+  sealed.log().update_config(sealed.world.config);
+  sealed.log().note_caught_up();
+  sealed.stop();
+  sealed.world.config.delete_retention_ms = 24 * 3'600'000;
+  sealed.open(true);
+  EXPECT_TRUE(sealed.log().was_recently_caught_up());
+  sealed.world.environment.clock_ms += 3 * 3'600'000;
+  EXPECT_FALSE(sealed.log().was_recently_caught_up());
+}
+
 TEST(LogSeal, a_time_index_that_points_beyond_the_end_is_rebuilt) {
   SealedLog sealed;
   sealed.stop();

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <map>
 
+#include "base/crc32c.h"
 #include "base/log.h"
 #include "base/mutant.h"
 #include "storage/prepared_append.h"
@@ -38,6 +39,7 @@ task<log_result<>> ProducerHistory::write_snapshot(const Held& held, bool sync) 
   const auto place = std::ranges::lower_bound(snapshots_, at);
   if (place == snapshots_.end() || *place != at) snapshots_.insert(place, at);
   last_snapshot_ = at;
+  newest_snapshot_ = {at, crc32c(contents)};
   replay_cost_since_snapshot_ = 0;
   if (const Offset passed = std::exchange(passing_snapshot_, no_offset);
       passed != no_offset && !segments_.contains(passed))
@@ -172,6 +174,9 @@ class AppendTimes {
 
 task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first) {
   const int64_t now_ms = options_.expiry_now_ms();
+  const SnapshotDigest sealed =
+      options_.seal && !std::exchange(has_loaded_, true) ? options_.seal->snapshot : SnapshotDigest{};
+  bool is_replaced = false;  // then the older ones may be, too
   while (!snapshots_.empty()) {
     const Offset newest = snapshots_.back();
     const std::string path = snapshot_path(newest);
@@ -181,6 +186,10 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
       problem = contents.error().message();
     } else if (const auto decoded = decode_snapshot(*contents); !decoded) {
       problem = decoded.error();
+    } else if (is_replaced || (sealed.offset == newest && sealed.crc != crc32c(*contents) &&
+                               !MOLDAU_MUTANT("foreign-snapshot-believed"))) {
+      is_replaced = true;
+      problem = "it may not be the one that was written";
     } else {
       AppendTimes append_times(segments_);
       for (SnapshotProducer producer : *decoded) {
@@ -191,6 +200,7 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
         load(producer.id, producer.entry);
       }
       last_snapshot_ = newest;
+      newest_snapshot_ = {newest, crc32c(*contents)};
       set_end_offset(newest);
       co_return log_result<>{};
     }

@@ -29,6 +29,8 @@ class ProducerHistory : public ProducerState {
   // --- snapshots ---
   // The offsets at which there is one, rising.
   [[nodiscard]] const std::vector<Offset>& snapshots() const { return snapshots_; }
+  // The one that was written or loaded last; for the seal.
+  [[nodiscard]] SnapshotDigest newest_snapshot() const { return newest_snapshot_; }
   // A start found the file. To be called in the order of the offsets.
   void found_snapshot(Offset offset) { snapshots_.push_back(offset); }
   // Writes the state as it is now, unless the newest snapshot says the same.
@@ -83,6 +85,8 @@ class ProducerHistory : public ProducerState {
   const SegmentMap& segments_;
   std::vector<Offset> snapshots_;  // rising
   Offset last_snapshot_{0};
+  SnapshotDigest newest_snapshot_;
+  bool has_loaded_ = false;                  // the seal speaks only of what the start has found
   Offset passing_snapshot_ = no_offset;      // between the segments' base offsets; goes when the next one is written
   uint64_t replay_cost_since_snapshot_ = 0;  // bytes that a replay would read
 };

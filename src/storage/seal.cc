@@ -63,9 +63,10 @@ std::optional<std::vector<SegmentFacts>> decode_manifest(std::string_view file) 
 std::string encode_seal(const DirectorySeal& seal) {
   std::string text = fmt::format("version 0\nbroker.epoch {}\nfinal {:d}\n", seal.broker_epoch, seal.is_final);
   for (const auto& [topic, partition, topic_id, cleaner_offset, log] : seal.entries) {
-    fmt::format_to(std::back_inserter(text), "{} {} {} {} {} {} {} {} {} {} {} {:d} ", topic, partition, topic_id,
-                   cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
-                   log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.caught_up_ms,
+    fmt::format_to(std::back_inserter(text), "{} {} {} {} {} {} {} {} {} {} {} {} {} {} {:d} ", topic, partition,
+                   topic_id, cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
+                   log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.caught_up.at_ms,
+                   log.caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
                    log.damage.from.value(), log.damage.is_incomplete);
     write_facts(text, log.active);
   }
@@ -91,7 +92,8 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
                                     .high_watermark = Offset(words.number()),
                                     .committed_epoch = LeaderEpoch(words.number<int32_t>()),
                                     .epochs_crc = words.number<uint32_t>(),
-                                    .caught_up_ms = words.number(),
+                                    .caught_up = {words.number(), words.number()},
+                                    .snapshot = {Offset(words.number()), words.number<uint32_t>()},
                                     .damage = {Offset(words.number()), words.number() != 0},
                                     .active = read_facts(words)}});
   if (words.failed()) return std::nullopt;

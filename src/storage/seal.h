@@ -63,6 +63,20 @@ struct LogDamage {
   friend bool operator==(const LogDamage&, const LogDamage&) = default;
 };
 
+// When a replica of a compacted log last had all that was committed, or was empty.
+struct CaughtUp {
+  int64_t at_ms = -1;               // on the clock of Log::expiry_now_ms(); -1: not known
+  int64_t delete_retention_ms = 0;  // at that time
+  friend bool operator==(const CaughtUp&, const CaughtUp&) = default;
+};
+
+// A snapshot of producers. Its own checksum does not cover its offset or its partition.
+struct SnapshotDigest {
+  Offset offset = no_offset;
+  uint32_t crc = 0;  // of the whole file
+  friend bool operator==(const SnapshotDigest&, const SnapshotDigest&) = default;
+};
+
 // One log, as it was when the seal was written. By default nothing is known.
 struct LogSeal {
   Offset recovery_point{0};
@@ -70,7 +84,8 @@ struct LogSeal {
   Offset high_watermark{0};
   LeaderEpoch committed_epoch = no_leader_epoch;  // of the record before the high watermark
   uint32_t epochs_crc = 0;
-  int64_t caught_up_ms = -1;  // see Log::caught_up_ms
+  CaughtUp caught_up;
+  SnapshotDigest snapshot;  // the newest
   LogDamage damage;
   SegmentFacts active;
   friend bool operator==(const LogSeal&, const LogSeal&) = default;
