@@ -35,6 +35,8 @@ Partition::Change Partition::take_state(const metadata::Partition& described) {
   leader_epoch_ = described.leader_epoch;
   leader_id_ = described.leader;
   has_directory_ = !described.directory_of(context_.options.broker).is_reserved_directory();
+  // With three copies, any two nodes that return after a kill can compare their logs (unclean_shutdown.h).
+  log_->set_records_end(described.replicas.size() > 1 && described.isr.size() < 3);
   if (is_new_epoch) end_stall();
   if (leader_id_ != context_.options.broker) {
     if (!is_new_epoch) return Change::none;

@@ -73,11 +73,11 @@ class Comparison {
     };
     if (std::ranges::none_of(brokers_to_ask(), is_eligible) || described()->is_lost(self())) return false;
     if (waited_us < (compared_.empty() ? patience_us : eligible_patience_us)) return true;
-    if (compared_.empty())
+    if (!log_->damage().is_any())
       log_warning(
-          "{}-{}: no other replica responds after an unclean shutdown. If this disk is damaged and this broker becomes "
-          "the leader, records behind offset {} may be lost",
-          partition_->topic(), partition_->index(), log_->log_end_offset() - 1);
+          "{}-{}: no other eligible replica responds after an unclean shutdown; going on with this log, which ends at "
+          "offset {}",
+          partition_->topic(), partition_->index(), log_->log_end_offset());
     return false;
   }
 

@@ -150,6 +150,7 @@ task<log_result<>> Log::take_producers_of(const Log& current) {
   state_.damage = current.damage();
   state_.damage_reason = current.damage_reason();
   caught_up_ = current.caught_up_;
+  set_records_end(current.records_end_);
   update_first_unstable();
   if (!taken) co_return fail(noted(std::move(taken.error())));
   co_return log_result<>{};

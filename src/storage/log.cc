@@ -89,6 +89,18 @@ bool Log::was_recently_caught_up() const {
          expiry_now_ms() - caught_up_.at_ms <= std::min(caught_up_.delete_retention_ms, config().delete_retention_ms);
 }
 
+void Log::set_records_end(bool records_end) {
+  const bool begins = records_end && !records_end_;
+  records_end_ = records_end;
+  // A smaller ISR commits what was appended before.
+  if (begins && end_.offset > high_watermark_.offset && !is_closed_) background_.spawn(record_end_in_background());
+}
+
+task<> Log::record_end_in_background() {
+  const Held held = co_await mutex_.lock();
+  if (!is_closed_ && !is_offline()) co_await state_.write_end(held, active().layout().end_offset);
+}
+
 // --- offsets ---
 
 void Log::set_high_watermark(Place to) {
@@ -171,6 +183,7 @@ task<log_result<>> Log::close() {
   const Locked held(*this, co_await mutex_.lock());
   if (is_closed_) co_return log_result<>{};
   is_closed_ = true;
+  state_.end_file_handle.reset();
   if (is_offline()) {
     for (const auto& [base, segment] : state_.segments) segment->close_files();
     co_return fail(state_.options.health->offline_error());
@@ -193,6 +206,7 @@ task<> Log::abandon() {
   co_await background_.join();
   const Held held = co_await mutex_.lock();  // unchecked: if the log could not be opened, its offsets mean nothing
   is_closed_ = true;
+  state_.end_file_handle.reset();
   for (const auto& [base, segment] : state_.segments) segment->close_files();
 }
 

@@ -146,6 +146,9 @@ class Log {
   void note_caught_up() { caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
   // Whether other replicas still have every tombstone and transaction marker that was written since.
   [[nodiscard]] bool was_recently_caught_up() const;
+  // Whether each append also writes the log end to `moldau.end`, so that a start after a kill knows it without asking
+  // another replica.
+  void set_records_end(bool records_end);
   // For the directory's seal.
   [[nodiscard]] LogSeal seal() const;
 
@@ -308,6 +311,7 @@ class Log {
                                                      std::vector<AbortedTransaction>& into);
   runtime::task<log_result<>> make_known(SegmentPtr segment, uint32_t begin, uint32_t end);
   runtime::task<log_result<bool>> check_part(SegmentPtr segment, uint32_t begin, uint32_t end);
+  runtime::task<> record_end_in_background();
   [[nodiscard]] bool distrust_for_read(Segment& segment, const BatchPlace& first, uint32_t max_bytes);
   runtime::task<log_result<std::optional<BatchPlace>>> find_for_reader(SegmentPtr segment, Offset offset);
   [[nodiscard]] Offset limit_of(const Segment& segment) const;
@@ -364,6 +368,7 @@ class Log {
   std::optional<Offset> first_unstable_;
   Offset released_before_{0};
   CaughtUp caught_up_;
+  bool records_end_ = false;
   Place unstable_place_;                   // where first_unstable_ is, once a reader asked
   uint64_t truncations_ = 0;               // counted for a flush or commit that runs meanwhile
   uint64_t swaps_ = 0;                     // of compaction, counted for a read that runs meanwhile

@@ -221,6 +221,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
     co_return fail(error);
   }
   segment.note_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
+  if (records_end_ && !MOLDAU_MUTANT("end-not-recorded")) co_await state_.write_end(held, prepared.last_offset + 1);
   info.size_bytes = size_bytes;
   set_end(prepared.last_offset + 1);
   for (const ProducerAppend& producer : prepared.producers) state_.producers.apply(producer, expiry_now_ms());

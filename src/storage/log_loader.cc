@@ -28,6 +28,7 @@ task<log_result<Offset>> LogLoader::load() {
   LogOptions& options = log_.options;
   options.was_only_killed = options.was_only_killed && !options.had_clean_shutdown && !options.had_failed_flush;
   MOLDAU_CO_CHECK(co_await read_manifest());
+  MOLDAU_CO_CHECK(co_await read_end());
   MOLDAU_CO_CHECK(co_await open_segments());
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_segments());
   if (!options.had_clean_shutdown && !log_.segments.empty())
@@ -38,6 +39,7 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
   if (options.seal) check_end(end);
+  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end(held_));  // the seal keeps the damage
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));

@@ -47,6 +47,7 @@ class LogLoader {
   runtime::task<log_result<Segment::IndexedTo>> skim(SegmentPtr last, Segment::IndexedTo from);
   // log_seal_check.cc: compares what is found with the manifest and the seal.
   runtime::task<log_result<>> read_manifest();
+  runtime::task<log_result<>> read_end();
   runtime::task<log_result<>> check_segments();
   runtime::task<log_result<>> check_transaction_index(SegmentPtr segment, std::optional<AbortedDigest> expected,
                                                       bool may_have_more);
@@ -98,6 +99,7 @@ class LogLoader {
   std::vector<SegmentFileName> files_;                 // live ones, by base offset
   std::optional<std::vector<SegmentFacts>> manifest_;  // null: there is none to be trusted
   std::vector<SegmentFacts> void_manifest_;            // of an earlier run than the last one
+  Offset recorded_end_{0};                             // in `moldau.end`
   Offset written_end_{0};                              // up to which the last run is known to have written
   std::optional<Offset> recover_from_;                 // because something that the records imply is damaged
   Offset found_end_ = no_offset;                       // after a clean shutdown, once it has been read

@@ -36,6 +36,17 @@ task<log_result<>> LogLoader::read_manifest() {
   co_return log_result<>{};
 }
 
+task<log_result<>> LogLoader::read_end() {
+  if (std::ranges::find(other_files_, end_file) == other_files_.end()) co_return log_result<>{};
+  if (log_.options.seal && log_.options.was_only_killed) {
+    MOLDAU_CO_TRY(const Bytes text,
+                  co_await runtime::read_file(log_.files(), fmt::format("{}/{}", log_.directory(), end_file)));
+    recorded_end_ = decode_end(as_text(text)).value_or(Offset(0));
+  }
+  if (recorded_end_ == Offset(0)) co_return co_await log_.remove_end(held_);
+  co_return log_result<>{};
+}
+
 const SegmentFacts* LogLoader::listed(Offset base_offset) const {
   if (!manifest_) return nullptr;
   const auto found = std::ranges::lower_bound(*manifest_, base_offset, {}, &SegmentFacts::base_offset);
@@ -45,7 +56,7 @@ const SegmentFacts* LogLoader::listed(Offset base_offset) const {
 task<log_result<>> LogLoader::check_segments() {
   LogOptions& options = log_.options;
   if (options.seal && has_kept_writes()) {
-    written_end_ = options.had_clean_shutdown ? options.seal->active.layout.end_offset : Offset(0);
+    written_end_ = options.had_clean_shutdown ? options.seal->active.layout.end_offset : recorded_end_;
     if (manifest_ && !manifest_->empty()) written_end_ = std::max(written_end_, manifest_->back().layout.end_offset);
   }
   if (log_.segments.empty()) co_return log_result<>{};

@@ -314,6 +314,21 @@ TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
     }
 }
 
+TEST(LogSeal, with_few_replicas_in_sync_a_start_after_a_kill_knows_the_exact_end) {
+  enum Then { nothing, truncated, shortened };
+  for (const Then then : {nothing, truncated, shortened}) {
+    SCOPED_TRACE(then);
+    SealedLog sealed;
+    sealed.log().set_records_end(true);
+    sealed.follow(24);
+    if (then == truncated) ASSERT_TRUE(now(sealed.log().truncate_to(Offset(24))));
+    sealed.kill();
+    if (then == shortened) sealed.file(16).resize(4 * sealed.batch_bytes);
+    sealed.open(false);
+    EXPECT_EQ(sealed.log().damage().is_incomplete, then == shortened);
+  }
+}
+
 TEST(LogSeal, a_snapshot_from_another_offset_does_not_end_an_open_transaction) {
   SealedLog sealed;
   ASSERT_TRUE(append(sealed.world,

@@ -80,6 +80,28 @@ task<> LogState::write_manifest(const Held&) {
   if (!written && !Error(written.error()).may_pass()) log_warning("{}", written.error().message());
 }
 
+task<> LogState::write_end(const Held&, Offset end) {
+  if (!end_file_handle) end_file_handle.emplace(*options.open_files, FileUse::index);
+  runtime::FilePtr file = end_file_handle->if_open();
+  if (file == nullptr) {
+    const auto opened =
+        co_await end_file_handle->open(fmt::format("{}/{}", directory(), end_file), runtime::OpenMode::create);
+    if (!opened) co_return;
+    file = *opened;
+  }
+  const std::string text = encode_end(end);
+  const ByteView parts[] = {as_bytes(text)};
+  (void)co_await file->write_at(0, parts);
+}
+
+task<log_result<>> LogState::remove_end(const Held&) {
+  if (!options.keeps_manifest) co_return log_result<>{};
+  end_file_handle.reset();
+  const auto removed = co_await files().remove(fmt::format("{}/{}", directory(), end_file));
+  if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
+  co_return log_result<>{};
+}
+
 uint32_t LogState::epochs_crc(Offset end) const {
   uint32_t crc = 1;
   for (const EpochEntry& entry : epochs.entries()) {

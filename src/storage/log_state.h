@@ -62,6 +62,10 @@ struct LogState {
   runtime::task<> write_manifest(const Held& held);
   // Whether the manifest lacks aborted transactions that a start after a kill would not find again by itself.
   [[nodiscard]] bool has_unlisted_aborts() const { return active().facts().aborted != listed_aborted; }
+  // `moldau.end` is believed only after a kill, so it needs no flush. If a write fails, it keeps an earlier offset. It
+  // must go before the log is truncated.
+  runtime::task<> write_end(const Held& held, Offset end);
+  runtime::task<log_result<>> remove_end(const Held& held);
   // Of the epochs that have records, in a log that ends at `end`.
   [[nodiscard]] uint32_t epochs_crc(Offset end) const;
 
@@ -78,6 +82,7 @@ struct LogState {
   LogDamage damage;
   std::string damage_reason;
   AbortedDigest listed_aborted;  // of the active segment, in the manifest
+  std::optional<CachedFile> end_file_handle;
   // The producers' state rests on the headers of these batches, which a start after a kill has read without checksums.
   Offset skimmed_from{0};
   Offset skimmed_end{0};

@@ -51,6 +51,7 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
   }
   ++truncations_;
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
+  MOLDAU_CO_CHECK(co_await state_.remove_end(held));
   const std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.upper_bound(offset));
   MOLDAU_CO_CHECK(co_await state_.remove_segments(held, removed));
   if (!removed.empty()) MOLDAU_CO_CHECK(co_await sync_directory());
@@ -84,6 +85,7 @@ task<log_result<>> Log::finish_truncation(const Held& held) {
   MOLDAU_CO_CHECK(co_await state_.write_epochs(held));
   MOLDAU_CO_CHECK(co_await state_.producers.rebuild(held, end_.offset, false));
   co_await state_.write_manifest(held);
+  if (records_end_) co_await state_.write_end(held, active().layout().end_offset);
   // A snapshot of the old history must not come back when the new one has reached its offset.
   MOLDAU_CO_CHECK(co_await sync_directory());
   is_truncation_unfinished_ = false;
@@ -136,6 +138,7 @@ task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
   log_info("{}: truncating fully from log end {} and starting at offset {}", directory(), end_.offset, offset);
   ++truncations_;
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
+  MOLDAU_CO_CHECK(co_await state_.remove_end(held));
   std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.begin());
   // Others look at the segments without the mutex, so the last one stays until the new one can take its place.
   const SegmentPtr last = removed.back();

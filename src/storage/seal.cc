@@ -100,4 +100,12 @@ std::optional<DirectorySeal> decode_seal(std::string_view file) {
   return seal;
 }
 
+std::string encode_end(Offset end) { return with_checksum(fmt::format("{:020}\n", end.value())); }
+
+std::optional<Offset> decode_end(std::string_view file) {
+  Words words(without_checksum(file).value_or(""));
+  const Offset end(words.number());
+  return words.failed() ? std::nullopt : std::optional(end);
+}
+
 }  // namespace moldau::storage

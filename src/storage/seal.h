@@ -1,8 +1,9 @@
 // What Moldau records about its logs, with checksums, because Apache Kafka's formats leave so much without: base
-// offsets, leader epochs, indexes, checkpoints, and which files there are. Apache Kafka ignores both files.
+// offsets, leader epochs, indexes, checkpoints, and which files there are. Apache Kafka ignores these files.
 //
 // `moldau.manifest` lies in a partition's directory and describes its segments. `.moldau_seal` lies in a log directory
-// and says how far each of its logs reached. Pure text here. docs/internals/damage.md.
+// and says how far each of its logs reached, every few seconds. `moldau.end` says that exactly, for a partition with
+// few in-sync replicas. Pure text here. docs/internals/damage.md.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,7 @@ namespace moldau::storage {
 
 inline constexpr std::string_view manifest_file = "moldau.manifest";
 inline constexpr std::string_view seal_file = ".moldau_seal";
+inline constexpr std::string_view end_file = "moldau.end";
 
 // The base offsets and leader epochs of a segment's batches. By default nothing is known, as of a segment that Apache
 // Kafka wrote.
@@ -115,5 +117,7 @@ struct DirectorySeal {
 [[nodiscard]] std::optional<std::vector<SegmentFacts>> decode_manifest(std::string_view file);
 [[nodiscard]] std::string encode_seal(const DirectorySeal& seal);
 [[nodiscard]] std::optional<DirectorySeal> decode_seal(std::string_view file);
+[[nodiscard]] std::string encode_end(Offset end);  // always of the same length, to be written in place
+[[nodiscard]] std::optional<Offset> decode_end(std::string_view file);
 
 }  // namespace moldau::storage
