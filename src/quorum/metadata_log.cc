@@ -169,8 +169,9 @@ task<result<std::optional<raft::QuorumState>, std::string>> MetadataLog::read_st
 task<Done> MetadataLog::write_state(std::string text) {
   const std::string path = directory() + "/" + std::string(raft::quorum_state_file_name);
   const auto written = co_await runtime::write_file_atomically(files_, path, to_bytes(text));
-  if (!written) co_return fail(written.error().message());
-  co_return Done{};
+  if (written) co_return Done{};
+  options_.health->note(written.error());
+  co_return fail(written.error().message());
 }
 
 task<bool> MetadataLog::has_mark(std::string_view file_name) const {
