@@ -60,7 +60,7 @@ Error not_a_broker(const std::string& address, Error error) {
       error.message = fmt::format("{} ended the connection in place of an answer", address);
       error.advice =
           "Something listens there, but no broker in plain text. If it is one with TLS, name a file with "
-          "security.protocol=SSL: --command-config FILE";
+          "security.protocol=SSL: --command-config FILE. If the node is still starting, its log says what it waits for";
       break;
     case Error::Kind::malformed:
       error.kind = Error::Kind::cannot_connect;

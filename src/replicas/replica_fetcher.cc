@@ -74,6 +74,7 @@ void ReplicaFetcher::remove(const PartitionKey& key) {
   if (found == copies_.end()) return;
   if (found->second.in_session) forgotten_.emplace(key, true);
   copies_.erase(found);
+  wrong_peer_ = {};  // its rejections were right if it has another leader now
 }
 
 ReplicaFetcher::Copy* ReplicaFetcher::find(const PartitionKey& key, LeaderEpoch epoch) {
@@ -429,13 +430,19 @@ task<log_result<>> ReplicaFetcher::truncate(Partition& partition, LeaderEpoch ep
                                             const replication::Truncate& step) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   const int64_t lost = log->log_end_offset() - step.to;
-  if (is_known_committed(partition, step.to) && !MOLDAU_MUTANT("committed-records-truncated"))
+  if (is_known_committed(partition, step.to) && !MOLDAU_MUTANT("committed-records-truncated")) {
+    const bool may_lead = shard_.image->find_topic(partition.topic_id())
+                              ->find(partition.index())
+                              ->is_eligible(shard_.replicas.config.node_id.value());
+    const std::string advice =
+        may_lead ? fmt::format("Stop node {}, so that a replica with these records is elected", leader_)
+                 : "This replica cannot be elected: save its records with moldau log dump, and produce them again";
     co_return fail(
         storage::Error(ErrorCode::invalid_record,
                        fmt::format("the leader lacks committed offsets {} to {}, although no election was unclean; "
-                                   "refusing to truncate. Stop node {}, so that a replica with these records is "
-                                   "elected. To accept their loss instead, stop this node and remove {}",
-                                   step.to, log->high_watermark() - 1, leader_, log->directory())));
+                                   "refusing to truncate. {}. To give them up, stop this node and remove {}",
+                                   step.to, log->high_watermark() - 1, advice, log->directory())));
+  }
   MOLDAU_ASSERT_MSG((step.to < log->high_watermark()) == (step.committed_lost > 0),
                     "no committed record goes unreported");
   if (step.committed_lost > 0)

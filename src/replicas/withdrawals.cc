@@ -45,12 +45,12 @@ std::string describe_damage(const Partition& partition, const storage::Log& log,
         "{} is damaged ({}) and waits for a leader: start the brokers of its other replicas, or accept the loss with "
         "moldau cluster elect --unclean",
         name, reason);
-  if (partition.is_leader() || partition.is_beyond_repair())
+  if ((partition.is_leader() && described.isr.size() == 1) || partition.is_beyond_repair())
     return fmt::format(
         "{} is damaged ({}), and no other replica in sync has the records: start their brokers, or see moldau log "
         "salvage",
         name, reason);
-  return fmt::format("{} is damaged ({}) and is being repaired from node {}", name, reason, described.leader);
+  return fmt::format("{} is damaged ({}) and is being repaired from another replica", name, reason);
 }
 
 // One review of a shard's replicas.

@@ -131,7 +131,9 @@ TEST(DamagedNode, followers_keep_committed_records_that_their_leader_has_lost_un
   });
   three.start({3});
   three.start({1, 2});
-  for (const int id : {1, 2}) EXPECT_TRUE(three.complains(id, "refusing to truncate. Stop node 3")) << id;
+  // Node 1 stopped first, so it is no eligible leader.
+  EXPECT_TRUE(three.complains(1, "refusing to truncate. This replica cannot be elected"));
+  EXPECT_TRUE(three.complains(2, "refusing to truncate. Stop node 3"));
   three.stop({3});
   three.start({3});
   three.expect_whole(3);

@@ -155,8 +155,11 @@ task<log_result<>> LogLoader::read_small_files() {
   MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), metadata_path));
   const auto stored = decode_partition_metadata(text);
   if (!stored)
-    co_return fail(
-        Error(ErrorCode::kafka_storage_error, fmt::format("{} cannot be read: {}", metadata_path, stored.error())));
+    co_return fail(Error(
+        ErrorCode::kafka_storage_error,
+        fmt::format(
+            "{} cannot be read: {}. If the directory belongs to this topic, remove that file and restart the node",
+            metadata_path, stored.error())));
   if (topic_id && *topic_id != *stored)
     co_return fail(Error(ErrorCode::inconsistent_topic_id,
                          fmt::format("{} belongs to topic id {}, not {}", log_.directory(), *stored, *topic_id)));

@@ -33,8 +33,12 @@ Segment::Segment(OpenFiles& cache, const std::string& directory, Offset base_off
 
 task<log_result<FilePtr>> Segment::log_file() {
   if (FilePtr open = log_.if_open()) co_return open;
-  MOLDAU_CO_TRY(FilePtr opened, co_await log_.open(path(FileKind::log), OpenMode::read_write));
-  co_return opened;
+  auto opened = co_await log_.open(path(FileKind::log), OpenMode::read_write);
+  if (opened) co_return std::move(*opened);
+  Error error(std::move(opened.error()));
+  if (error.io_error_number == ENOENT && !is_deleted_)
+    error.message += ". If it was removed by hand, start the node again: it then replicates what is missing";
+  co_return fail(std::move(error));
 }
 
 task<log_result<>> Segment::create() {
