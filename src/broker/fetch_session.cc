@@ -66,8 +66,10 @@ bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::Parti
                        answer.diverging_epoch.epoch >= 0 || item.told_high_watermark != answer.high_watermark ||
                        item.told_log_start_offset != answer.log_start_offset;
   if (session) {
-    // After an error, the next response must include the partition even if nothing else has changed.
-    item.told_high_watermark = answer.error_code == ErrorCode::none ? answer.high_watermark : -1;
+    // After an error, the next response must include the partition even if nothing else has changed. Nor does a
+    // follower take the high watermark from a response that makes it truncate.
+    const bool is_taken = answer.error_code == ErrorCode::none && answer.diverging_epoch.epoch < 0;
+    item.told_high_watermark = is_taken ? answer.high_watermark : -1;
     item.told_log_start_offset = answer.log_start_offset;
     if (has_records) {
       const auto place = session->by_key.find(key_of(item.topic, item.topic_id, item.partition, session->by_topic_id));

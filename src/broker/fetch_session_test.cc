@@ -89,6 +89,22 @@ TEST(FetchSessions, an_incremental_answer_holds_only_what_changed) {
       << "a partition that returned records goes last";
 }
 
+TEST(FetchSessions, a_follower_that_has_truncated_is_told_the_high_watermark_again) {
+  FetchSessionCache cache(10, 1);
+  FetchResponse::PartitionData answer;
+  answer.high_watermark = 7;
+  answer.diverging_epoch.epoch = 1;
+  int32_t id = 0;
+  {
+    auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
+    id = first.session_id;
+    (void)first.include(*first.items[0], answer, false);
+  }
+  answer.diverging_epoch.epoch = -1;
+  auto second = cache.open(fetch(id, 1, {}), by_name, 1);
+  EXPECT_TRUE(second.include(*second.items[0], answer, false));
+}
+
 TEST(FetchSessions, a_partition_is_included_again_after_its_error_has_passed) {
   FetchSessionCache cache(10, 1);
   FetchResponse::PartitionData answer;
