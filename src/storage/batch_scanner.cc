@@ -33,7 +33,7 @@ ScanStep BatchScanner::next() {
   const uint64_t size = uint64_t{protocol::batch_overhead_bytes} + static_cast<uint32_t>(length);
   if (size > left) return ScanStep::end;
   const auto magic = load_be<int8_t>(at + 16);
-  if (magic > newest_magic && magic <= newest_credible_magic) {
+  if (magic > newest_magic && magic <= newest_credible_magic && load_be<int64_t>(at) >= 0) {
     newer_ = {.position = position_, .offset = Offset(load_be<int64_t>(at)), .magic = magic};
     damage_ = fmt::format("a batch at position {} of {}", position_, about_newer_magic(magic));
     return ScanStep::damaged;
@@ -47,6 +47,11 @@ ScanStep BatchScanner::next() {
     return ScanStep::need_bytes;
   }
   header_ = protocol::read_header_of_any_magic(ByteView(at, head));
+  // So that the distance between two offsets never overflows.
+  if (std::min(header_.base_offset, header_.last_offset()) < Offset(0)) {
+    damage_ = fmt::format("offsets {} to {} at position {}", header_.base_offset, header_.last_offset(), position_);
+    return ScanStep::damaged;
+  }
   batch_position_ = position_;
   position_ += size;
   return ScanStep::batch;

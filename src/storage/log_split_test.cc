@@ -101,6 +101,15 @@ TEST_F(SplitLog, a_batch_that_crosses_the_bound_goes_to_the_next_segment) {
   expect_whole({0, far - 1}, far + 1);
 }
 
+TEST_F(SplitLog, a_negative_offset_begins_no_segment_and_is_cut) {
+  Bytes negative = batch_at_offset(0);
+  protocol::patch_base_offset(negative, Offset(INT64_MIN + 1));
+  put({batch_at_offset(0), batch_at_offset(far), negative});
+  world_.open();
+  EXPECT_EQ(bases(), (std::vector<int64_t>{0, far}));
+  EXPECT_EQ(world_.log->log_end_offset(), Offset(far + 1));
+}
+
 TEST_F(SplitLog, a_first_batch_too_far_away_names_the_segment) {
   put({batch_at_offset(far), batch_at_offset(far + 1)});
   world_.open();
