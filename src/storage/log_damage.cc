@@ -92,14 +92,17 @@ task<log_result<bool>> Log::check_part(SegmentPtr segment, uint32_t begin, uint3
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   const uint32_t size = segment->size_bytes();
   const LeaderEpochs epochs = state_.epochs;  // the check may run off the shard
+  // If a segment of unknown layout is not dense, its examination decides.
+  const SegmentLayout& layout = segment->layout();
+  const bool is_strict = layout.is_dense || (layout.header_crc == 0 && !segment->trust().is_judged());
   BatchCheck check({.begin = begin,
                     .stop = end,
                     .size = size,
                     .least = segment->base_offset(),
                     .limit = limit_of(*segment),
                     .is_least_exact = begin == 0,
-                    .epochs = segment->layout().is_dense ? &epochs : nullptr,
-                    .end = segment->layout().end_offset});
+                    .epochs = is_strict ? &epochs : nullptr,
+                    .end = layout.end_offset});
   Bytes block;
   bool wants_more = true;
   while (wants_more) {

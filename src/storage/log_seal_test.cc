@@ -291,6 +291,20 @@ TEST(LogSeal, what_was_verified_minutes_ago_is_verified_again) {
   EXPECT_EQ(sealed.error_at(10), ErrorCode::corrupt_message);
 }
 
+TEST(LogSeal, without_a_manifest_one_deviating_epoch_is_damage_but_many_are_a_wrong_history) {
+  for (const size_t deviating : {1U, 3U}) {
+    SealedLog sealed;
+    sealed.stop();
+    for (size_t batch = 1; batch <= deviating; ++batch) sealed.flip(8, batch, SealedLog::epoch_byte, 0x10);
+    LogOptions options = sealed.options();
+    options.had_clean_shutdown = true;
+    options.seal.reset();
+    sealed.world.open(std::move(options));
+    EXPECT_EQ(sealed.error_at(10), deviating == 1 ? ErrorCode::corrupt_message : ErrorCode::none);
+    EXPECT_EQ(sealed.error_at(12), ErrorCode::none);
+  }
+}
+
 TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
   enum Start { sealed_cleanly, without_seal, as_after_power_cut };
   for (const bool is_compacted : {false, true})

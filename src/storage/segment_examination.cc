@@ -60,7 +60,7 @@ class Walk {
                         .epochs = expected_.is_dense ? &terms_.epochs : nullptr},
                        [&](const RecordBatchHeader& batch, uint64_t at) {
                          indexes.take(batch, at);
-                         note_layout(batch);
+                         note_layout(batch, static_cast<uint32_t>(at));
                        });
       MOLDAU_CO_TRY(const bool goes_on, co_await feed(check));
       if (!goes_on) co_return std::move(found_);
@@ -96,10 +96,14 @@ class Walk {
     Offset first_offset;
   };
 
-  void note_layout(const RecordBatchHeader& batch) {
+  void note_layout(const RecordBatchHeader& batch, uint32_t at) {
     found_.layout.add(batch);
-    if (terms_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch) != batch.leader_epoch)
-      found_.layout.is_dense = false;
+    const LeaderEpoch epoch = terms_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch);
+    if (epoch == batch.leader_epoch) return;
+    found_.layout.is_dense = false;
+    if (batch.magic == 2 && ++deviations_ == 1)
+      first_deviation_ = {at, at + static_cast<uint32_t>(batch.size_bytes()), batch.base_offset, batch.next_offset(),
+                          fmt::format("a batch of leader epoch {} instead of {}", batch.leader_epoch, epoch)};
   }
 
   void compare_layout(bool is_active) {
@@ -112,6 +116,10 @@ class Walk {
     if (segment_->was_replaced() && stamp && (stamp->size_bytes < size || (stamp->size_bytes > size && !is_active)) &&
         has_other_headers)
       found_.damage.clear();
+    // A history that is wrong, as that of a log which was copied into another cluster, is wrong about many batches.
+    if (found_.damage.empty() && expected_.header_crc == 0 && deviations_ == 1 &&
+        !MOLDAU_MUTANT("epochs-believed-without-manifest"))
+      found_.damage.push_back(first_deviation_);
     // Between gaps nothing shows which batch has changed.
     if (found_.damage.empty() && (has_its_end || !expected_.is_dense) && has_other_headers &&
         !MOLDAU_MUTANT("compacted-headers-believed"))
@@ -264,6 +272,8 @@ class Walk {
   bool is_stopped_ = false;
   bool is_unreadable_ = false;  // what lies behind what read_block gave
   Examination found_;
+  size_t deviations_ = 0;  // batches whose leader epoch is not that of the history
+  DamagedRange first_deviation_;
 };
 
 }  // namespace
