@@ -305,6 +305,23 @@ TEST(LogSeal, without_a_manifest_one_deviating_epoch_is_damage_but_many_are_a_wr
   }
 }
 
+TEST(LogSeal, a_truncation_does_not_believe_the_damaged_header_before_it) {
+  constexpr size_t last_offset_delta_byte = 23;
+  for (const size_t byte : {last_offset_delta_byte, last_offset_delta_byte + 3}) {
+    SCOPED_TRACE(byte);
+    SealedLog sealed;
+    sealed.stop();
+    sealed.open(true);
+    sealed.flip(16, 2, byte, 1);
+    ASSERT_EQ(sealed.error_at(20), ErrorCode::corrupt_message);
+    ASSERT_TRUE(now(sealed.log().truncate_to(Offset(22), LeaderEpoch(4))));
+    const Offset end = sealed.log().log_end_offset();
+    EXPECT_TRUE(end == Offset(20) || (end == Offset(22) && sealed.error_at(21) == ErrorCode::corrupt_message))
+        << end.value();
+    EXPECT_EQ(sealed.error_at(19), ErrorCode::none);
+  }
+}
+
 TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
   enum Start { sealed_cleanly, without_seal, as_after_power_cut };
   for (const bool is_compacted : {false, true})

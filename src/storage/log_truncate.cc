@@ -58,7 +58,9 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
   MOLDAU_CO_TRY(const uint32_t cut_bytes, co_await active().truncate_to(offset, now_ms()));
   if (!MOLDAU_MUTANT("truncation-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
   log_info("{}: {} segments and {} bytes cut", directory(), removed.size(), cut_bytes);
-  MOLDAU_CO_TRY(const Offset records_end, co_await active().read_next_offset());
+  MOLDAU_CO_TRY(Offset records_end, co_await active().read_next_offset());
+  // The header of a damaged batch may say anything.
+  if (records_end > offset || active().trust().damage_at_offset(offset - 1) != nullptr) records_end = offset;
   take_back_offsets(offset, records_end);
   active().layout().end_offset = records_end;
   is_truncation_unfinished_ = true;
