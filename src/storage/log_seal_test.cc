@@ -188,6 +188,22 @@ TEST(LogSeal, compaction_does_not_make_a_flipped_epoch_look_right) {
   EXPECT_EQ(cleaned.error().code, ErrorCode::corrupt_message);
 }
 
+TEST(LogSeal, compaction_verifies_segments_of_unknown_layout_too) {
+  SealedLog sealed;
+  sealed.stop();
+  sealed.flip(0, 3, SealedLog::base_offset_byte - 1, 1);
+  sealed.world.config.is_compacted = true;
+  LogOptions options = sealed.options();
+  options.had_clean_shutdown = true;
+  options.keeps_manifest = false;
+  options.seal.reset();
+  sealed.world.open(std::move(options));
+  sealed.log().update_high_watermark(Offset(24));
+  const auto cleaned = now(clean_log(sealed.log(), {.first_dirty = Offset(8), .first_uncleanable = Offset(16)}, {}));
+  ASSERT_FALSE(cleaned);
+  EXPECT_EQ(sealed.log().quarantined().size(), 1U);
+}
+
 TEST(LogSeal, a_batch_with_another_base_offset_or_epoch_is_not_served) {
   for (const size_t byte : {SealedLog::base_offset_byte, SealedLog::epoch_byte}) {
     for (size_t batch = 0; batch < 4; ++batch) {

@@ -232,7 +232,7 @@ class Round {
 // The output would make a wrong base offset or epoch look right for good.
 static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningTerms& terms) {
   for (const SegmentPtr& segment : log.segments_between(Offset(0), end)) {
-    if (segment->layout().end_offset == no_offset || MOLDAU_MUTANT("compaction-believes-headers")) continue;
+    if (MOLDAU_MUTANT("compaction-believes-headers")) continue;
     MOLDAU_CO_CHECK(co_await segment->log_file());
     (void)segment->review_trust(log.environment().wall_clock_ms());
     if (segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
