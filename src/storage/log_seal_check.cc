@@ -234,15 +234,17 @@ void LogLoader::recover_from(Offset offset, const std::string& why) {
 task<log_result<>> LogLoader::check_epochs(Offset end) {
   const std::optional<LogSeal>& seal = log_.options.seal;
   if (log_.log_start == end || MOLDAU_MUTANT("epoch-history-believed")) co_return log_result<>{};
-  if (!seal || seal->epochs_crc != log_.epochs_crc(end)) {
+  const bool is_sealed = seal && seal->epochs_crc == log_.epochs_crc(end);
+  // An older copy of a segment may hold records that were truncated since.
+  if (!is_sealed || recover_from_) {
     // The history is trimmed as soon as the log start moves, and a kill may take that move back.
     const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
     if (covered_from > log_.log_start && !MOLDAU_MUTANT("trimmed-history-taken-for-damage"))
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
     MOLDAU_CO_TRY(const std::optional<Offset> wrong, co_await first_wrong_epoch(end));
     if (wrong) {
-      // If the history has changed since it was sealed, either one may be wrong.
-      const bool is_in_doubt = seal && has_epochs_ && !log_.options.had_clean_shutdown;
+      // If the history is as sealed, the batches are wrong. If it may have changed since, either one is.
+      const bool is_in_doubt = is_sealed || (seal && has_epochs_ && !log_.options.had_clean_shutdown);
       damaged(fmt::format("{} and the batches differ from offset {} on; rebuilding it", leader_epoch_file, *wrong),
               {.from = is_in_doubt ? *wrong : no_offset});
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(end));

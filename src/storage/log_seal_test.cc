@@ -338,6 +338,19 @@ TEST(LogSeal, a_truncation_does_not_believe_the_damaged_header_before_it) {
   }
 }
 
+TEST(LogSeal, an_older_segment_does_not_bring_back_truncated_records) {
+  SealedLog sealed;
+  sealed.log().update_high_watermark(Offset(16));
+  const Bytes older = sealed.file(16);
+  ASSERT_TRUE(now(sealed.log().truncate_to(Offset(16))));
+  ASSERT_TRUE(append(sealed.world, batch_of(2), 4));
+  sealed.stop();
+  sealed.file(16) = older;
+  sealed.open(true);
+  EXPECT_LE(sealed.log().damage().from, Offset(16));
+  EXPECT_TRUE(sealed.log().damage().needs_truncation());
+}
+
 TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
   enum Start { sealed_cleanly, without_seal, as_after_power_cut };
   for (const bool is_compacted : {false, true})
