@@ -140,6 +140,7 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
 
 // A power cut may take the end of a closed segment and leave the file of the next one, which was begun just before.
 // Where whole batches follow, the gap may be older: a truncation into a batch leaves one too, and so does compaction.
+// Those batches stay until another replica can serve the range.
 task<log_result<>> LogLoader::drop_empty_segments_behind_gap() {
   if (log_.config().is_compacted || MOLDAU_MUTANT("lost-end-of-segment-skipped")) co_return log_result<>{};
   while (log_.segments.size() > 1 && log_.active().size_bytes() == 0) {
@@ -150,6 +151,17 @@ task<log_result<>> LogLoader::drop_empty_segments_behind_gap() {
     log_warning("{}: offsets {} to {} are missing, which were never flushed", closed->path(FileKind::log), end,
                 last->base_offset() - 1);
     MOLDAU_CO_CHECK(co_await drop_segments_after(closed->base_offset(), false));
+  }
+  if (!log_.options.keeps_manifest || has_kept_writes()) co_return log_result<>{};
+  for (const SegmentPtr& closed : all_segments(log_.segments)) {
+    const SegmentPtr next = higher_segment(log_.segments, closed->base_offset());
+    if (next == nullptr || next->base_offset() <= std::max(log_.options.recovery_point, log_.options.log_start_offset))
+      continue;
+    MOLDAU_CO_TRY(const Offset end, co_await closed->read_next_offset());
+    if (end < next->base_offset() && !log_.damage.needs_truncation())
+      damaged(fmt::format("offsets {} to {} are missing behind {}", end, next->base_offset() - 1,
+                          closed->path(FileKind::log)),
+              {.from = closed->base_offset()});
   }
   co_return log_result<>{};
 }

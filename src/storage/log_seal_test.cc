@@ -351,6 +351,18 @@ TEST(LogSeal, an_older_segment_does_not_bring_back_truncated_records) {
   EXPECT_TRUE(sealed.log().damage().needs_truncation());
 }
 
+TEST(LogSeal, after_a_power_cut_an_emptied_segment_above_the_recovery_point_is_no_gap_to_pass_over) {
+  SealedLog sealed;
+  sealed.kill();
+  sealed.file(8).clear();
+  LogOptions options = sealed.options();
+  options.had_clean_shutdown = false;
+  options.recovery_point = options.high_watermark = Offset(0);
+  options.seal.reset();
+  sealed.world.open(std::move(options));
+  EXPECT_EQ(sealed.log().damage().from, Offset(8));
+}
+
 TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
   enum Start { sealed_cleanly, without_seal, as_after_power_cut };
   for (const bool is_compacted : {false, true})
