@@ -45,6 +45,10 @@ task<Done> Voter::begin() {
   look_if_leaving();
   if (quorum_.history().end() > Offset(0) && !MOLDAU_MUTANT("first-two-voters-elect-at-once"))
     elections().await_all_voters_until(now_ms() + options_.fetch_timeout_ms * 5 / 2);
+  // A blank voter may have forgotten its vote for a newer epoch. With its fetches the leader of an older one could
+  // commit records that the new leader lacks. Without them, that one resigns (watch_majority).
+  if (elections().is_blank() && elections().is_voter() && !MOLDAU_MUTANT("blank-voter-follows-at-once"))
+    follows_from_ms_ = now_ms() + options_.fetch_timeout_ms * 2;
   elections().tick(now_ms());
   (void)co_await settle();
   background_.spawn(run());
@@ -121,6 +125,10 @@ task<bool> Voter::write_state() {
       log_warning("cannot take part in the elections of the metadata quorum: {}", written.error());
       co_return false;
     }
+    if (now.voted_id >= 0 && (now.voted_id != written_.voted_id || now.leader_epoch != written_.leader_epoch)) {
+      follows_from_ms_ = 0;  // an election after the start, as in a new cluster
+      changed_.notify_all();
+    }
     written_ = now;
   }
   if (is_blank_on_disk_ && !elections().is_blank()) {
@@ -180,6 +188,7 @@ void Voter::announce_to_all(LeaderEpoch epoch) {
 // --- LeaderWatch ---
 
 task<LeaderEpoch> Voter::wait_to_follow() {
+  while (!stopping_ && now_ms() < follows_from_ms_) (void)co_await changed_.wait_until(follows_from_ms_ * 1000);
   while (!stopping_ && leads()) co_await changed_.wait();
   co_return elections().epoch();
 }

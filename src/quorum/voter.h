@@ -115,6 +115,7 @@ class Voter final : public LeaderWatch {
   raft::QuorumState written_;  // in quorum-state
   runtime::Mutex writing_;
   bool is_blank_on_disk_ = false;
+  int64_t follows_from_ms_ = 0;  // it fetches nothing before
   uint64_t asked_ballot_ = 0;
   LeaderEpoch led_epoch_{-1};  // the last one that this node was elected for
   bool is_leading_ = false;    // the controller has been told so

@@ -199,6 +199,26 @@ TEST(Voters, a_node_with_a_new_disk_comes_back) {
   });
 }
 
+// It may have voted for a successor, of whom the leader has not heard yet.
+TEST(Voters, a_new_disk_does_not_keep_a_leader_in_office_that_the_third_voter_has_left) {
+  TestCluster cluster = three();
+  ASSERT_TRUE(cluster.run_until_ready());
+  int leader = -1;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    if (const auto quorum = co_await client::describe_quorum(client)) leader = quorum->leader_id;
+  });
+  ASSERT_GT(leader, 0);
+  const int wiped = leader % 3 + 1;
+  cluster.kill(wiped % 3 + 1);
+  cluster.kill(wiped);
+  cluster.world.replace_disk(cluster.machine(wiped));
+  cluster.start(wiped);
+  cluster.world.run_for(20 * TestCluster::second_us);
+  EXPECT_FALSE(cluster.is_ready(wiped));
+  cluster.start(wiped % 3 + 1);
+  EXPECT_TRUE(cluster.run_until_ready());
+}
+
 // Node 3 has missed a topic, and the disk of node 2 is new. Together they are a majority, but neither has that topic.
 TEST(Voters, a_stale_node_and_a_new_disk_do_not_begin_without_the_one_that_knows) {
   TestCluster cluster = three();
