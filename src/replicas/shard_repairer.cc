@@ -72,6 +72,7 @@ task<void> ShardRepairer::repair(PartitionKey key) {
   }
   cleaner.end_repair(key, !log->has_damage());
   Attempt& attempt = attempts_[key];
+  if (problem.empty()) attempt.problem.clear();
   attempt.not_before_us = shard_.shard.now_us() + (attempt.problem.empty() ? look_interval_us : retry_interval_us);
   if (problem.empty() || stopping_) co_return;
   counters_.failed->add();
