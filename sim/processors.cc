@@ -35,6 +35,12 @@ task<void> process_until_failure(Cluster& cluster, RecordedTransactions& transac
   bool is_committed = false;  // all that was read
   while (!workload.stopping) {
     if (!is_committed && !co_await take_positions(cluster, workload, reader, partitions)) co_return;
+    // A commit may take effect though its producer is fenced before it learns of that.
+    if (!is_committed)
+      for (const auto& [partition, offset] : reader.next) {
+        int64_t& highest = workload.acknowledged_commits[{reader.group, partition_name(partition)}];
+        highest = std::max(highest, offset);
+      }
     if (!is_committed || !fetcher) fetcher.emplace(make_fetcher(cluster, workload, reader));
     is_committed = true;
     const std::map<int, int64_t> before = reader.next;
