@@ -8,6 +8,7 @@
 #include "storage/log_directory.h"
 #include "storage/log_for_test.h"
 #include "storage/seal.h"
+#include "storage/segment_examination.h"
 
 namespace moldau::storage::test {
 namespace {
@@ -361,6 +362,36 @@ TEST(LogSeal, after_a_power_cut_an_emptied_segment_above_the_recovery_point_is_n
   options.seal.reset();
   sealed.world.open(std::move(options));
   EXPECT_EQ(sealed.log().damage().from, Offset(8));
+}
+
+TEST(LogSeal, compaction_does_not_hide_a_segment_that_was_emptied) {
+  SealedLog sealed;
+  sealed.stop();
+  sealed.file(0).clear();
+  sealed.world.config.is_compacted = true;
+  LogOptions options = sealed.options();
+  options.had_clean_shutdown = true;
+  options.seal.reset();
+  sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest").clear();
+  sealed.world.open(std::move(options));
+  sealed.log().update_high_watermark(Offset(24));
+  EXPECT_FALSE(now(clean_log(sealed.log(), {.first_dirty = Offset(0), .first_uncleanable = Offset(16)}, {})));
+  EXPECT_EQ(sealed.log().quarantined().size(), 1U);
+}
+
+TEST(LogSeal, compaction_does_not_hide_damage_that_is_found_during_its_round) {
+  SealedLog sealed;
+  sealed.world.config.is_compacted = true;
+  sealed.log().update_config(sealed.world.config);
+  const auto reads_between_turns = [&sealed](uint64_t) -> runtime::task<void> {
+    if (!now(sealed.log().environment().files().status(SealedLog::path(0) + ".cleaned"))) co_return;
+    if (sealed.log().has_damage()) co_return;
+    sealed.flip(8, 1, SealedLog::epoch_byte, 1);
+    EXPECT_TRUE(co_await sealed.log().examine(sealed.log().segments_between(Offset(8), Offset(9)).front(), {}));
+  };
+  EXPECT_FALSE(now(clean_log(sealed.log(), {.first_dirty = Offset(0), .first_uncleanable = Offset(16)},
+                             {.throttle = reads_between_turns})));
+  EXPECT_EQ(sealed.log().quarantined().size(), 1U);
 }
 
 TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {

@@ -45,6 +45,13 @@ task<log_result<>> commit_records(Log& log) {
   co_return log_result<>{};
 }
 
+log_result<> check_sound(Segment& segment) {
+  if (!segment.trust().has_damage()) return {};
+  const DamagedRange& damage = segment.trust().damage().front();
+  return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("position {} of {} is damaged: {}", damage.begin,
+                                                                      segment.path(FileKind::log), damage.reason)));
+}
+
 class Round {
  public:
   Round(Log& log, CleaningRange range, const CleaningTerms& terms)
@@ -166,6 +173,10 @@ class Round {
   task<log_result<bool>> clean_group(std::vector<SegmentPtr> group, CleanedTransactions& transactions) {
     MOLDAU_CO_TRY(SegmentPtr output, co_await log_.make_cleaned_segment(group.front()->base_offset()));
     auto is_written = co_await write_output(group, *output, transactions);
+    // A reader or the scrubber may have found damage meanwhile, and the output would hide it.
+    for (const SegmentPtr& source : group)
+      if (auto sound = check_sound(*source); !sound && !MOLDAU_MUTANT("compaction-hides-new-damage"))
+        is_written = fail(std::move(sound.error()));
     if (!is_written || !*is_written) {
       co_await log_.discard_cleaned_segment(std::move(output));
       co_return is_written;
@@ -235,13 +246,11 @@ static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningTer
     if (MOLDAU_MUTANT("compaction-believes-headers")) continue;
     MOLDAU_CO_CHECK(co_await segment->log_file());
     (void)segment->review_trust(log.environment().wall_clock_ms());
-    if (segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
+    // An empty file has no byte to verify, and may have lost all of them.
+    const bool is_unexamined = segment->size_bytes() == 0 && !segment->trust().is_judged();
+    if (is_unexamined || segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
       MOLDAU_CO_CHECK(co_await log.examine(segment, {.throttle = terms.throttle, .should_stop = terms.should_stop}));
-    if (!segment->trust().has_damage()) continue;
-    const DamagedRange& damage = segment->trust().damage().front();
-    co_return fail(Error(
-        protocol::ErrorCode::corrupt_message,
-        fmt::format("position {} of {} is damaged: {}", damage.begin, segment->path(FileKind::log), damage.reason)));
+    MOLDAU_CO_CHECK(check_sound(*segment));
   }
   co_return log_result<>{};
 }
