@@ -197,7 +197,8 @@ task<log_result<>> Log::close() {
 
 task<log_result<>> Log::write_what_a_stop_leaves(const Held& held) {
   MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(held, true));
-  if (state_.has_unlisted_aborts()) co_await state_.write_manifest(held);
+  const bool has_settled_damage = !state_.damage_reason.empty() && !state_.damage.needs_truncation();
+  if (state_.has_unlisted_aborts() || has_settled_damage) co_await state_.write_manifest(held);
   for (const auto& [base, segment] : state_.segments) MOLDAU_CO_CHECK(co_await segment->close());
   co_return log_result<>{};
 }

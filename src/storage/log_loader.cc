@@ -33,6 +33,7 @@ task<log_result<Offset>> LogLoader::load() {
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_segments());
   if (!options.had_clean_shutdown && !log_.segments.empty())
     MOLDAU_CO_CHECK(co_await (options.was_only_killed ? recover_killed() : recover_unflushed()));
+  MOLDAU_CO_CHECK(co_await check_gaps());
   MOLDAU_CO_TRY(const Offset end, co_await find_end());
   set_offsets(end);
   if (log_.epochs.truncate_from_end(end)) log_.epochs_changed = true;

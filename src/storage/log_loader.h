@@ -39,8 +39,10 @@ class LogLoader {
   enum class Recovered : uint8_t { whole, cut, overflown };
   // From `from` on, a place where a batch begins; the producers of what lies below their end offset are known.
   runtime::task<log_result<Recovered>> recover(SegmentPtr segment, Segment::IndexedTo from);
-  [[nodiscard]] bool has_lost_its_end(Segment& segment);
-  runtime::task<log_result<>> drop_empty_segments_behind_gap();
+  // log_gaps.cc: offsets that are missing between two segments. `end`: where the records of `segment` end.
+  runtime::task<log_result<>> check_gaps();
+  [[nodiscard]] bool is_torn_at(Segment& segment, Offset end) const;
+  runtime::task<log_result<bool>> is_gap_damage(SegmentPtr segment);
   // log_kill.cc: the process was killed and the machine ran on. Reads the end of the last segment alone.
   runtime::task<log_result<>> recover_killed();
   runtime::task<log_result<Recovered>> recover_end(SegmentPtr last);
@@ -53,8 +55,7 @@ class LogLoader {
                                                       bool may_have_more);
   void take_layout(Segment& segment, const SegmentFacts* facts, bool may_have_grown);
   void note_missing_segments();
-  runtime::task<log_result<>> check_without_manifest();
-  runtime::task<log_result<>> check_ends_of_changed_segments();
+  void check_without_manifest();
   runtime::task<log_result<>> check_sealed_end();
   void recover_from(Offset offset, const std::string& why);
   runtime::task<log_result<>> check_epochs(Offset end);

@@ -19,7 +19,7 @@ task<log_result<>> LogLoader::recover_unflushed() {
   while (true) {
     report_.segments_recovered = 0;
     MOLDAU_CO_TRY(const SegmentPtr overflown, co_await recover_until_overflow());
-    if (overflown == nullptr) co_return co_await drop_empty_segments_behind_gap();
+    if (overflown == nullptr) co_return log_result<>{};
     MOLDAU_CO_CHECK(co_await split(overflown));
   }
 }
@@ -34,31 +34,13 @@ task<log_result<SegmentPtr>> LogLoader::recover_until_overflow() {
   MOLDAU_CO_CHECK(co_await rebuild_producers(unflushed.front()->base_offset()));
   for (const SegmentPtr& segment : unflushed) {
     ++report_.segments_recovered;
-    const bool is_end_known = segment->layout().end_offset != no_offset;
     MOLDAU_CO_CHECK(co_await segment->reset_indexes());
     MOLDAU_CO_TRY(const Recovered outcome, co_await recover(segment, {segment->base_offset(), 0}));
     if (outcome == Recovered::overflown) co_return segment;
     MOLDAU_CO_CHECK(co_await log_.producers.write_snapshot(held_, true));
-    if (outcome == Recovered::whole && (is_end_known || !has_lost_its_end(*segment))) continue;
-    MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), false));
-    break;
+    if (outcome == Recovered::cut) break;
   }
   co_return SegmentPtr();
-}
-
-// A power cut may take whole batches from the end of a closed segment, and leave the next one. If they were flushed,
-// that is damage, and nothing is cut.
-bool LogLoader::has_lost_its_end(Segment& segment) {
-  const SegmentPtr next = higher_segment(log_.segments, segment.base_offset());
-  SegmentLayout& layout = segment.layout();
-  if (next == nullptr || !layout.is_dense || log_.config().is_compacted || layout.end_offset >= next->base_offset())
-    return false;
-  if (layout.end_offset >= std::max(log_.options.recovery_point, written_end_)) return true;
-  damaged(fmt::format("{} lacks offsets {} to {}, which were flushed", segment.path(FileKind::log), layout.end_offset,
-                      next->base_offset() - 1),
-          {.from = segment.base_offset()});
-  layout.end_offset = next->base_offset();
-  return false;
 }
 
 task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Segment::IndexedTo from) {
@@ -136,34 +118,6 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
   // with it.
   if (!MOLDAU_MUTANT("torn-tail-cut-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
   co_return Recovered::cut;
-}
-
-// A power cut may take the end of a closed segment and leave the file of the next one, which was begun just before.
-// Where whole batches follow, the gap may be older: a truncation into a batch leaves one too, and so does compaction.
-// Those batches stay until another replica can serve the range.
-task<log_result<>> LogLoader::drop_empty_segments_behind_gap() {
-  if (log_.config().is_compacted || MOLDAU_MUTANT("lost-end-of-segment-skipped")) co_return log_result<>{};
-  while (log_.segments.size() > 1 && log_.active().size_bytes() == 0) {
-    const SegmentPtr last = log_.segments.rbegin()->second;
-    const SegmentPtr closed = std::next(log_.segments.rbegin())->second;
-    MOLDAU_CO_TRY(const Offset end, co_await closed->read_next_offset());
-    if (end >= last->base_offset() || end < log_.options.recovery_point) break;
-    log_warning("{}: offsets {} to {} are missing, which were never flushed", closed->path(FileKind::log), end,
-                last->base_offset() - 1);
-    MOLDAU_CO_CHECK(co_await drop_segments_after(closed->base_offset(), false));
-  }
-  if (!log_.options.keeps_manifest || has_kept_writes()) co_return log_result<>{};
-  for (const SegmentPtr& closed : all_segments(log_.segments)) {
-    const SegmentPtr next = higher_segment(log_.segments, closed->base_offset());
-    if (next == nullptr || next->base_offset() <= std::max(log_.options.recovery_point, log_.options.log_start_offset))
-      continue;
-    MOLDAU_CO_TRY(const Offset end, co_await closed->read_next_offset());
-    if (end < next->base_offset() && !log_.damage.needs_truncation())
-      damaged(fmt::format("offsets {} to {} are missing behind {}", end, next->base_offset() - 1,
-                          closed->path(FileKind::log)),
-              {.from = closed->base_offset()});
-  }
-  co_return log_result<>{};
 }
 
 task<log_result<>> LogLoader::feed_recovered(SegmentPtr segment, const protocol::RecordBatchHeader& batch,

@@ -81,8 +81,7 @@ task<log_result<>> LogLoader::check_segments() {
         segment, facts != nullptr ? std::optional(facts->aborted) : std::nullopt, may_have_grown));
   }
   note_missing_segments();
-  if (!manifest_ || is_manifest_damaged_) MOLDAU_CO_CHECK(co_await check_without_manifest());
-  MOLDAU_CO_CHECK(co_await check_ends_of_changed_segments());
+  if (!manifest_ || is_manifest_damaged_) check_without_manifest();
   if (was_clean && options.seal) MOLDAU_CO_CHECK(co_await check_sealed_end());
   if (!recover_from_) co_return log_result<>{};
   // Recovery begins with the segment before the recovery point. What was flushed is still no torn tail.
@@ -140,76 +139,18 @@ void LogLoader::note_missing_segments() {
   }
 }
 
-// Then only invariants show that a segment is missing. A log that was compacted once is replicated again needlessly.
-task<log_result<>> LogLoader::check_without_manifest() {
-  if (MOLDAU_MUTANT("gap-between-segments-believed")) co_return log_result<>{};
+// check_gaps() finds what is missing between two segments.
+void LogLoader::check_without_manifest() {
   // Retention trims the history before it deletes segments.
   const Offset first = log_.segments.begin()->first;
   if (const auto earliest = log_.epochs.earliest();
       earliest && std::max(earliest->start_offset, log_.options.log_start_offset) < first)
     damaged(fmt::format("the segments with offsets {} to {} are missing", earliest->start_offset, first - 1),
             {.from = earliest->start_offset});
-  if (log_.config().is_compacted) {
-    if (log_.options.seal && has_kept_writes() && log_.segments.size() > 1)
-      damaged(fmt::format("{} is damaged or missing, and nothing else shows whether this compacted log is whole",
-                          manifest_file),
-              {.from = first});
-    co_return log_result<>{};
-  }
-  for (const SegmentPtr& segment : all_segments(log_.segments)) {
-    const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
-    if (next == nullptr || (!has_kept_writes() && next->base_offset() > log_.options.recovery_point)) break;
-    const auto end = co_await segment->read_next_offset();
-    if (end && *end < next->base_offset() && next->base_offset() > log_.options.log_start_offset)
-      damaged(fmt::format("offsets {} to {} are missing behind {}", *end, next->base_offset() - 1,
-                          segment->path(FileKind::log)),
-              {.from = segment->base_offset()});
-  }
-  co_return log_result<>{};
-}
-
-static task<log_result<bool>> is_dense(Segment& segment) {
-  MOLDAU_CO_TRY(FilePtr file, co_await segment.log_file());
-  SegmentLayout layout = SegmentLayout::of_empty(segment.base_offset());
-  BatchScanner headers(std::move(file), 0, segment.size_bytes());
-  for (ScanStep step = headers.next(); layout.is_dense && (step == ScanStep::batch || step == ScanStep::need_bytes);
-       step = headers.next()) {
-    if (step == ScanStep::need_bytes)
-      MOLDAU_CO_CHECK(co_await headers.fill());
-    else
-      layout.add(headers.header());
-  }
-  co_return layout.is_dense;
-}
-
-// A backup that was copied over the directory leaves the newer segments, behind a gap. The manifest is then the older
-// one too, or void. Compaction hardly ever removes nothing but the end of a segment.
-task<log_result<>> LogLoader::check_ends_of_changed_segments() {
-  const std::vector<SegmentFacts>& all = manifest_ ? *manifest_ : void_manifest_;
-  if (all.empty() || MOLDAU_MUTANT("older-manifest-believed")) co_return log_result<>{};
-  for (const SegmentPtr& closed : all_segments(log_.segments)) {
-    Segment& segment = *closed;
-    const SegmentPtr next = higher_segment(log_.segments, segment.base_offset());
-    // Recovery drops an empty segment that follows a gap.
-    if (next == nullptr || (next.get() == &log_.active() && next->size_bytes() == 0)) break;
-    const auto facts = std::ranges::lower_bound(all, segment.base_offset(), {}, &SegmentFacts::base_offset);
-    const bool has_changed =
-        facts == all.end() ? !log_.config().is_compacted
-                           : facts->base_offset == segment.base_offset() &&
-                                 (facts + 1 == all.end() || (!manifest_ && facts->size_bytes != segment.size_bytes()));
-    if (!has_changed || next->base_offset() <= log_.options.log_start_offset) continue;
-    const auto end = co_await segment.read_next_offset();
-    if (!end || *end >= next->base_offset()) continue;
-    bool is_damage = manifest_ && has_kept_writes();  // then the manifest would have been written again
-    if (!is_damage) {
-      MOLDAU_CO_TRY(is_damage, co_await is_dense(segment));
-    }
-    if (is_damage)
-      damaged(fmt::format("offsets {} to {} are missing behind {}", *end, next->base_offset() - 1,
-                          segment.path(FileKind::log)),
-              {.from = segment.base_offset()});
-  }
-  co_return log_result<>{};
+  if (log_.config().is_compacted && log_.options.seal && has_kept_writes() && log_.segments.size() > 1)
+    damaged(fmt::format("{} is damaged or missing, and nothing else shows whether this compacted log is whole",
+                        manifest_file),
+            {.from = first});
 }
 
 // After a clean shutdown the end of the log is read from the last index entry and the headers behind it.
@@ -318,7 +259,9 @@ void LogLoader::check_end(Offset end) {
 // A log with one segment and no aborted transactions needs none, until it is rolled or gets a gap.
 task<> LogLoader::renew_manifest() {
   const bool is_needed = manifest_ || log_.segments.size() > 1 || log_.active().facts().aborted.count > 0;
-  if (is_needed && (!manifest_ || is_manifest_stale_ || !log_.options.had_clean_shutdown))
+  // Until the seal has recorded the damage, only the old manifest, or the lack of one, shows it to the next start.
+  const bool is_evidence = log_.damage.needs_truncation() && !MOLDAU_MUTANT("new-manifest-hides-damage");
+  if (is_needed && !is_evidence && (!manifest_ || is_manifest_stale_ || !log_.options.had_clean_shutdown))
     co_await log_.write_manifest(held_);
   log_.listed_aborted = log_.active().facts().aborted;
 }

@@ -364,6 +364,37 @@ TEST(LogSeal, after_a_power_cut_an_emptied_segment_above_the_recovery_point_is_n
   EXPECT_EQ(sealed.log().damage().from, Offset(8));
 }
 
+TEST(LogSeal, after_a_power_cut_a_compacted_log_without_its_manifest_has_no_gap_to_pass_over) {
+  for (const bool is_deleted : {false, true}) {
+    SealedLog sealed;
+    sealed.kill();
+    sealed.file(8).clear();
+    if (is_deleted) ASSERT_TRUE(now(sealed.world.environment.disk.remove(SealedLog::path(8))));
+    sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest").clear();
+    sealed.world.config.is_compacted = true;
+    LogOptions options = sealed.options();
+    options.had_clean_shutdown = false;
+    options.recovery_point = Offset(0);
+    sealed.world.open(std::move(options));
+    EXPECT_EQ(sealed.log().damage().from, Offset(is_deleted ? 0 : 8));
+  }
+}
+
+TEST(LogSeal, damage_outlives_a_kill_before_the_seal_has_recorded_it) {
+  SealedLog sealed;
+  sealed.stop();
+  ASSERT_TRUE(now(sealed.world.environment.disk.remove(SealedLog::path(8))));
+  sealed.open(true);
+  sealed.world.crash();
+  sealed.open(false);
+  EXPECT_EQ(sealed.log().damage().from, Offset(8));
+
+  sealed.log().accept_damage();
+  sealed.stop();
+  sealed.open(true);
+  EXPECT_FALSE(sealed.log().damage().is_any());
+}
+
 TEST(LogSeal, compaction_does_not_hide_a_segment_that_was_emptied) {
   SealedLog sealed;
   sealed.stop();

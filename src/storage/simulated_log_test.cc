@@ -447,6 +447,34 @@ TEST(SimulatedLog, lookups_at_one_time_learn_an_index_together) {
   }
 }
 
+// Its gaps are no sign of that, so the manifest must have outlived the power cut.
+TEST(SimulatedLog, a_compacted_log_ends_where_a_power_cut_took_the_rest_of_a_closed_segment) {
+  int dropped = 0;
+  for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.options.config.segment_bytes = 1100;  // two batches, each of which fills a sector
+    world.options.config.is_compacted = world.options.keeps_manifest = true;
+    world.options.seal.emplace();
+    world.tell([](Log& log) -> task<void> {
+      for (int i = 0; i < 7; ++i) {
+        protocol::BatchBuilder builder(protocol::BatchOptions{});
+        builder.append(first_ms + i, as_bytes("k"), Bytes(441));
+        Bytes batch = builder.finish();
+        EXPECT_EQ(batch.size(), 512U);
+        EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+      }
+    });
+    world.cut_power();
+    world.run([&](Log& log) -> task<void> {
+      dropped += world.report.segments_cut > 0 ? 1 : 0;
+      EXPECT_FALSE(log.damage().is_any()) << log.damage_reason();
+      co_await expect_times(log, static_cast<int>(log.log_end_offset().value()));
+    });
+  }
+  EXPECT_GT(dropped, 0);
+}
+
 // Recovery drops the segments behind a torn one. With the next power cut they must not come back behind what was
 // written since.
 TEST(SimulatedLog, segments_that_recovery_dropped_stay_away) {
