@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "base/mutant.h"
+
 namespace moldau::broker {
 
 using protocol::ErrorCode;
@@ -68,7 +70,8 @@ bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::Parti
   if (session) {
     // After an error, the next response must include the partition even if nothing else has changed. Nor does a
     // follower take the high watermark from a response that makes it truncate.
-    const bool is_taken = answer.error_code == ErrorCode::none && answer.diverging_epoch.epoch < 0;
+    const bool truncates = answer.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-told-again");
+    const bool is_taken = answer.error_code == ErrorCode::none && !truncates;
     item.told_high_watermark = is_taken ? answer.high_watermark : -1;
     item.told_log_start_offset = answer.log_start_offset;
     if (has_records) {

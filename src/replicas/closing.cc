@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/mutant.h"
 #include "replicas/directory_set.h"
 #include "replicas/partition.h"
 
@@ -18,7 +19,7 @@ static task<void> flush_all(ReplicaShard& shard) {
       co_await log.abandon();
     } else if (const auto flushed = co_await log.flush(); !flushed) {
       log_error("{}", flushed.error().message);
-    } else {
+    } else if (!MOLDAU_MUTANT("final-snapshot-unsealed")) {
       (void)co_await log.take_producer_snapshot();  // for the final seal; closing tries again, and reports a failure
     }
   }

@@ -177,7 +177,7 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   if (log_.log_start == end || MOLDAU_MUTANT("epoch-history-believed")) co_return log_result<>{};
   const bool is_sealed = seal && seal->epochs_crc == log_.epochs_crc(end);
   // An older copy of a segment may hold records that were truncated since.
-  if (!is_sealed || recover_from_) {
+  if (!is_sealed || (recover_from_ && !MOLDAU_MUTANT("epochs-of-older-segment-believed"))) {
     // The history is trimmed as soon as the log start moves, and a kill may take that move back.
     const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
     if (covered_from > log_.log_start && !MOLDAU_MUTANT("trimmed-history-taken-for-damage"))

@@ -60,7 +60,8 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
   log_info("{}: {} segments and {} bytes cut", directory(), removed.size(), cut_bytes);
   MOLDAU_CO_TRY(Offset records_end, co_await active().read_next_offset());
   // The header of a damaged batch may say anything.
-  if (records_end > offset || active().trust().damage_at_offset(offset - 1) != nullptr) records_end = offset;
+  const bool is_doubtful = records_end > offset || active().trust().damage_at_offset(offset - 1) != nullptr;
+  if (is_doubtful && !MOLDAU_MUTANT("truncation-believes-damaged-header")) records_end = offset;
   take_back_offsets(offset, records_end);
   active().layout().end_offset = records_end;
   is_truncation_unfinished_ = true;
