@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "client/explain_refusal.h"
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
@@ -218,6 +219,17 @@ void Cluster::remember(const std::vector<TopicMetadata>& topics) {
   for (const TopicMetadata& topic : topics) topics_[topic.name] = std::make_shared<const TopicMetadata>(topic);
 }
 
+// A broker that is cut off from the controller still names a deposed leader, which lacks the producer's newer batches
+// and would refuse the next one for good. So leader epochs never go back (KIP-320).
+TopicPtr Cluster::with_newest_leaders(TopicMetadata topic) {
+  TopicPtr& seen = last_seen_[topic.name];
+  if (seen && seen->id == topic.id && !topic.id.is_zero() && !MOLDAU_MUTANT("client-returns-to-deposed-leader"))
+    for (size_t i = 0; i < std::min(topic.partitions.size(), seen->partitions.size()); ++i)
+      if (topic.partitions[i].leader_epoch < seen->partitions[i].leader_epoch)
+        topic.partitions[i] = seen->partitions[i];
+  return seen = std::make_shared<const TopicMetadata>(std::move(topic));
+}
+
 task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_create, bool waits) {
   if (const auto known = topics_.find(name); known != topics_.end()) co_return known->second;
   const int64_t deadline_us = retry_deadline_us();
@@ -233,17 +245,15 @@ task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_c
     }
     auto& answer = reply.message.topics.front();
     const ErrorCode code = answer.error_code;
-    MOLDAU_CO_TRY(TopicMetadata topic, topic_of(name, std::move(answer)));
-    const bool is_complete =
-        code == ErrorCode::none &&
-        std::ranges::all_of(topic.partitions, [](const auto& partition) { return partition.leader_id >= 0; });
-    if (is_complete || (code == ErrorCode::none && !waits))
-      co_return topics_[name] = std::make_shared<const TopicMetadata>(std::move(topic));
+    MOLDAU_CO_TRY(TopicMetadata told, topic_of(name, std::move(answer)));
+    const TopicPtr topic = code == ErrorCode::none ? with_newest_leaders(std::move(told)) : nullptr;
+    const auto has_leader = [](const PartitionMetadata& partition) { return partition.leader_id >= 0; };
+    if (topic && (!waits || std::ranges::all_of(topic->partitions, has_leader))) co_return topics_[name] = topic;
     const bool may_appear = code == ErrorCode::unknown_topic_or_partition && allow_auto_create;
     const bool may_pass = code == ErrorCode::none || is_worth_retrying(code) || may_appear;
     if (may_pass && co_await back_off(deadline_us)) continue;
     // Some partition has no leader; the caller sees which.
-    if (code == ErrorCode::none) co_return std::make_shared<const TopicMetadata>(std::move(topic));
+    if (topic) co_return topic;
     co_return fail(server_error(code, fmt::format("topic {}", name)));
   }
 }

@@ -123,6 +123,7 @@ class Cluster {
                                                         int16_t max_version, int64_t extra_timeout_ms);
   task<client_result<BrokerPtr>> connect(runtime::Address address);
   void learn(const protocol::MetadataResponse& response);
+  TopicPtr with_newest_leaders(TopicMetadata topic);
   void close_connections();
 
   runtime::Environment& environment_;
@@ -132,6 +133,7 @@ class Cluster {
   std::map<int32_t, runtime::Address> addresses_;
   std::map<int32_t, BrokerPtr> brokers_;
   std::map<std::string, TopicPtr> topics_;
+  std::map<std::string, TopicPtr> last_seen_;  // also of those that were forgotten
   std::map<CoordinatorKey, int32_t> coordinators_;
   runtime::Mutex connecting_;
   bool has_given_up_ = false;

@@ -1,4 +1,4 @@
-// How often operations on many partitions look their topic up: once, whatever the number of partitions.
+// Looking a topic up: once for any number of partitions, and never back to an older leader.
 #include <gtest/gtest.h>
 
 #include "client/fetcher.h"
@@ -15,6 +15,8 @@ constexpr int32_t partition_count = 50;
 struct MetadataBroker {
   int32_t leader_id = -1;
   int metadata_requests = 0;
+  int32_t leader_epoch = 0;
+  Uuid topic_id;
 
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) {
     if (request.key == protocol::ApiKey::api_versions) return connection.answer(request, all_api_versions());
@@ -23,10 +25,12 @@ struct MetadataBroker {
     protocol::MetadataResponse response;
     auto& topic = response.topics.emplace_back();
     topic.name = "t";
+    topic.topic_id = topic_id;
     for (int32_t index = 0; index < partition_count; ++index) {
       auto& partition = topic.partitions.emplace_back();
       partition.partition_index = index;
       partition.leader_id = leader_id;
+      partition.leader_epoch = leader_epoch;
     }
     connection.answer(request, response);
   }
@@ -62,6 +66,24 @@ task<void> poll_all_partitions(Cluster& cluster) {
   EXPECT_TRUE(fetched && fetched->size() == partition_count);
 }
 
+task<void> expect_leader(Cluster& cluster, int32_t leader_id) {
+  cluster.forget_topic("t");
+  const auto topic = co_await cluster.topic("t");
+  EXPECT_TRUE(topic && (*topic)->partitions.back().leader_id == leader_id);
+}
+
+TEST(TopicLookup, an_older_leader_epoch_counts_only_for_a_recreated_topic) {
+  MetadataBroker broker{.leader_id = 2, .leader_epoch = 5, .topic_id = Uuid{1, 1}};
+  run(broker, [&broker](Cluster& cluster) -> task<void> {
+    co_await expect_leader(cluster, 2);
+    broker.leader_id = 1;
+    broker.leader_epoch = 4;
+    co_await expect_leader(cluster, 2);
+    broker.topic_id = Uuid{1, 2};
+    co_await expect_leader(cluster, 1);
+  });
+}
+
 TEST(TopicLookup, a_known_topic_is_neither_fetched_nor_copied_again) {
   MetadataBroker broker{.leader_id = 1};
   run(broker, look_up_twice);
@@ -81,4 +103,5 @@ TEST(TopicLookup, a_poll_looks_a_topic_up_once_for_all_partitions) {
 }
 
 }  // namespace
+
 }  // namespace moldau::client
