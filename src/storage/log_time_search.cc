@@ -2,8 +2,10 @@
 // sought.
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "protocol/legacy_batch.h"
 #include "protocol/record_places.h"
+#include "runtime/shard.h"
 #include "storage/log.h"
 
 namespace moldau::storage {
@@ -80,6 +82,12 @@ task<log_result<std::optional<FoundOffset>>> Log::search_checked(SegmentPtr segm
     if (!segment->trust().is_known(position, wanted_end))
       MOLDAU_CO_CHECK(co_await make_known(segment, position, wanted_end));
     SegmentTrust& trust = segment->trust();
+    // A reader may have withdrawn the trust in these bytes while the following ones were checked.
+    if (!trust.is_known(position, position + 1) && !is_gone(segment) &&
+        !MOLDAU_MUTANT("distrusted-bytes-not-searched")) {
+      if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
+      continue;
+    }
     const uint32_t end = std::min(std::max(trust.reach_of(position), position), trust.sound_end(position, size));
     MOLDAU_CO_TRY(const auto found,
                   co_await search(*state_.options.environment, segment, position, end, timestamp_ms, start));

@@ -115,6 +115,29 @@ TEST(SimulatedLog, a_segment_rolled_during_a_flush_is_found_by_time_after_a_powe
   }
 }
 
+// A read has bytes of the active segment verified again, and so takes them from under a search that has checked them.
+TEST(SimulatedLog, a_search_by_time_finds_its_record_beside_readers) {
+  for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.node.disk_faults = {.later = 1, .latency_us_max = 3000, .slow = 0};
+    world.tell([](Log& log) -> task<void> {
+      for (int i = 0; i < 20; ++i) co_await append_at(log, first_ms + i);
+    });
+    world.kill();
+    world.run([seed](Log& log) -> task<void> {
+      co_await append_at(log, first_ms + 20);
+      runtime::Scope beside;
+      beside.spawn([](Log& read, int64_t pause_ms) -> task<void> {
+        co_await runtime::sleep_ms(pause_ms);
+        EXPECT_TRUE(co_await read.read(Offset(0), 1, true, ReadIsolation::log_end));
+      }(log, static_cast<int64_t>(seed % 6)));
+      co_await expect_times(log, 1);
+      co_await beside.join();
+    });
+  }
+}
+
 // An append that waits while another's flush fails must not flush again: that would succeed and put nothing on the
 // medium.
 TEST(SimulatedLog, nothing_is_acknowledged_behind_a_flush_that_failed) {
