@@ -42,6 +42,12 @@ void note_offset(PartitionFacts& partition, OffsetKind kind, int64_t offset) {
   }
 }
 
+// An only replica whose log cannot be opened stays the leader, so the metadata does not show it.
+void note_offline(client::PartitionMetadata& partition) {
+  if (std::ranges::find(partition.offline, partition.leader_id) == partition.offline.end())
+    partition.offline.push_back(partition.leader_id);
+}
+
 // In several requests, so that a broker does not keep its other clients waiting.
 task<void> ask_for_offsets(Examination& examination, int32_t leader, std::vector<ListOffsetsRequest> requests,
                            OffsetKind kind) {
@@ -56,6 +62,8 @@ task<void> ask_for_offsets(Examination& examination, int32_t leader, std::vector
         const auto index = static_cast<size_t>(partition.partition_index);
         if (partition.error_code == ErrorCode::none && index < topic.partitions.size())
           note_offset(topic.partitions[index], kind, partition.offset);
+        else if (partition.error_code == ErrorCode::kafka_storage_error && index < topic.metadata.partitions.size())
+          note_offline(topic.metadata.partitions[index]);
         else if (partition.error_code == ErrorCode::topic_authorization_failed)
           examination.miss("no permission to read its offsets (DESCRIBE)", "topic " + answer.name);
       }

@@ -237,3 +237,25 @@ def test_commands(world):
         equal(kcat(node, 0)[:2], ([n for n in range(RECORDS) if not first <= n <= last], 0), "offsets that kcat reads in the salvaged partition")
         node.stop()
         equal(faults_in_files(world.tools, node.data), [], "faults that kafka-dump-log found in the files")
+
+
+def test_only_replica_that_cannot_be_opened(world):
+    """The log and the doctor name an only replica whose log cannot be opened, and following the advice brings it back."""
+    node = world.start_node()
+    write(world, node)
+    node.stop()
+    damaged = node.data / f"{TOPIC}-0" / "partition.metadata"
+    flip_bit(damaged, 0)
+    node.start()
+
+    def diagnosis():
+        return subprocess.run([moldau_binary(), "doctor", "-b", node.bootstrap], capture_output=True, text=True, timeout=TIMEOUT).stdout
+
+    found = diagnosis()
+    check("has 1 offline replica" in found and f"{TOPIC}-0" in found, f"the doctor said {found}")
+    check("remove that file and restart" in node.said(), f"the node said {node.said()}")
+    node.stop()
+    damaged.unlink()
+    node.start()
+    check("offline replica" not in diagnosis(), "the doctor still names an offline replica")
+    equal(kcat(node, 0)[0], list(range(RECORDS)), "the offsets")
