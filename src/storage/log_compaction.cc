@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "storage/log.h"
+#include "storage/manifest.h"
 
 namespace moldau::storage {
 
@@ -85,7 +86,7 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
 }
 
 task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
-  MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
+  MOLDAU_CO_CHECK(co_await unlist_segments(state_, held, replaced));
   // A repair may bring batches that this replica never had, and whose epochs it does not know.
   if (config().is_compacted) cleaned->layout().is_dense = false;
   cleaned->trust().judge(cleaned->size_bytes(), {});

@@ -169,7 +169,7 @@ task<log_result<bool>> Log::examine(SegmentPtr segment, const ExaminationTerms& 
   with_epochs.epochs = state_.epochs;
   MOLDAU_CO_TRY(const Examination found,
                 co_await examine_segment(*state_.options.environment, segment, limit, is_active, with_epochs));
-  if (!found.is_finished || truncations != truncations_ || !holds(state_.segments, segment)) co_return false;
+  if (!found.is_finished || truncations != truncations_ || is_gone(segment)) co_return false;
   take_verdict(segment, found);
   if (!is_active) MOLDAU_CO_CHECK(co_await mend_indexes(segment, found));
   co_return true;

@@ -33,7 +33,7 @@ task<log_result<>> LogLoader::check_gaps() {
       log_warning("{}; they were never flushed", what);
       co_return co_await drop_segments_after(segment->base_offset(), false);
     }
-    MOLDAU_CO_TRY(const bool is_damage, co_await is_gap_damage(segment));
+    MOLDAU_CO_TRY(const bool is_damage, co_await is_gap_damage(segment, next->base_offset()));
     if (!is_damage) continue;
     damaged(what, {.from = segment->base_offset()});
     // Readers must not pass over the offsets either, if this replica is the only one.
@@ -53,8 +53,12 @@ bool LogLoader::is_torn_at(Segment& segment, Offset end) const {
   // The roll itself may be unfinished. Where batches follow, the gap may be older, and they stay.
   const bool is_last_with_records = std::all_of(log_.segments.upper_bound(segment.base_offset()), log_.segments.end(),
                                                 [](const auto& later) { return later.second->size_bytes() == 0; });
-  const bool may_be_first_roll = log_.options.seal && log_.segments.size() == 2 && !is_manifest_damaged_;
-  return is_last_with_records && (!is_compacted || facts != nullptr || may_be_first_roll);
+  return is_last_with_records && (!is_compacted || facts != nullptr || may_be_in_first_roll());
+}
+
+bool LogLoader::may_be_in_first_roll() const {
+  return log_.options.seal && !log_.options.had_clean_shutdown && !manifest_ && log_.segments.size() == 2 &&
+         log_.segments.rbegin()->second->size_bytes() == 0;
 }
 
 static task<log_result<bool>> is_dense(SegmentPtr segment) {
@@ -71,18 +75,26 @@ static task<log_result<bool>> is_dense(SegmentPtr segment) {
   co_return layout.is_dense;
 }
 
-task<log_result<bool>> LogLoader::is_gap_damage(SegmentPtr segment) {
+task<log_result<bool>> LogLoader::is_gap_damage(SegmentPtr segment, Offset next_base) {
   if (MOLDAU_MUTANT("gap-between-segments-believed")) co_return false;
   const bool is_compacted = log_.config().is_compacted;
   if (!log_.options.keeps_manifest) co_return segment->layout().is_dense && !is_compacted;
-  if (manifest_ && manifest_->empty() && !is_manifest_damaged_) co_return false;  // `moldau log salvage` has left them
-  // A log that was compacted once, and has lost its manifest, is replicated again needlessly.
-  if (!is_compacted || log_.options.seal) co_return true;
-  // Apache Kafka may have compacted it since. But a backup that was copied over the log brings its manifest, and leaves
-  // the newer segments behind a gap; compaction hardly ever removes nothing but the end of a segment.
-  const auto facts = std::ranges::find(void_manifest_, segment->base_offset(), &SegmentFacts::base_offset);
-  if (facts == void_manifest_.end() || MOLDAU_MUTANT("older-manifest-believed")) co_return false;
-  if (facts + 1 != void_manifest_.end() && facts->size_bytes == segment->size_bytes()) co_return false;
+  if (is_manifest_damaged_) co_return true;
+  if (manifest_ && manifest_->empty()) co_return false;  // `moldau log salvage` has left the gaps
+  if (!is_compacted) co_return true;                     // needlessly, if it was compacted once
+  const auto& manifest = manifest_ ? manifest_ : void_manifest_;
+  if (!manifest || manifest->empty()) co_return log_.options.seal.has_value();  // else it is Apache Kafka's log
+  const auto facts = std::ranges::find(*manifest, segment->base_offset(), &SegmentFacts::base_offset);
+  // A segment before the last listed one is unlisted while it is being replaced.
+  if (facts == manifest->end()) co_return manifest_ && segment->base_offset() > manifest->back().base_offset;
+  if (manifest_) co_return true;
+  // A void manifest counts unless the log has been rolled since: then Apache Kafka may have compacted it.
+  const bool has_its_size = facts + 1 != manifest->end() && facts->size_bytes == segment->size_bytes();
+  if (log_.active().base_offset() <= manifest->back().base_offset && !MOLDAU_MUTANT("void-manifest-ignored"))
+    co_return !has_its_size || facts[1].base_offset < next_base;
+  // But a backup that was copied over the log brings its manifest too, and leaves the newer segments behind a gap.
+  // Compaction hardly ever removes nothing but the end of a segment.
+  if (has_its_size || MOLDAU_MUTANT("older-manifest-believed")) co_return false;
   co_return co_await is_dense(std::move(segment));
 }
 

@@ -44,7 +44,7 @@ task<log_result<Offset>> LogLoader::load() {
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
-  if (options.keeps_manifest) co_await renew_manifest();
+  if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await renew_manifest());
   report_.segments = static_cast<uint32_t>(log_.segments.size());
   co_return end;
 }

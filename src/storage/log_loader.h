@@ -42,7 +42,9 @@ class LogLoader {
   // log_gaps.cc: offsets that are missing between two segments. `end`: where the records of `segment` end.
   runtime::task<log_result<>> check_gaps();
   [[nodiscard]] bool is_torn_at(Segment& segment, Offset end) const;
-  runtime::task<log_result<bool>> is_gap_damage(SegmentPtr segment);
+  runtime::task<log_result<bool>> is_gap_damage(SegmentPtr segment, Offset next_base);
+  // The first manifest is written after the second segment is created.
+  [[nodiscard]] bool may_be_in_first_roll() const;
   // log_kill.cc: the process was killed and the machine ran on. Reads the end of the last segment alone.
   runtime::task<log_result<>> recover_killed();
   runtime::task<log_result<Recovered>> recover_end(SegmentPtr last);
@@ -63,7 +65,7 @@ class LogLoader {
   runtime::task<log_result<std::optional<Offset>>> first_wrong_epoch(Offset end);
   runtime::task<log_result<>> rebuild_epochs_below(Offset offset);
   void check_end(Offset end);
-  runtime::task<> renew_manifest();
+  runtime::task<log_result<>> renew_manifest();
   [[nodiscard]] const SegmentFacts* listed(Offset base_offset) const;
   // Whether the page cache, and with it all that the last run wrote, has survived.
   [[nodiscard]] bool has_kept_writes() const { return log_.options.had_clean_shutdown || log_.options.was_only_killed; }
@@ -96,15 +98,15 @@ class LogLoader {
   LogState& log_;
   LoadReport& report_;
   const Held& held_;
-  std::vector<std::string> other_files_;               // names that are none of a segment's
-  std::vector<SegmentFileName> files_;                 // live ones, by base offset
-  std::optional<std::vector<SegmentFacts>> manifest_;  // null: there is none to be trusted
-  std::vector<SegmentFacts> void_manifest_;            // of an earlier run than the last one
-  Offset recorded_end_{0};                             // in `moldau.end`
-  Offset written_end_{0};                              // up to which the last run is known to have written
-  std::optional<Offset> recover_from_;                 // because something that the records imply is damaged
-  Offset found_end_ = no_offset;                       // after a clean shutdown, once it has been read
-  bool has_epochs_ = false;                            // the history could be read
+  std::vector<std::string> other_files_;                    // names that are none of a segment's
+  std::vector<SegmentFileName> files_;                      // live ones, by base offset
+  std::optional<std::vector<SegmentFacts>> manifest_;       // null: there is none to be trusted
+  std::optional<std::vector<SegmentFacts>> void_manifest_;  // no seal says that it is of the last run
+  Offset recorded_end_{0};                                  // in `moldau.end`
+  Offset written_end_{0};                                   // up to which the last run is known to have written
+  std::optional<Offset> recover_from_;                      // because something that the records imply is damaged
+  Offset found_end_ = no_offset;                            // after a clean shutdown, once it has been read
+  bool has_epochs_ = false;                                 // the history could be read
   bool is_manifest_stale_ = false;
   bool is_manifest_damaged_ = false;
 };

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "storage/log.h"
+#include "storage/manifest.h"
 
 namespace moldau::storage {
 
@@ -65,7 +66,7 @@ task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
   if (!kept && !is_full) co_return fail(std::move(kept.error()));
   MOLDAU_CO_CHECK(co_await advance_log_start(held, first_kept));
   state_.durability.note_removal(first_kept);
-  MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
+  MOLDAU_CO_CHECK(co_await unlist_segments(state_, held, removed));
   MOLDAU_CO_CHECK(co_await state_.remove_segments(held, removed));
   MOLDAU_CO_CHECK(co_await state_.delete_snapshots_of(held, removed));
   if (is_full) {

@@ -24,11 +24,13 @@ task<log_result<>> LogLoader::read_manifest() {
   if (MOLDAU_MUTANT("manifest-ignored")) co_return co_await log_.remove_manifest(held_);
   const std::string name = fmt::format("{}/{}", log_.directory(), manifest_file);
   MOLDAU_CO_TRY(const Bytes text, co_await runtime::read_file(log_.files(), name));
+  auto decoded = decode_manifest(as_text(text));
   if (!log_.options.seal) {
-    void_manifest_ = decode_manifest(as_text(text)).value_or(std::vector<SegmentFacts>());
-    co_return co_await log_.remove_manifest(held_);
+    is_manifest_damaged_ = !decoded;
+    void_manifest_ = std::move(decoded).value_or(std::vector<SegmentFacts>());
+    co_return log_result<>{};
   }
-  manifest_ = decode_manifest(as_text(text));
+  manifest_ = std::move(decoded);
   if (manifest_) co_return log_result<>{};
   if (log_.options.had_clean_shutdown) log_warning("{} is damaged; writing it again from what is there", name);
   manifest_.emplace();
@@ -147,7 +149,8 @@ void LogLoader::check_without_manifest() {
       earliest && std::max(earliest->start_offset, log_.options.log_start_offset) < first)
     damaged(fmt::format("the segments with offsets {} to {} are missing", earliest->start_offset, first - 1),
             {.from = earliest->start_offset});
-  if (log_.config().is_compacted && log_.options.seal && has_kept_writes() && log_.segments.size() > 1)
+  if (log_.config().is_compacted && log_.options.seal && has_kept_writes() && log_.segments.size() > 1 &&
+      !may_be_in_first_roll())
     damaged(fmt::format("{} is damaged or missing, and nothing else shows whether this compacted log is whole",
                         manifest_file),
             {.from = first});
@@ -257,13 +260,20 @@ void LogLoader::check_end(Offset end) {
 }
 
 // A log with one segment and no aborted transactions needs none, until it is rolled or gets a gap.
-task<> LogLoader::renew_manifest() {
-  const bool is_needed = manifest_ || log_.segments.size() > 1 || log_.active().facts().aborted.count > 0;
-  // Until the seal has recorded the damage, only the old manifest, or the lack of one, shows it to the next start.
-  const bool is_evidence = log_.damage.needs_truncation() && !MOLDAU_MUTANT("new-manifest-hides-damage");
-  if (is_needed && !is_evidence && (!manifest_ || is_manifest_stale_ || !log_.options.had_clean_shutdown))
-    co_await log_.write_manifest(held_);
+task<log_result<>> LogLoader::renew_manifest() {
   log_.listed_aborted = log_.active().facts().aborted;
+  // Until the seal has recorded the damage, only the old manifest, or the lack of one, shows it to the next start.
+  if (log_.damage.needs_truncation() && !MOLDAU_MUTANT("new-manifest-hides-damage")) {
+    // A void one must not come to count with that seal. Emptied, it vouches for no gap either.
+    if (void_manifest_)
+      MOLDAU_CO_CHECK(
+          co_await log_.open_file(fmt::format("{}/{}", log_.directory(), manifest_file), runtime::OpenMode::truncate));
+    co_return log_result<>{};
+  }
+  const bool is_needed = manifest_ || void_manifest_ || log_.segments.size() > 1 || log_.listed_aborted.count > 0;
+  if (is_needed && (!manifest_ || is_manifest_stale_ || !log_.options.had_clean_shutdown))
+    co_await log_.write_manifest(held_);
+  co_return log_result<>{};
 }
 
 }  // namespace moldau::storage

@@ -395,6 +395,25 @@ TEST(LogSeal, damage_outlives_a_kill_before_the_seal_has_recorded_it) {
   EXPECT_FALSE(sealed.log().damage().is_any());
 }
 
+// A start that is killed right after it has registered leaves the seal void, as a run of Apache Kafka does.
+TEST(LogSeal, without_a_seal_the_manifest_still_shows_what_a_compacted_log_has_lost) {
+  for (const bool is_deleted : {false, true}) {
+    SealedLog sealed;
+    sealed.world.config.is_compacted = true;
+    sealed.stop();
+    sealed.file(8).erase(sealed.file(8).begin(), sealed.file(8).begin() + static_cast<ptrdiff_t>(sealed.batch_bytes));
+    sealed.file(8).resize(sealed.batch_bytes);  // with gaps on both sides, as compaction might have left it
+    if (is_deleted) ASSERT_TRUE(now(sealed.world.environment.disk.remove(SealedLog::path(8))));
+    for (int start = 0; start < 2; ++start) {
+      LogOptions options = sealed.options();
+      options.seal.reset();
+      sealed.world.open(std::move(options));
+      EXPECT_EQ(sealed.log().damage().from, Offset(is_deleted ? 0 : 8)) << "start " << start;
+      sealed.world.crash();
+    }
+  }
+}
+
 TEST(LogSeal, compaction_does_not_hide_a_segment_that_was_emptied) {
   SealedLog sealed;
   sealed.stop();

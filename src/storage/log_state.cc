@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/log.h"
-#include "base/mutant.h"
 #include "storage/checkpoints.h"
 
 namespace moldau::storage {
@@ -60,33 +59,6 @@ task<log_result<>> LogState::write_epochs_if_possible(const Held& held) {
   log_warning("{}: cannot write the leader epochs now, the next append tries again: {}", directory(),
               written.error().message);
   co_return log_result<>{};
-}
-
-task<log_result<>> LogState::remove_manifest(const Held&) {
-  if (!options.keeps_manifest) co_return log_result<>{};
-  const auto removed = co_await files().remove(fmt::format("{}/{}", directory(), manifest_file));
-  if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
-  co_return log_result<>{};
-}
-
-task<> LogState::write_manifest(const Held& held) {
-  if (!options.keeps_manifest) co_return;
-  std::vector<SegmentFacts> facts;
-  for (const auto& [base, segment] : segments) facts.push_back(segment->facts());
-  listed_aborted = facts.back().aborted;
-  const std::string path = fmt::format("{}/{}", directory(), manifest_file);
-  const Bytes text = to_bytes(encode_manifest(facts));
-  runtime::io_result<> written;
-  if (config().is_compacted && !MOLDAU_MUTANT("manifest-of-compacted-log-unsynced")) {
-    // Nothing else tells the gaps of compaction from those that a power cut leaves.
-    written = co_await runtime::write_file_atomically(files(), path, text);
-    if (!written) (void)co_await remove_manifest(held);
-  } else {
-    const ByteView parts[] = {text};
-    const auto file = co_await open_file(path, runtime::OpenMode::truncate);
-    written = file ? co_await (*file)->write_at(0, parts) : fail(file.error());
-  }
-  if (!written && !Error(written.error()).may_pass()) log_warning("{}", written.error().message());
 }
 
 task<> LogState::write_end(const Held&, Offset end) {

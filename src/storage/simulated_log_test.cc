@@ -2,6 +2,7 @@
 #include "base/metrics.h"
 #include "base/rounds_for_test.h"
 #include "protocol/batch_builder.h"
+#include "storage/compaction/log_cleaning.h"
 #include "storage/group_commit.h"
 #include "storage/log_directory.h"
 #include "storage/log_for_test.h"
@@ -496,6 +497,43 @@ TEST(SimulatedLog, a_compacted_log_ends_where_a_power_cut_took_the_rest_of_a_clo
     });
   }
   EXPECT_GT(dropped, 0);
+}
+
+TEST(SimulatedLog, a_kill_at_any_time_of_a_compaction_is_no_damage) {
+  constexpr int records = 9;
+  int interrupted = 0;
+  for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    SimulatedLogWorld world(seed);
+    world.node.disk_faults = {.later = 1, .latency_us_max = 2000, .slow = 0};
+    world.options.config.segment_bytes = 200;  // two batches
+    world.options.config.is_compacted = world.options.keeps_manifest = true;
+    world.options.seal.emplace();
+    bool is_finished = false;
+    world.tell([&](Log& log) -> task<void> {
+      for (int i = 0; i < records; ++i) {
+        protocol::BatchBuilder builder(protocol::BatchOptions{});
+        builder.append(first_ms + i, as_bytes(i % 4 == 0 ? std::to_string(i) : "k"), as_bytes("v"));
+        Bytes batch = builder.finish();
+        EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
+      }
+    });
+    world.kill();
+    world.options.was_only_killed = true;
+    world.start([&](Log& log) -> task<void> {
+      log.update_high_watermark(Offset(records));
+      EXPECT_TRUE(co_await clean_log(log, {.first_dirty = Offset(0), .first_uncleanable = Offset(records - 1)}, {}));
+      is_finished = true;
+    });
+    world.world.run_for(static_cast<int64_t>(seed % 300) * 1000);
+    interrupted += is_finished ? 0 : 1;
+    world.kill();
+    world.run([](Log& log) -> task<void> {
+      EXPECT_FALSE(log.damage().is_any()) << log.damage_reason();
+      co_return;
+    });
+  }
+  EXPECT_GT(interrupted, 0);
 }
 
 // Recovery drops the segments behind a torn one. With the next power cut they must not come back behind what was

@@ -1,0 +1,54 @@
+#include "storage/manifest.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "base/log.h"
+#include "base/mutant.h"
+
+namespace moldau::storage {
+
+using runtime::task;
+
+static std::string manifest_path(const LogState& log) { return fmt::format("{}/{}", log.directory(), manifest_file); }
+
+static task<runtime::io_result<>> list_all_except(LogState& log, std::span<const SegmentPtr> unlisted) {
+  std::vector<SegmentFacts> facts;
+  for (const auto& [base, segment] : log.segments)
+    if (unlisted.empty() || base < unlisted.front()->base_offset() || base > unlisted.back()->base_offset())
+      facts.push_back(segment->facts());
+  log.listed_aborted = facts.back().aborted;
+  const Bytes text = to_bytes(encode_manifest(facts));
+  // Nothing else tells the gaps of compaction from those that a power cut leaves.
+  if (log.config().is_compacted && !MOLDAU_MUTANT("manifest-of-compacted-log-unsynced"))
+    co_return co_await runtime::write_file_atomically(log.files(), manifest_path(log), text);
+  MOLDAU_CO_TRY(const runtime::FilePtr file, co_await log.open_file(manifest_path(log), runtime::OpenMode::truncate));
+  const ByteView parts[] = {text};
+  co_return co_await file->write_at(0, parts);
+}
+
+task<log_result<>> LogState::remove_manifest(const Held&) {
+  if (!options.keeps_manifest) co_return log_result<>{};
+  const auto removed = co_await files().remove(manifest_path(*this));
+  if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
+  co_return log_result<>{};
+}
+
+task<> LogState::write_manifest(const Held& held) {
+  if (!options.keeps_manifest) co_return;
+  const auto written = co_await list_all_except(*this, {});
+  if (written) co_return;
+  if (!Error(written.error()).may_pass()) log_warning("{}", written.error().message());
+  (void)co_await remove_manifest(held);  // it is out of date
+}
+
+task<log_result<>> unlist_segments(LogState& log, const runtime::Mutex::Held& held,
+                                   std::span<const SegmentPtr> segments) {
+  // A log without gaps can be checked without its manifest.
+  const bool is_needed =
+      log.options.keeps_manifest && log.config().is_compacted && !MOLDAU_MUTANT("swap-removes-manifest");
+  if (is_needed && co_await list_all_except(log, segments)) co_return log_result<>{};
+  co_return co_await log.remove_manifest(held);
+}
+
+}  // namespace moldau::storage

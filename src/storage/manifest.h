@@ -1,0 +1,15 @@
+// Keeping a log's `moldau.manifest` (seal.h) true while its segments change. docs/internals/damage.md.
+#pragma once
+
+#include <span>
+
+#include "storage/log_state.h"
+
+namespace moldau::storage {
+
+// Call it before these adjacent, closed segments are replaced or deleted, and LogState::write_manifest() afterwards. A
+// stop in between then looks like no damage. Fails only if a manifest that lists them cannot be removed.
+[[nodiscard]] runtime::task<log_result<>> unlist_segments(LogState& log, const runtime::Mutex::Held& held,
+                                                          std::span<const SegmentPtr> segments);
+
+}  // namespace moldau::storage
