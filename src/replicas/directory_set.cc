@@ -186,10 +186,10 @@ task<void> DirectorySet::forget_older_boots() {
   }
 }
 
-task<storage::log_result<>> DirectorySet::begin_run(int64_t found, int64_t own) {
+task<storage::log_result<>> DirectorySet::begin_run(int64_t found, int64_t own, bool manifests_count) {
   for (const auto& directory : directories_) {
     if (directory->is_offline()) continue;
-    const auto begun = co_await directory->files->begin_run(found, own);
+    const auto begun = co_await directory->files->begin_run(found, own, manifests_count);
     directory->written_seal = directory->files->seal();
     if (begun) continue;
     directory->files->health()->set_offline(begun.error().message);

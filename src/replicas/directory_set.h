@@ -124,7 +124,8 @@ class DirectorySet {
   // As soon as the start is decided, before anything is flushed (LogDirectory::forget_older_boot).
   [[nodiscard]] runtime::task<void> forget_older_boots();
   // Before any partition is opened: the broker epoch that the metadata had (-1: none), and that of this run.
-  [[nodiscard]] runtime::task<storage::log_result<>> begin_run(int64_t found, int64_t own);
+  // `manifests_count`: even where the seal does not (incarnation.h).
+  [[nodiscard]] runtime::task<storage::log_result<>> begin_run(int64_t found, int64_t own, bool manifests_count);
 
   // Everything that the metadata knows has been opened: what nobody claimed is stray and is set aside, as Kafka does.
   [[nodiscard]] runtime::task<void> finish_loading();

@@ -149,6 +149,35 @@ TEST(DamagedNode, two_of_three_killed_nodes_serve) {
   }
 }
 
+TEST(DamagedNode, a_compacted_log_that_has_lost_a_segment_with_its_manifest_and_seal_is_repaired) {
+  ThreeWithOrders three(TestCluster::Controllers::one,
+                        {{"cleanup.policy", "compact"}, {"segment.ms", "100"}, {"min.compaction.lag.ms", "3600000"}});
+  three.cluster.run_client([](Cluster& client) -> task<void> {
+    client::Producer producer(client, {.linger_ms = 0});
+    for (const std::string_view key : {"a", "b", "c"}) {
+      EXPECT_TRUE(co_await producer.send({.topic = topic, .partition = 0, .key = to_bytes(key)}, [](const auto&) {}));
+      co_await producer.flush();
+      co_await runtime::sleep_ms(500);
+    }
+    co_await producer.close();
+  });
+  three.stop({3});
+  const std::string middle = "/data/orders-0/00000000000000000001.log";
+  three.change(3, [&](Volume& volume) {
+    for (const char* file : {middle.c_str(), "/data/orders-0/moldau.manifest", "/data/.moldau_seal"})
+      EXPECT_EQ(volume.erase(file), 1U) << file;
+  });
+  three.start({3});
+  three.cluster.run_client([](Cluster& client) { return wait_for_isr(client, 3); });
+  const auto records_of = [&](int id) {
+    std::string records;
+    for (const auto& [path, bytes] : copy_of(three.cluster.machine(id).disk))
+      if (path.contains("orders-0") && path.ends_with(".log")) records += as_text(bytes);
+    return records;
+  };
+  EXPECT_EQ(records_of(3), records_of(1));
+}
+
 TEST(DamagedNode, a_replica_that_missed_a_tombstone_replicates_the_log_from_its_start) {
   ThreeWithOrders three(TestCluster::Controllers::one, {{"cleanup.policy", "compact"},
                                                         {"delete.retention.ms", "1000"},

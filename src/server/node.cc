@@ -10,6 +10,7 @@
 #include "raft/format.h"
 #include "replicas/closing.h"
 #include "replicas/directory_set.h"
+#include "replicas/incarnation.h"
 #include "server/controller_options.h"
 #include "server/lockout.h"
 #include "server/node_principals.h"
@@ -204,12 +205,15 @@ task<Outcome> Node::start_broker() {
   set_obstacle("the node is registering with the controller");
   protocol::BrokerRegistrationRequest registration =
       broker_registration(environment_, replicas_, broker_.cluster_id, broker_.advertised_listeners);
+  registration.incarnation_id = replicas::mark_if_due(registration.incarnation_id, registered, directories);
   const bool has_kept_records =
       is_in_cluster && co_await unclean_shutdown_.has_kept_records(*found, registration.incarnation_id);
   if (registration.previous_broker_epoch < 0 && has_kept_records) registration.previous_broker_epoch = last_epoch;
   if (MOLDAU_MUTANT("kill-reported-as-clean-stop")) registration.previous_broker_epoch = last_epoch;
   MOLDAU_CO_CHECK(co_await lifecycle_.register_broker(std::move(registration)));
-  if (const auto begun = co_await directories.begin_run(last_epoch, replicas_.broker_epoch); !begun)
+  if (const auto begun =
+          co_await directories.begin_run(last_epoch, replicas_.broker_epoch, replicas::is_marked(registered));
+      !begun)
     co_return fail(begun.error().message);
   if (!co_await quorum_.reached(Offset(replicas_.broker_epoch)))
     co_return fail(std::string(replicas_.is_stopping

@@ -104,7 +104,11 @@ task<log_result<>> LogDirectory::renew_seal(int64_t found) {
   if (seal_state_ != SealState::current) co_return log_result<>{};
   if (seal_.broker_epoch != found || MOLDAU_MUTANT("seal-ignored")) {
     seal_state_ = SealState::none;
-    seal_ = {};
+    // That may have been a start that was killed before it got here, and has repaired nothing.
+    std::erase_if(seal_.entries, [](const SealEntry& entry) { return !entry.log.damage.is_any(); });
+    for (SealEntry& entry : seal_.entries) entry.log = {.log_start = entry.log.log_start, .damage = entry.log.damage};
+    seal_.broker_epoch = -1;
+    seal_.is_final = false;
     co_return log_result<>{};
   }
   seal_.broker_epoch = broker_epoch_;
@@ -134,11 +138,12 @@ task<log_result<>> LogDirectory::forget_older_boot() {
   co_return log_result<>{};
 }
 
-task<log_result<>> LogDirectory::begin_run(int64_t found, int64_t own) {
+task<log_result<>> LogDirectory::begin_run(int64_t found, int64_t own, bool manifests_count) {
   broker_epoch_ = own;
   was_only_killed_ = was_only_killed(found);
   co_await be_ready_to_fail();
   MOLDAU_CO_CHECK(co_await renew_seal(found));
+  if (manifests_count && seal_state_ == SealState::none) seal_state_ = SealState::damaged;
   if (has_marker_) {
     // The marker speaks of the stop before this start; it must be gone before a log is written to.
     if (MOLDAU_MUTANT("clean-shutdown-marker-kept")) co_return log_result<>{};
@@ -225,11 +230,12 @@ void LogDirectory::fill(LogOptions& options) const {
   options.log_start_offset = find(log_starts_, options.topic, options.partition);
   options.high_watermark = find(high_watermarks_, options.topic, options.partition);
   if (seal_state_ == SealState::damaged) options.seal.emplace();
-  if (seal_state_ != SealState::current) return;
-  // The checkpoints have no checksums, and are never newer than the seal. A log without an entry was created since.
   const SealEntry* entry = seal_.find(options.topic, options.partition);
   // One that could never be opened has no topic id.
   const bool is_sealed = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
+  if (is_sealed && !MOLDAU_MUTANT("void-seal-forgets-damage")) options.seal = entry->log;
+  if (seal_state_ != SealState::current) return;
+  // The checkpoints have no checksums, and are never newer than the seal. A log without an entry was created since.
   options.seal = is_sealed ? entry->log : LogSeal{.active = {.base_offset = no_offset}};
   options.recovery_point = options.seal->recovery_point;
   options.log_start_offset = options.seal->log_start;

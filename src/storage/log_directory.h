@@ -55,8 +55,9 @@ class LogDirectory {
   // Opens the run file, so that a failure of the directory is noted at once. begin_run() does this.
   runtime::task<void> be_ready_to_fail();
   // The metadata had this broker's epoch as `found` (-1: none), and this run has `own`: that tells who wrote here last.
-  // Call it before any log is opened. Removes the marker of a clean stop.
-  runtime::task<log_result<>> begin_run(int64_t found, int64_t own);
+  // Call it before any log is opened. Removes the marker of a clean stop. `manifests_count`: no other program has
+  // written here, so a seal that is missing or of another run is taken for a damaged one.
+  runtime::task<log_result<>> begin_run(int64_t found, int64_t own, bool manifests_count = false);
   // Every log was opened, and what had to be recovered was: what this run leaves behind can be told from now on.
   runtime::task<log_result<>> note_running();
 
@@ -83,7 +84,7 @@ class LogDirectory {
   [[nodiscard]] std::vector<PartitionOffset> high_watermarks() const { return list(high_watermarks_); }
   [[nodiscard]] std::vector<PartitionOffset> cleaner_offsets() const { return list(cleaner_offsets_); }
 
-  // The seal as it was found; without entries unless the last run wrote it. Valid after begin_run().
+  // The seal as it was found; after begin_run(), one that the last run did not write has only unrepaired damage.
   [[nodiscard]] const DirectorySeal& seal() const { return seal_; }
   runtime::task<log_result<>> write_seal(const DirectorySeal& seal);
 

@@ -575,5 +575,19 @@ TEST(LogSeal, it_counts_instead_of_the_checkpoints_unless_another_run_has_follow
   }
 }
 
+TEST(LogSeal, damage_is_remembered_though_another_run_has_followed) {
+  LogWorld world;
+  auto directory = now(LogDirectory::open(world.environment, "/data")).value();
+  ASSERT_TRUE(now(directory->write_seal({7, false, {{.topic = "t", .log = {.damage = {.from = Offset(5)}}}}})));
+  directory.reset();
+
+  directory = now(LogDirectory::open(world.environment, "/data")).value();
+  ASSERT_TRUE(now(directory->begin_run(9, 11)));
+  LogOptions options = world.options();
+  directory->fill(options);
+  ASSERT_TRUE(options.seal);
+  EXPECT_EQ(options.seal->damage.from, Offset(5));
+}
+
 }  // namespace
 }  // namespace moldau::storage::test
