@@ -146,7 +146,10 @@ void Ledger::check_leaders() {
   for (const std::string topic : {plain_topic, transactional_topic})
     for (const auto& [offset, record] : logs_.at(topic).records) {
       if (offset % stride != 0) continue;
-      nodes_.insist("a lookup", [&] { return look_up(topic, record.timestamp_ms, offset, offset); });
+      // The marker before a transaction is written after its EndTxn was answered, and may be newer than its records.
+      int64_t least = offset;
+      while (topic == transactional_topic && logs_.at(topic).records.contains(least)) --least;
+      nodes_.insist("a lookup", [&] { return look_up(topic, record.timestamp_ms, least, offset); });
       Batches batches;
       nodes_.insist("a read", [&] { return read(nodes_.leader_of(topic), topic, offset, batches); });
     }
