@@ -322,6 +322,17 @@ TEST(LogSeal, without_a_manifest_one_deviating_epoch_is_damage_but_many_are_a_wr
   }
 }
 
+TEST(LogSeal, without_a_manifest_a_batch_without_a_leader_epoch_is_no_damage) {
+  SealedLog sealed;
+  sealed.stop();
+  store_be(sealed.file(8).data() + sealed.batch_bytes + SealedLog::epoch_byte - 3, no_leader_epoch.value());
+  LogOptions options = sealed.options();
+  options.had_clean_shutdown = true;
+  options.seal.reset();
+  sealed.world.open(std::move(options));
+  EXPECT_EQ(sealed.error_at(10), ErrorCode::none);
+}
+
 TEST(LogSeal, a_truncation_does_not_believe_the_damaged_header_before_it) {
   constexpr size_t last_offset_delta_byte = 23;
   for (const size_t byte : {last_offset_delta_byte, last_offset_delta_byte + 3}) {

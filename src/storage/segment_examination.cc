@@ -101,7 +101,8 @@ class Walk {
     const LeaderEpoch epoch = terms_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch);
     if (epoch == batch.leader_epoch) return;
     found_.layout.is_dense = false;
-    if (batch.magic == 2 && ++deviations_ == 1)
+    // Older formats have no epoch, nor has a batch that was converted from one; no flipped bit makes an epoch -1.
+    if (batch.leader_epoch != no_leader_epoch && ++deviations_ == 1)
       first_deviation_ = {at, at + static_cast<uint32_t>(batch.size_bytes()), batch.base_offset, batch.next_offset(),
                           fmt::format("a batch of leader epoch {} instead of {}", batch.leader_epoch, epoch)};
   }
