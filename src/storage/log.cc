@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "storage/checkpoints.h"
 #include "storage/log_loader.h"
+#include "storage/manifest.h"
 #include "storage/partition_directory.h"
 
 namespace moldau::storage {
@@ -157,6 +158,7 @@ std::vector<ActiveProducer> Log::active_producers() const {
 task<log_result<>> Log::take_producer_snapshot() {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   const Locked held(*this, co_await mutex_.lock());
+  co_await list_aborts(state_, held);
   auto written = co_await state_.producers.write_snapshot(held, true);
   if (!written) co_return fail(noted(std::move(written.error())));
   co_return log_result<>{};
@@ -196,9 +198,9 @@ task<log_result<>> Log::close() {
 }
 
 task<log_result<>> Log::write_what_a_stop_leaves(const Held& held) {
-  MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(held, true));
   const bool has_settled_damage = !state_.damage_reason.empty() && !state_.damage.needs_truncation();
   if (state_.has_unlisted_aborts() || has_settled_damage) co_await state_.write_manifest(held);
+  MOLDAU_CO_CHECK(co_await state_.producers.write_snapshot(held, true));
   for (const auto& [base, segment] : state_.segments) MOLDAU_CO_CHECK(co_await segment->close());
   co_return log_result<>{};
 }

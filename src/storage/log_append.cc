@@ -6,6 +6,7 @@
 #include "protocol/legacy_batch.h"
 #include "storage/leader_check.h"
 #include "storage/log.h"
+#include "storage/manifest.h"
 #include "storage/prepared_append.h"
 
 namespace moldau::storage {
@@ -237,8 +238,8 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   update_first_unstable();
   for (const RecordBatchHeader& batch : prepared.batches) state_.producers.note_replay_cost(batch);
   if (state_.producers.is_far_from_snapshot()) {
+    co_await list_aborts(state_, held);
     co_await state_.producers.write_passing_snapshot(held);
-    if (state_.has_unlisted_aborts()) co_await state_.write_manifest(held);
   }
   co_return info;
 }

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "storage/log.h"
+#include "storage/manifest.h"
 
 namespace moldau::storage {
 
@@ -22,6 +23,7 @@ task<log_result<Offset>> Log::roll() {
 
 task<log_result<>> Log::roll(const Held& held, Offset at_least) {
   const Offset base = std::max(at_least, end_.offset);
+  co_await list_aborts(state_, held);
   if (base == active().base_offset())
     MOLDAU_CO_CHECK(co_await replace_empty_segment(held));
   else

@@ -289,6 +289,19 @@ TEST(LogSeal, a_damaged_transaction_index_never_shows_aborted_records) {
   EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(7), Offset(24)}}));
 }
 
+TEST(LogSeal, a_lost_transaction_index_is_rebuilt_after_a_kill_that_followed_a_snapshot) {
+  SealedLog sealed;
+  sealed.abort_a_transaction();
+  ASSERT_TRUE(now(sealed.log().take_producer_snapshot()));
+  sealed.kill();
+  sealed.file(16, FileKind::transaction_index).clear();
+  sealed.open(false);
+  sealed.log().update_high_watermark(sealed.log().log_end_offset());
+  const auto read = sealed.read_committed();
+  ASSERT_TRUE(read);
+  EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(7), Offset(24)}}));
+}
+
 TEST(LogSeal, retention_does_not_believe_a_damaged_time_index) {
   SealedLog sealed;
   sealed.stop();

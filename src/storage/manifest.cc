@@ -51,4 +51,8 @@ task<log_result<>> unlist_segments(LogState& log, const runtime::Mutex::Held& he
   co_return co_await log.remove_manifest(held);
 }
 
+task<> list_aborts(LogState& log, const runtime::Mutex::Held& held) {
+  if (log.has_unlisted_aborts() && !MOLDAU_MUTANT("snapshot-passes-unlisted-aborts")) co_await log.write_manifest(held);
+}
+
 }  // namespace moldau::storage

@@ -12,4 +12,8 @@ namespace moldau::storage {
 [[nodiscard]] runtime::task<log_result<>> unlist_segments(LogState& log, const runtime::Mutex::Held& held,
                                                           std::span<const SegmentPtr> segments);
 
+// Call it before a snapshot of the producers is written. A start after a kill reads no marker below the newest
+// snapshot, so only the manifest shows that the transaction index has lost such an entry.
+[[nodiscard]] runtime::task<> list_aborts(LogState& log, const runtime::Mutex::Held& held);
+
 }  // namespace moldau::storage
