@@ -282,6 +282,19 @@ TEST(DamagedNode, a_controller_with_a_slow_disk_resigns_and_says_why) {
   EXPECT_TRUE(successor > 0 && successor != slow) << successor;
 }
 
+TEST(DamagedNode, a_wiped_voter_that_reaches_only_itself_founds_no_new_cluster) {
+  ThreeWithOrders three(TestCluster::Controllers::every_broker);
+  const auto host = [&](int id) { return three.cluster.machine(id).host; };
+  three.cluster.kill(1);
+  three.cluster.world.replace_disk(three.cluster.machine(1));
+  for (const int other : {2, 3}) three.cluster.world.wire().misdirect(host(1), host(other), host(1));
+  three.cluster.start(1);
+  three.cluster.world.run_for(10 * TestCluster::second_us);
+  three.cluster.world.wire().direct_right();
+  ASSERT_TRUE(three.cluster.run_until_ready());
+  three.expect_whole(3);
+}
+
 TEST(DamagedNode, voters_that_reached_the_wrong_nodes_connect_again) {
   ThreeWithOrders three(TestCluster::Controllers::every_broker);
   three.stop({1, 2, 3});

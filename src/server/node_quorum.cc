@@ -79,6 +79,10 @@ task<Found> ask_for_cluster(runtime::Environment& environment, const raft::Serve
       found.may_pass = false;
     } else if (reply->message.error_code != protocol::ErrorCode::none) {
       found.problem = std::string(protocol::error_message(reply->message.error_code));
+    } else if (reply->message.cluster_id.empty() && server.id >= 0 && reply->message.controller_id != server.id &&
+               !MOLDAU_MUTANT("any-unformatted-node-counts-as-the-voter")) {
+      // An unformatted node names itself. With outdated addresses, that may even be the one that asks.
+      found.problem = fmt::format("{}:{} is node {}", server.host, server.port, reply->message.controller_id);
     } else {
       found.cluster_id = reply->message.cluster_id;
     }
