@@ -64,6 +64,7 @@ class Review {
   std::vector<std::pair<PartitionKey, Uuid>> assignments;
   std::vector<std::string> damaged;
   std::vector<std::string> stalled;
+  bool has_returning = false;  // among the assignments
 
  private:
   [[nodiscard]] const metadata::Partition* find(PartitionKey key) const {
@@ -112,11 +113,13 @@ class Review {
       return;
     assignments.emplace_back(key, directory);
     const std::string& topic = shard_.image->find_topic(key.topic_id)->name;
-    if (directory == metadata::lost_directory)
+    if (directory == metadata::lost_directory) {
       log_warning("{}-{}: withdrawing this replica from the ISR and from elections until it is repaired", topic,
                   key.partition);
-    else if (described.is_lost(self_))
+    } else if (described.is_lost(self_)) {
       log_info("{}-{}: this replica may join the ISR again", topic, key.partition);
+      has_returning = true;
+    }
   }
 
   ReplicaShard& shard_;
@@ -165,6 +168,9 @@ task<void> Withdrawals::review(OfShard& own) {
   own.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
 
   if (found.assignments.empty()) co_return;
+  // It may become the last eligible replica. After a crash, an older seal would then keep it from leading.
+  if (found.has_returning && !MOLDAU_MUTANT("replica-returns-before-its-seal"))
+    co_await runtime::call_on(replicas_.first_shard().shard, [this] { return replicas_.directories->seal(replicas_); });
   co_await runtime::call_on(replicas_.first_shard().shard, [this, &found] {
     for (const auto& [key, directory] : found.assignments) assignments_.note(key, directory);
     return runtime::ready();

@@ -114,6 +114,18 @@ void expect_last_to_stop_repaired(const std::function<void(Volume&)>& harm) {
 
 TEST(DamagedNode, the_last_to_stop_does_not_lead_with_a_short_segment) { expect_last_to_stop_repaired(halve); }
 
+TEST(DamagedNode, a_withdrawn_replica_is_sealed_as_sound_before_it_returns) {
+  ThreeWithOrders three(TestCluster::Controllers::one);
+  three.stop({1, 2, 3});
+  three.change(3, halve);
+  three.start({3});
+  EXPECT_TRUE(three.complains(3, "waits for a leader"));
+  three.start({1, 2});
+  three.cluster.run_client([](Cluster& client) { return wait_for_isr(client, 3); });
+  const auto seal = storage::decode_seal(as_text(copy_of(three.cluster.machine(3).disk).at("/data/.moldau_seal")));
+  EXPECT_FALSE(seal.value().find("orders", 0)->log.damage.is_any());
+}
+
 TEST(DamagedNode, the_last_to_stop_does_not_lead_without_its_directory) {
   expect_last_to_stop_repaired(
       [](Volume& volume) { std::erase_if(volume, [](const auto& file) { return file.first.contains("orders-0"); }); });
