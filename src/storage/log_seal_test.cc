@@ -363,6 +363,26 @@ TEST(LogSeal, a_truncation_does_not_believe_the_damaged_header_before_it) {
   }
 }
 
+TEST(LogSeal, a_truncation_does_not_rebuild_producers_from_damaged_batches) {
+  constexpr size_t length_byte = 8, magic_byte = 16, attributes_byte = 22, producer_id_byte = 50;
+  for (const size_t byte : {SealedLog::base_offset_byte, length_byte, magic_byte, attributes_byte, producer_id_byte})
+    for (const bool is_quarantined : {true, false}) {
+      SCOPED_TRACE(fmt::format("byte {}, quarantined: {}", byte, is_quarantined));
+      SealedLog sealed;
+      sealed.abort_a_transaction();  // at 24 and 25, with the marker at 26
+      sealed.log().update_high_watermark(Offset(26));
+      sealed.stop();
+      sealed.open(true);
+      sealed.flip(16, 4, byte, 0x10);
+      if (is_quarantined) ASSERT_EQ(sealed.error_at(24), ErrorCode::corrupt_message);
+      ASSERT_TRUE(now(sealed.log().truncate_to(Offset(26), LeaderEpoch(4))));
+      // Else the marker that comes again ends a transaction which is not known to have begun.
+      if (sealed.log().log_end_offset() <= Offset(24)) continue;
+      EXPECT_EQ(sealed.log().damage().from, Offset(16));
+      EXPECT_FALSE(sealed.world.environment.disk.files.contains(sealed.path(26, FileKind::producer_snapshot)));
+    }
+}
+
 TEST(LogSeal, an_older_segment_does_not_bring_back_truncated_records) {
   SealedLog sealed;
   sealed.log().update_high_watermark(Offset(16));

@@ -86,7 +86,12 @@ void Log::take_back_offsets(Offset end, Offset records_end) {
 task<log_result<>> Log::finish_truncation(const Held& held) {
   if (state_.epochs.truncate_from_end(end_.offset)) state_.epochs_changed = true;
   MOLDAU_CO_CHECK(co_await state_.write_epochs(held));
-  MOLDAU_CO_CHECK(co_await state_.producers.rebuild(held, end_.offset, false));
+  if (auto rebuilt = co_await state_.producers.rebuild(held, end_.offset, false); !rebuilt) {
+    if (rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
+    note_damage({.from = state_.producers.end_offset()},
+                "the state of its producers cannot be rebuilt: " + rebuilt.error().message);
+    state_.producers.set_end_offset(end_.offset);
+  }
   co_await state_.write_manifest(held);
   if (records_end_) co_await state_.write_end(held, active().layout().end_offset);
   // A snapshot of the old history must not come back when the new one has reached its offset.
@@ -124,7 +129,7 @@ task<log_result<>> Log::truncate_damage(LeaderEpoch following) {
   } else if (auto done = co_await truncate_to(held, first->base_offset()); !done) {
     co_return fail(noted(std::move(done.error())));
   }
-  state_.damage.from = no_offset;
+  if (damage().from >= end_.offset) state_.damage.from = no_offset;  // else the truncation has found earlier damage
   co_return log_result<>{};
 }
 

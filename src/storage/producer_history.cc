@@ -9,6 +9,7 @@
 #include "base/mutant.h"
 #include "storage/prepared_append.h"
 #include "storage/producer_snapshot.h"
+#include "storage/batch_check.h"
 
 namespace moldau::storage {
 
@@ -16,6 +17,7 @@ using runtime::FilePtr;
 using runtime::task;
 
 static constexpr uint64_t replay_block_bytes = 4096;
+static constexpr uint64_t verify_block_bytes = 64 * 1024;
 
 task<log_result<>> ProducerHistory::write_snapshot(const Held& held, bool sync) {
   const Offset at = end_offset();
@@ -254,6 +256,40 @@ task<log_result<>> ProducerHistory::reload(const Held& held, Offset first, Offse
   co_return log_result<>{};
 }
 
+// Verifies the batches of a segment from offset `from` on; none may reach `limit`. A replay reads only headers, and what
+// it misreads outlives the repair of the batch: a transaction that it never saw begin is not listed as aborted.
+// corrupt_message: they are damaged.
+static task<log_result<>> verify_from(SegmentPtr segment, Offset from, Offset limit) {
+  const auto damaged = [&](const std::string& what) {
+    return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("{}: {}", segment->path(FileKind::log), what)));
+  };
+  for (const DamagedRange& range : segment->trust().damage())
+    if (range.end_offset > from) co_return damaged(range.reason);
+  MOLDAU_CO_TRY(const std::optional<BatchPlace> begin, co_await segment->find(from));
+  if (!begin) co_return log_result<>{};
+  MOLDAU_CO_TRY(const FilePtr file, co_await segment->log_file());
+  const uint32_t size = segment->size_bytes();
+  const bool is_dense = segment->layout().is_dense;
+  const LeaderEpochs any_epoch;  // producers do not depend on them
+  BatchCheck check({.begin = begin->position,
+                    .stop = size,
+                    .size = size,
+                    .least = is_dense ? from : segment->base_offset(),
+                    .limit = limit,
+                    .epochs = is_dense ? &any_epoch : nullptr});
+  Bytes block;
+  do {
+    block.resize(std::min(verify_block_bytes, size - check.taken_end()));
+    const auto read = co_await file->read_at(check.taken_end(), block);
+    if (!read && read.error().error_number == EIO) co_return damaged(read.error().message());
+    if (!read) co_return fail(Error(read.error()));
+    block.resize(*read);
+  } while (!block.empty() && check.take(block));
+  check.finish();
+  if (check.is_damaged()) co_return damaged(check.damage());
+  co_return log_result<>{};
+}
+
 task<log_result<>> ProducerHistory::rebuild(const Held& held, Offset end, bool after_clean_stop) {
   std::vector<Offset> worth_a_snapshot;
   if (!segments_.empty()) {
@@ -274,16 +310,24 @@ task<log_result<>> ProducerHistory::rebuild(const Held& held, Offset end, bool a
   // reads from the log start on.)
   const Offset from_first = segments_.empty() ? end : segments_.begin()->first;
   MOLDAU_CO_CHECK(co_await reload(held, from_first, end));
+  log_result<> verified;
+  Offset verified_end = end;
   if (end > end_offset() && !knows_there_are_none) {
     for (const SegmentPtr& segment : segments_between(segments_, end_offset(), end)) {
       const Offset from = std::max(segment->base_offset(), end_offset());
       set_end_offset(from);
-      if (std::ranges::find(worth_a_snapshot, segment->base_offset()) != worth_a_snapshot.end())
+      if (verified && std::ranges::find(worth_a_snapshot, segment->base_offset()) != worth_a_snapshot.end())
         MOLDAU_CO_CHECK(co_await write_snapshot(held, true));
-      MOLDAU_CO_CHECK(co_await replay(held, segment, from, end));
+      if (verified && !MOLDAU_MUTANT("producers-rebuilt-from-damaged-batches")) {
+        verified = co_await verify_from(segment, from, end);
+        verified_end = from;
+      }
+      // Also past damage: a partition's only replica serves with what can be known.
+      if (auto replayed = co_await replay(held, segment, from, end); !replayed && verified) co_return replayed;
     }
   }
-  set_end_offset(end);
+  set_end_offset(verified ? end : verified_end);
+  if (!verified) co_return verified;
   co_return co_await write_snapshot(held, true);
 }
 

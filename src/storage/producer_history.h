@@ -56,7 +56,7 @@ class ProducerHistory : public ProducerState {
   // --- building the state again ---
   // Takes the newest readable snapshot, and removes those that cannot be read. Without one the state begins at `first`.
   runtime::task<log_result<>> load_snapshot(const Held& held, Offset first);
-  // Makes the state that of a log which ends at `end`: from the newest snapshot and the batches behind it.
+  // Makes the state that of a log which ends at `end`. corrupt_message: it can be trusted only up to end_offset().
   runtime::task<log_result<>> rebuild(const Held& held, Offset end, bool after_clean_stop);
   // Feeds the batches of a segment in [from, end). `notes_aborted`: also completes the segment's transaction index.
   runtime::task<log_result<>> replay(const Held& held, SegmentPtr segment, Offset from, Offset end,
