@@ -59,7 +59,10 @@ task<log_result<>> Log::check_skimmed_batches() {
   MOLDAU_CO_TRY(const uint32_t begin, co_await last->position_near(std::max(state_.skimmed_from, last->base_offset())));
   if (last->size_bytes() - begin > most_bytes) co_return log_result<>{};
   review_trust(last);
-  co_return co_await make_known(last, begin, last->size_bytes());
+  MOLDAU_CO_CHECK(co_await make_known(last, begin, last->size_bytes()));
+  // What is damaged from now on has not misled the start, and is repaired in place.
+  state_.skimmed_end = std::min(state_.skimmed_end, last->base_offset());
+  co_return log_result<>{};
 }
 
 task<log_result<bool>> Log::collect_aborted_of(SegmentPtr segment, Offset from, Offset upper_bound,

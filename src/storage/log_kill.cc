@@ -55,7 +55,8 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover_end(SegmentPtr last) {
   ++report_.segments_recovered;
   MOLDAU_CO_TRY(const Segment::IndexedTo skimmed, co_await skim(last, indexed));
   report_.bytes_checked = last->size_bytes() - skimmed.position;
-  if (log_.options.keeps_manifest && !log_.producers.is_empty()) {
+  // Also if no producer was found: the damage may hide the only one.
+  if (log_.options.keeps_manifest && !(log_.producers.is_empty() && MOLDAU_MUTANT("damage-hides-the-only-producer"))) {
     log_.skimmed_from = known_below;
     log_.skimmed_end = skimmed.base_offset;
   }

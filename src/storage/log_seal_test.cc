@@ -88,7 +88,7 @@ struct SealedLog {
     EXPECT_TRUE(now(log().append_as_follower(batch, LeaderEpoch(3))));
   }
 
-  void abort_a_transaction() {
+  void begin_a_transaction() {
     EXPECT_TRUE(append(world,
                        batch_of(2, first_ms,
                                 {.producer_id = ProducerId(7),
@@ -96,6 +96,9 @@ struct SealedLog {
                                  .base_sequence = 0,
                                  .is_transactional = true}),
                        3));
+  }
+  void abort_a_transaction() {
+    begin_a_transaction();
     Bytes marker = protocol::marker_batch({.producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0)}, first_ms);
     EXPECT_TRUE(now(log().append_as_leader(
         {.records = marker, .leader_epoch = LeaderEpoch(3), .origin = AppendOrigin::coordinator})));
@@ -380,6 +383,26 @@ TEST(LogSeal, a_truncation_does_not_rebuild_producers_from_damaged_batches) {
       if (sealed.log().log_end_offset() <= Offset(24)) continue;
       EXPECT_EQ(sealed.log().damage().from, Offset(16));
       EXPECT_FALSE(sealed.world.environment.disk.files.contains(sealed.path(26, FileKind::producer_snapshot)));
+    }
+}
+
+TEST(LogSeal, after_a_kill_damage_does_not_hide_the_only_producer) {
+  constexpr size_t magic_byte = 16, producer_id_sign_byte = 43;
+  for (const size_t byte : {magic_byte, producer_id_sign_byte})
+    for (const bool is_before_start : {true, false}) {
+      SCOPED_TRACE(fmt::format("byte {}, before the start: {}", byte, is_before_start));
+      SealedLog sealed;
+      sealed.begin_a_transaction();  // at 24
+      for (int i = 0; i < 200; ++i) ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
+      sealed.kill();
+      if (is_before_start) sealed.flip(16, 4, byte, 0x80);
+      sealed.open(false);
+      if (!is_before_start) {
+        sealed.flip(16, 4, byte, 0x80);
+        ASSERT_TRUE(now(sealed.log().examine(sealed.log().segments_between(Offset(16), Offset(17)).front(), {})));
+        EXPECT_EQ(sealed.log().quarantined().size(), 1U);
+      }
+      EXPECT_EQ(sealed.log().damage().needs_truncation(), is_before_start);
     }
 }
 

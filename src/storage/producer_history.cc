@@ -7,9 +7,9 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/mutant.h"
+#include "storage/batch_check.h"
 #include "storage/prepared_append.h"
 #include "storage/producer_snapshot.h"
-#include "storage/batch_check.h"
 
 namespace moldau::storage {
 
@@ -256,8 +256,8 @@ task<log_result<>> ProducerHistory::reload(const Held& held, Offset first, Offse
   co_return log_result<>{};
 }
 
-// Verifies the batches of a segment from offset `from` on; none may reach `limit`. A replay reads only headers, and what
-// it misreads outlives the repair of the batch: a transaction that it never saw begin is not listed as aborted.
+// Verifies the batches of a segment from offset `from` on; none may reach `limit`. A replay reads only headers, and
+// what it misreads outlives the repair of the batch: a transaction that it never saw begin is not listed as aborted.
 // corrupt_message: they are damaged.
 static task<log_result<>> verify_from(SegmentPtr segment, Offset from, Offset limit) {
   const auto damaged = [&](const std::string& what) {
