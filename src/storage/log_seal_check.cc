@@ -179,6 +179,9 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   const std::optional<LogSeal>& seal = log_.options.seal;
   if (log_.log_start == end || MOLDAU_MUTANT("epoch-history-believed")) co_return log_result<>{};
   const bool is_sealed = seal && seal->epochs_crc == log_.epochs_crc(end);
+  // Compaction removes batches, so the history cannot always be rebuilt as it was.
+  const bool can_be_as_sealed =
+      has_epochs_ || std::ranges::all_of(log_.segments, [](const auto& at) { return at.second->layout().is_dense; });
   // An older copy of a segment may hold records that were truncated since.
   if (!is_sealed || (recover_from_ && !MOLDAU_MUTANT("epochs-of-older-segment-believed"))) {
     // The history is trimmed as soon as the log start moves, and a kill may take that move back.
@@ -194,6 +197,11 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(end));
     }
   }
+  // A segment and a history that are both older agree with each other. The size of the segment may be the same, too.
+  const bool is_seal_final = seal && log_.options.had_clean_shutdown && seal->active.layout.end_offset == end;
+  if (is_seal_final && can_be_as_sealed && seal->epochs_crc != log_.epochs_crc(end) &&
+      !MOLDAU_MUTANT("rebuilt-epochs-not-compared"))
+    damaged("its batches have other leader epochs than at the last shutdown", {.from = log_.log_start});
   for (const EpochEntry& entry : log_.epochs.entries())
     if (entry.epoch > log_.options.leader_epoch)
       damaged(fmt::format("offset {} has leader epoch {}, but the partition is in epoch {}", entry.start_offset,

@@ -419,6 +419,27 @@ TEST(LogSeal, an_older_segment_does_not_bring_back_truncated_records) {
   EXPECT_TRUE(sealed.log().damage().needs_truncation());
 }
 
+TEST(LogSeal, an_older_segment_of_the_same_size_is_found_though_the_epoch_history_is_as_old) {
+  for (const bool has_newer_segment : {true, false}) {
+    SCOPED_TRACE(has_newer_segment);
+    SealedLog sealed;
+    sealed.log().update_high_watermark(Offset(22));
+    const Bytes older = sealed.file(16);
+    ASSERT_TRUE(now(sealed.log().truncate_to(Offset(22))));
+    ASSERT_TRUE(append(sealed.world, batch_of(2), 4));
+    if (has_newer_segment) {
+      ASSERT_TRUE(now(sealed.log().roll()));
+      ASSERT_TRUE(append(sealed.world, batch_of(2), 4));
+    }
+    sealed.stop();
+    ASSERT_EQ(sealed.file(16).size(), older.size());
+    sealed.file(16) = older;
+    put_file(sealed.world, "leader-epoch-checkpoint", to_bytes(std::string_view("0\n3\n0 0\n1 4\n3 18\n")));
+    sealed.open(true);
+    EXPECT_TRUE(sealed.log().damage().needs_truncation());
+  }
+}
+
 TEST(LogSeal, after_a_power_cut_an_emptied_segment_above_the_recovery_point_is_no_gap_to_pass_over) {
   SealedLog sealed;
   sealed.kill();
