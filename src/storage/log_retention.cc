@@ -135,6 +135,14 @@ task<log_result<int>> Log::delete_below_log_start(const Held& held) {
 task<log_result<int>> Log::delete_by_size(const Held& held) {
   auto excess = static_cast<int64_t>(size_bytes()) - config().retention_bytes;
   if (excess < 0) co_return 0;
+  // Unlike Apache Kafka, this does not count what may still be truncated: it must not displace committed records.
+  if (const Offset committed = high_watermark_.offset;
+      committed < end_.offset && !MOLDAU_MUTANT("retention-counts-uncommitted-bytes")) {
+    for (const SegmentPtr& segment : segments_between(committed, end_.offset)) {
+      MOLDAU_CO_TRY(const uint32_t committed_bytes, co_await segment->position_near(committed));
+      excess -= segment->size_bytes() - committed_bytes;
+    }
+  }
   size_t count = 0;
   for (auto at = state_.segments.cbegin(); at != state_.segments.cend() && may_expire(at); ++at, ++count) {
     int64_t least_excess = at->second->size_bytes();

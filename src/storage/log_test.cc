@@ -225,6 +225,18 @@ TEST(Log, retention_by_size_leaves_at_least_that_size) {
   EXPECT_EQ(world.log->log_start_offset(), Offset(2));
 }
 
+TEST(Log, retention_by_size_counts_only_committed_records) {
+  LogWorld world;
+  world.config.segment_bytes = 100;  // one batch
+  world.config.retention_bytes = 2 * static_cast<int64_t>(batch_of(1).size());
+  world.open();
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(append(world, batch_of(1)));
+  world.log->update_high_watermark(Offset(3));
+  EXPECT_EQ(*now(world.log->delete_old_segments()), 1);
+  ASSERT_TRUE(now(world.log->truncate_to(Offset(3))));
+  EXPECT_EQ(static_cast<int64_t>(world.log->size_bytes()), world.config.retention_bytes);
+}
+
 TEST(Log, retention_leaves_records_that_wait_for_their_time) {
   LogWorld world;
   world.config.segment_bytes = 100;
