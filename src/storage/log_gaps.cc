@@ -20,8 +20,10 @@ task<log_result<>> LogLoader::check_gaps() {
     const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
     if (next == nullptr) break;
     const SegmentFacts* facts = listed(segment->base_offset());
-    const bool is_as_listed =
-        facts != nullptr && facts != &manifest_->back() && facts->size_bytes == segment->size_bytes();
+    bool is_as_listed = facts != nullptr && facts != &manifest_->back() && facts->size_bytes == segment->size_bytes();
+    // The last listed segment may have grown since. So if it is missing, only the gap shows whether records are.
+    if (is_as_listed && facts + 1 == &manifest_->back() && !MOLDAU_MUTANT("last-listed-segment-taken-for-empty"))
+      is_as_listed = facts[1].size_bytes > 0 || log_.segments.contains(facts[1].base_offset);
     const bool was_recovered = !has_kept_writes() && next->base_offset() >= options.recovery_point;
     if (is_as_listed || next->base_offset() <= options.log_start_offset || !(options.keeps_manifest || was_recovered))
       continue;

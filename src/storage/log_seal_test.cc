@@ -468,6 +468,25 @@ TEST(LogSeal, after_a_power_cut_a_compacted_log_without_its_manifest_has_no_gap_
   }
 }
 
+TEST(LogSeal, a_missing_segment_that_an_older_manifest_lists_as_empty_is_no_gap_to_pass_over) {
+  for (const bool is_power_cut : {true, false}) {
+    SCOPED_TRACE(is_power_cut);
+    SealedLog sealed;
+    const Bytes older = sealed.world.environment.disk.bytes_of("/data/t-0/moldau.manifest");
+    ASSERT_TRUE(now(sealed.log().roll()));
+    ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
+    sealed.kill();
+    put_file(sealed.world, "moldau.manifest", older);
+    sealed.world.environment.disk.files.erase(sealed.path(16));
+    LogOptions options = sealed.options();
+    options.had_clean_shutdown = false;
+    options.was_only_killed = !is_power_cut;
+    sealed.world.open(std::move(options));
+    EXPECT_TRUE(sealed.log().damage().is_any());
+    EXPECT_TRUE(sealed.log().log_end_offset() == Offset(16) || sealed.error_at(16) == ErrorCode::corrupt_message);
+  }
+}
+
 TEST(LogSeal, damage_outlives_a_kill_before_the_seal_has_recorded_it) {
   SealedLog sealed;
   sealed.stop();
