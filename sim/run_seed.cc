@@ -66,6 +66,7 @@ class Scenario {
       world_.set_trace_sink([](std::string line) { fmt::print(stderr, "{}\n", line); });
     }
     set_log_sink([this, trace = options.trace](LogLevel, std::string_view line) {
+      note_full_truncation(line);
       if (!trace) return;
       const Node* of = world_.current_node();
       fmt::print(stderr, "{:>12} log {}: {}\n", world_.now_us(), of == nullptr ? "" : of->host, line);
@@ -101,6 +102,16 @@ class Scenario {
   }
 
  private:
+  // Only a follower's log line shows where it has started again.
+  void note_full_truncation(std::string_view line) {
+    constexpr std::string_view before_offset = ", starts at offset ";
+    const size_t at = line.find(before_offset);
+    if (at == std::string_view::npos || !line.contains("truncating fully")) return;
+    const Partition partition(line.substr(0, line.find(':')));
+    workload_.history.replicated_from[partition].insert(
+        std::stoll(std::string(line.substr(at + before_offset.size()))));
+  }
+
   void add_servers() {
     const int brokers = plan_.cluster ? brokers_in_cluster : 1;
     for (int id = 1; id <= brokers; ++id) {

@@ -81,6 +81,15 @@ TEST(Checker, finds_a_value_at_two_offsets) {
   EXPECT_TRUE(has(history, Anomaly::duplicate));
 }
 
+TEST(Checker, accepts_a_retry_only_of_what_a_replica_could_not_get) {
+  for (const int64_t replicated_from : {0, 3, 6}) {
+    History history = good();
+    history.final_reads[0].read.push_back({p, 5, 101});
+    history.replicated_from[p] = {replicated_from};
+    EXPECT_EQ(has(history, Anomaly::duplicate), replicated_from != 3) << replicated_from;
+  }
+}
+
 TEST(Checker, finds_two_values_at_one_offset) {
   History history = good();
   history.operations.push_back(poll(4, 90, 95, {{1, 999}}));

@@ -162,6 +162,9 @@ struct History {
   // The topic's retention settings; -1: unlimited.
   int64_t retention_ms = -1;
   int64_t retention_bytes = -1;
+  // Replicas have started at these offsets, because the leader had deleted what lies below. No request tells one the
+  // producers of those records, so as a leader it cannot recognize their retries.
+  std::map<Partition, std::set<int64_t>> replicated_from;
   // A read of a whole partition, from the log start offset to the end, after all other operations. Records that are
   // missing here are lost, unless they are below the log start offset.
   struct FinalRead {

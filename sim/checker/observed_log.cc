@@ -40,13 +40,22 @@ int ObservedLogs::values_between(const Partition& partition, int64_t low, int64_
 void check_log(const History& history, const ObservedLogs& observed, Findings& findings) {
   std::map<Value, int> places;
   for (const auto& [partition, log] : observed.logs) {
+    const auto replicated_from = history.replicated_from.find(partition);
+    const auto is_retry_of_unknown_record = [&](Value value, int64_t offset) {
+      if (replicated_from == history.replicated_from.end()) return false;
+      const auto& [first_partition, first_offset] = observed.place.at(value);
+      const auto start = replicated_from->second.upper_bound(first_offset);
+      return first_partition == partition && start != replicated_from->second.end() && *start <= offset;
+    };
     for (const auto& [offset, values] : log.at) {
       if (values.size() > 1)
         findings.add(Anomaly::inconsistent_offset, "{} offset {} holds {}", partition, offset,
                      fmt::join(values, " and "));
       for (const Value value : values)
-        if (++places[value] == 2)
-          findings.add(Anomaly::duplicate, "value {} is also at {} offset {}", value, partition, offset);
+        if (const int copies = ++places[value];
+            copies > 2 || (copies == 2 && !is_retry_of_unknown_record(value, offset)))
+          findings.add(Anomaly::duplicate, "value {} of offset {} is also at {} offset {}", value,
+                       observed.place.at(value).second, partition, offset);
       for (const Value value : values) {
         const auto writer = observed.writer.find(value);
         if (writer != observed.writer.end() && writer->second->outcome == Outcome::fail && log.read.contains(value))
