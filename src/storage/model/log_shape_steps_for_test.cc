@@ -99,14 +99,23 @@ task<void> LogStory::retention() {
   while (least + 1 < segments.size() && may_go(least) && segments[least].next_base <= naive_.start) ++least;
   size_t most = least;
   if (config_.is_deleted) {
-    int64_t excess = -config_.retention_bytes;
-    for (size_t i = least; i < segments.size(); ++i) excess += static_cast<int64_t>(segments[i].size_bytes);
-    for (; config_.retention_bytes >= 0 && least < segments.size() && may_go(least) &&
-           excess >= static_cast<int64_t>(segments[least].size_bytes);
-         ++least)
-      excess -= static_cast<int64_t>(segments[least].size_bytes);
+    // Only committed bytes count. How many those are in the segment with the high watermark depends on its index.
+    const auto deleted_by_size = [&](size_t first, bool counts_partly_committed) {
+      int64_t excess = -config_.retention_bytes;
+      for (size_t i = first; i < segments.size(); ++i)
+        if (segments[i].next_base <= naive_.high_watermark ||
+            (counts_partly_committed && segments[i].base < naive_.high_watermark))
+          excess += static_cast<int64_t>(segments[i].size_bytes);
+      for (; first < segments.size() && may_go(first) && excess >= static_cast<int64_t>(segments[first].size_bytes);
+           ++first)
+        excess -= static_cast<int64_t>(segments[first].size_bytes);
+      return first;
+    };
+    if (config_.retention_bytes >= 0) {
+      most = deleted_by_size(least, true);
+      least = deleted_by_size(least, false);
+    }
     // Without a record the age of its file counts, which is not looked at here.
-    most = least;
     const auto is_old = [&](size_t i, bool if_empty) {
       return segments[i].newest_ms ? now_ms() - *segments[i].newest_ms > config_.retention_ms : if_empty;
     };
