@@ -202,7 +202,11 @@ TEST(RealEnvironment, a_signal_that_was_ignored_before_stays_ignored) {
 TEST(RealEnvironment, uses_no_cpu_while_it_waits) {
   rusage before{};
   rusage after{};
-  run_in_environment(4, [&](Environment&) -> task<void> {
+  run_in_environment(4, [&](Environment& environment) -> task<void> {
+    // Threads that are still starting wait for locks, which would count too.
+    for (Shard* shard : environment.shards()) (void)co_await call_on(*shard, thread_of_shard);
+    (void)co_await call_on(environment.quorum_shard(), thread_of_shard);
+    co_await sleep_ms(100);
     getrusage(RUSAGE_SELF, &before);
     co_await sleep_ms(100);
     getrusage(RUSAGE_SELF, &after);
