@@ -96,6 +96,19 @@ TEST(Metadata, lists_active_brokers_on_the_clients_listener_and_one_of_them_as_c
   EXPECT_EQ(answer_metadata(for_topics({}), *cluster(), elsewhere, true).response.controller_id, -1);
 }
 
+TEST(Metadata, lists_the_fenced_brokers_while_none_is_active) {
+  MetadataRecords records{broker_at(1, true), broker_at(2, true), broker_at(3, false, {"INTERNAL"})};
+  add_topic(records, "t", 1, {led_by(-1, {1, 2}, {})});
+  const MetadataImagePtr image = image_of(records, Offset(0), LeaderEpoch(1), 0).value();
+  const auto answer = answer_metadata(for_topics({"t"}), *image, view_of(12), true).response;
+  ASSERT_EQ(answer.brokers.size(), 2U);
+  EXPECT_EQ(answer.brokers[0].host, "PLAINTEXT-1");
+  EXPECT_EQ(answer.brokers[1].host, "PLAINTEXT-2");
+  EXPECT_EQ(answer.controller_id, -1);
+  EXPECT_EQ(answer.topics.at(0).partitions.at(0).error_code, ErrorCode::leader_not_available);
+  EXPECT_EQ(answer.topics.at(0).partitions.at(0).offline_replicas, (Ids{1, 2}));
+}
+
 TEST(Metadata, null_topics_request_all_and_in_version_0_an_empty_list) {
   protocol::MetadataRequest all;
   all.topics = std::nullopt;

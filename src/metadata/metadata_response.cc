@@ -82,6 +82,18 @@ bool is_malformed(const MetadataRequest& request, int16_t version) {
              *request.topics, [](const auto& topic) { return !topic.name || !topic.topic_id.is_zero(); });
 }
 
+// Adds the active brokers, and one of them as the controller. Clients send their next Metadata request to one of the
+// listed brokers. So while all are fenced, as after a restart of the whole cluster, it adds those, and no controller.
+void add_brokers(const MetadataImage& image, const ClientView& view, MetadataResponse& response) {
+  response.controller_id = visible_controller(image, view);
+  const bool are_all_fenced = response.controller_id < 0;
+  for (const auto& [id, broker] : image.brokers) {
+    const Endpoint* endpoint = broker->find_endpoint(view.listener);
+    if (endpoint != nullptr && (!broker->fenced || are_all_fenced))
+      response.brokers.push_back({id, endpoint->host, endpoint->port, broker->rack, {}});
+  }
+}
+
 void add_all_topics(const MetadataImage& image, const ClientView& view, MetadataResponse& response) {
   response.topics.reserve(image.topics_by_name.size());
   for (const auto& [name, topic] : image.topics_by_name)
@@ -157,13 +169,8 @@ MetadataAnswer answer_metadata(const MetadataRequest& request, const MetadataIma
     return answer;
   }
 
-  for (const auto& [id, broker] : image.brokers) {
-    if (!is_visible(image, id, view.listener)) continue;
-    const Endpoint* endpoint = broker->find_endpoint(view.listener);
-    response.brokers.push_back({id, endpoint->host, endpoint->port, broker->rack, {}});
-  }
+  add_brokers(image, view, response);
   response.cluster_id = std::string(view.cluster_id);
-  response.controller_id = visible_controller(image, view);
 
   const bool wants_all = !request.topics || (view.version == 0 && request.topics->empty());
   std::set<Uuid> ids;

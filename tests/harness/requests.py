@@ -46,6 +46,8 @@ class Metadata:
         self.answer, self.at = answer, 4  # behind the throttle time
         self.brokers = dict(self.array(self.broker))
         self.cluster_id, self.controller = self.string(), self.number("i")
+        if self.controller < 0:  # all the listed brokers are fenced
+            self.brokers = {}
         self.topics = dict(self.array(self.topic))
 
     def number(self, kind):
