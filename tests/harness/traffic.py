@@ -105,10 +105,14 @@ class Traffic:
         return log
 
     def unread(self, log):
-        """Returns the clients that have not reported the last record of each partition. Of a group, one is enough."""
+        """Returns the clients that have not reported the last record of each partition. Of a group, one is enough.
+        Fails with its error if a client has failed, because that one reads no more."""
+        events = self.events()
+        failures = history.faults_of_clients(events)
+        check(not failures, "\n".join(failures[:10]))
         last = {(partition, records[-1][0]) for partition, records in log.items() if records}
         seen = {}
-        for e in self.events():
+        for e in events:
             if e.kind in ("read", "processed", "copied"):
                 seen.setdefault("the group" if e.kind == "processed" else e.client, set()).add(e.details[:2])
         return {client: sorted(last - records) for client, records in seen.items() if last - records}
