@@ -36,14 +36,15 @@ def first_difference(seen, wanted):
                 f"unexpected keys: {seen.keys() - wanted.keys()}")
 
 
-def run_shop(folder, node, disturb, guarantee="exactly_once_v2", protocol="classic", replicas=1):
+def run_shop(folder, node, disturb, guarantee="exactly_once_v2", protocol="classic", replicas=1, create=create_topics):
     """Fails if the output differs from that of a program that nobody disturbs. `disturb` gets a function that kills an
-    instance and starts it again. With the protocol "streams" (KIP-1071), two instances share the work."""
+    instance and starts it again. With the protocol "streams" (KIP-1071), two instances share the work.
+    `create` gets the node and the names of the topics to create."""
     folder.mkdir()
     with contextlib.ExitStack() as running:
         shops = [running.enter_context(JavaApplication(folder / name, SHOP, f"org.apache.kafka:kafka-streams:{VERSION}"))
                  for name in ("one", "two")[:1 if protocol == "classic" else 2]]
-        create_topics(node, "lines", "orders", "payments", "counts", "paid", replicas=replicas)
+        create(node, "lines", "orders", "payments", "counts", "paid")
 
         def start(shop):
             shop.start(node.bootstrap, shop.folder / "state", guarantee, protocol, str(replicas))

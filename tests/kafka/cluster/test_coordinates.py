@@ -72,4 +72,9 @@ def test_streams_group_moves(cluster):
             cluster.lead("__consumer_offsets", broker)
             time.sleep(4)
 
-    run_shop(cluster.folder / "shop", cluster, move, protocol="streams", replicas=3)
+    # Waits for the leaders. One that refuses a producer's first batch and takes the second never gets the first.
+    def create(_, *names):
+        for name in names:
+            cluster.create_topic(name, replicas_on(cluster.brokers, 3))
+
+    run_shop(cluster.folder / "shop", cluster, move, protocol="streams", replicas=3, create=create)
