@@ -18,7 +18,7 @@ APPLICATIONS = pathlib.Path(__file__).resolve().parent / "applications"
          "counts words and joins two topics exactly once, although the program and the node are killed")
 def test_streams(world):
     with world.start_node() as node:
-        shop.run_shop(world.folder / "shop", node, kills=2)
+        shop.run_shop(world.folder / "shop", node, lambda restart: kill_at_work(node, "counts", 2, restart))
 
 
 @program("Flink", flink_copy.VERSION, "processing",
