@@ -12,9 +12,9 @@ from tests.harness.reading import asked
 QUICK = {"log_level": 0, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100}
 
 
-def create_topics(node, *names, partitions=3, replicas=1, config=None):
+def create_topics(node, *names, partitions=3, config=None):
     admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
-    for created in admin.create_topics([NewTopic(name, partitions, replicas, config=config or {}) for name in names]).values():
+    for created in admin.create_topics([NewTopic(name, partitions, 1, config=config or {}) for name in names]).values():
         created.result(TIMEOUT)
 
 
