@@ -108,6 +108,7 @@ ExitCode run_dev(const DevOptions& options) {
   source.overrides = {fmt::format("listeners=PLAINTEXT://127.0.0.1:{}", options.port),
                       "log.dirs=" + folder + "/data",
                       "moldau.http.listener=",
+                      "moldau.shards=1",
                       "offsets.topic.num.partitions=1",
                       "transaction.state.log.num.partitions=1",
                       "group.initial.rebalance.delay.ms=0"};

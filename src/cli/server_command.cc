@@ -4,7 +4,6 @@
 #include <cstdlib>
 #include <memory>
 #include <optional>
-#include <thread>
 
 #include "admin/http_server.h"
 #include "base/log.h"
@@ -75,9 +74,7 @@ int run(Arguments& arguments) {
   }
   for (const std::string& note : config->notes) log_warning("{}", note);
   raise_open_file_limit();
-  const metadata::OwnConfig own = config->node.own;
   server::RunOptions options;
-  options.shards = own.shards.value_or(static_cast<int>(std::max(1U, std::thread::hardware_concurrency())));
   options.on_starting = [given = *config](server::Node& node) -> std::shared_ptr<void> {
     auto http = given.node.own.http_port ? start_http(node, given) : nullptr;
     return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(http, feed_watchdog(node));

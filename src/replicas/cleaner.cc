@@ -39,6 +39,8 @@ task<void> Cleaner::broker_settings_changed(const metadata::MetadataImage& image
 
 void Cleaner::take_settings(const metadata::MetadataImage& image) {
   settings_ = cleaner_settings(replicas_.effective_config(image));
+  settings_.dedupe_buffer_bytes =
+      std::min<uint64_t>(settings_.dedupe_buffer_bytes, replicas_.environment.memory_plan().offset_map_bytes);
   throttle_.set_bytes_per_second(settings_.io_max_bytes_per_second);
   start_missing_workers();
   wake_.notify_all();

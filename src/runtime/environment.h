@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "runtime/file.h"
+#include "runtime/memory_plan.h"
 #include "runtime/network.h"
 #include "runtime/shard.h"
 #include "runtime/web.h"
@@ -44,6 +45,10 @@ class Environment {
 
   // How many files and connections the process may have open at a time; see descriptor_budget.h.
   [[nodiscard]] virtual size_t descriptor_limit() const { return 16'384; }
+
+  // How much memory the process may use; constant.
+  [[nodiscard]] virtual size_t memory_limit_bytes() const { return size_t{16} << 30; }
+  [[nodiscard]] MemoryPlan memory_plan() const { return MemoryPlan::of(memory_limit_bytes(), shards().size()); }
 
   // Runs CPU-heavy work (compression, decompression) on another thread while the caller waits; the simulator runs it
   // immediately. No other task may use the data that `work` uses.

@@ -45,6 +45,9 @@ class Shard {
   // The same clock, read now: measures durations within a turn.
   [[nodiscard]] virtual int64_t read_clock_us() const { return now_us(); }
 
+  // Whether the current turn has taken so long that work should yield or leave the shard.
+  [[nodiscard]] bool is_turn_long() const { return read_clock_us() - now_us() > 10'000; }
+
   // Runs `job` on this shard once now_us() >= deadline_us. Cancelling a timer that has fired has no effect.
   virtual TimerId call_at(int64_t deadline_us, Job job) = 0;
   virtual void cancel(TimerId timer) = 0;

@@ -176,7 +176,8 @@ Outcome Acceptor::bind(Serve serve) {
 }
 
 void Acceptor::set_limits(ConnectionLimits limits) {
-  const size_t possible = runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections;
+  const size_t possible = std::min(runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections,
+                                   environment_.memory_plan().connections);
   limits.max_connections =
       static_cast<int32_t>(std::min<size_t>(static_cast<size_t>(limits.max_connections), possible));
   state_->quotas.set_limits(std::move(limits));

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "raft/format.h"
 #include "runtime/real/environment.h"
+#include "runtime/real/resource_limits.h"
 #include "runtime/signal.h"
 
 namespace moldau::server {
@@ -59,8 +60,17 @@ Outcome run_server(metadata::LoadedConfig config, RunOptions options) {
     log_info("received SIG{}", sigabbrev_np(signal));
     stop.ask();
   };
-  const auto environment = runtime::make_real_environment(
-      {.shards = options.shards, .on_signal = on_signal, .is_private = raft::may_hold_secrets});
+  const metadata::OwnConfig& own = config.node.own;
+  const runtime::ResourceLimits limits = runtime::read_resource_limits();
+  const size_t memory_bytes =
+      own.memory_limit_bytes ? static_cast<size_t>(*own.memory_limit_bytes) : limits.memory_bytes;
+  const int shards =
+      own.shards.value_or(static_cast<int>(runtime::MemoryPlan::default_shards(memory_bytes, limits.cpus)));
+  log_info("using {} shards and a memory limit of {} MiB", shards, memory_bytes >> 20);
+  const auto environment = runtime::make_real_environment({.shards = shards,
+                                                           .memory_limit_bytes = memory_bytes,
+                                                           .on_signal = on_signal,
+                                                           .is_private = raft::may_hold_secrets});
   environment->run([&] { return serve(*environment, std::move(config), options, stop, outcome); });
   return outcome;
 }

@@ -10,7 +10,6 @@
 namespace moldau::server {
 
 struct RunOptions {
-  int shards = 1;
   // Called on shard 0 before the node starts. The result is kept alive until the node has stopped, so that the HTTP
   // port also answers during recovery and shutdown.
   std::function<std::shared_ptr<void>(Node&)> on_starting;

@@ -253,7 +253,10 @@ void fill_own(const Reader& read, OwnConfig& own, std::vector<std::string>& prob
         fmt::format("moldau.http.listener: {} is not of the form HOST:PORT; empty turns it off", listener));
   }
   read("moldau.connections.max", own.connections_max);
-  read("moldau.request.memory.bytes", own.request_memory_bytes);
+  if (find_given(read.given, "moldau.memory.limit.bytes"))
+    own.memory_limit_bytes = node_integer(read.given, "moldau.memory.limit.bytes");
+  if (find_given(read.given, "moldau.request.memory.bytes"))
+    own.request_memory_bytes = node_integer(read.given, "moldau.request.memory.bytes");
   read("moldau.request.receive.timeout.ms", own.request_receive_timeout_ms);
   if (find_given(read.given, "moldau.shards"))
     own.shards = static_cast<int32_t>(node_integer(read.given, "moldau.shards"));

@@ -170,7 +170,8 @@ struct OwnConfig {
   std::optional<uint16_t> http_port = 9644;  // nullopt: off
   std::optional<int32_t> shards;             // nullopt: one a core
   int32_t connections_max = 20'000;
-  int64_t request_memory_bytes = 512LL << 20;
+  std::optional<int64_t> memory_limit_bytes;    // nullopt: of the cgroup or the machine
+  std::optional<int64_t> request_memory_bytes;  // nullopt: a share of the limit
   int64_t request_receive_timeout_ms = 30'000;  // 0: none
 };
 

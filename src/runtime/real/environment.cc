@@ -64,7 +64,7 @@ class LinuxEnvironment final : public RealEnvironment {
  public:
   explicit LinuxEnvironment(RealOptions options)
       : options_(std::move(options)),
-        pool_(options_.io_threads),
+        pool_(options_.io_threads, std::max(options_.shards, 2)),
         files_(pool_, options_.is_private),
         network_(event_shards_, pool_) {
     MOLDAU_ASSERT(options_.shards >= 1);
@@ -112,7 +112,8 @@ class LinuxEnvironment final : public RealEnvironment {
     return state.next();
   }
   [[nodiscard]] size_t descriptor_limit() const override { return open_file_limit(); }
-  task<void> run_off_shard(Job work) override { co_await on_io_thread(pool_, Lane::quick, std::move(work)); }
+  [[nodiscard]] size_t memory_limit_bytes() const override { return options_.memory_limit_bytes; }
+  task<void> run_off_shard(Job work) override { co_await on_io_thread(pool_, Lane::compute, std::move(work)); }
   task<result<WebAnswer, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
 
   void run(std::move_only_function<task<void>()> main) override {

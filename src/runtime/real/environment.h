@@ -17,6 +17,7 @@ struct RealOptions {
   int shards = 1;
   bool pin = false;    // bind shard i to the i-th CPU available to this process
   int io_threads = 8;  // maximum; threads start when first needed
+  size_t memory_limit_bytes = size_t{16} << 30;
   // Called on shard 0 for each SIGTERM, SIGINT and SIGHUP. If empty, the signals keep their default effect.
   std::function<void(int signal)> on_signal;
   // Which files may hold secrets: only their owner may read them. Others follow the umask.

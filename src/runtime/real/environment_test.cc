@@ -67,12 +67,26 @@ task<void> meet(Environment& environment, std::atomic<int>& arrived, int all) {
 
 // The same holds when a thread is already waiting for work: it can take only one of the jobs.
 TEST(RealEnvironment, jobs_handed_to_the_pool_in_one_turn_run_concurrently) {
-  run_in_environment(1, [&](Environment& environment) -> task<void> {
+  run_in_environment(4, [&](Environment& environment) -> task<void> {
     co_await environment.run_off_shard([] {});
     std::this_thread::sleep_for(std::chrono::milliseconds(20));  // until the pool's thread waits again
     std::atomic<int> arrived{0};
     Scope jobs;
     for (int i = 0; i < 4; ++i) jobs.spawn(meet(environment, arrived, 4));
+    co_await jobs.join();
+  });
+}
+
+TEST(RealEnvironment, runs_no_more_computations_at_once_than_it_has_shards) {
+  std::atomic<int> running{0};
+  run_in_environment(2, [&](Environment& environment) -> task<void> {
+    Scope jobs;
+    for (int i = 0; i < 20; ++i)
+      jobs.spawn(environment.run_off_shard([&running] {
+        EXPECT_LE(++running, 2);
+        std::this_thread::sleep_for(std::chrono::milliseconds(2));
+        --running;
+      }));
     co_await jobs.join();
   });
 }

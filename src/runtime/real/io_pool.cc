@@ -4,7 +4,11 @@
 
 namespace moldau::runtime::real {
 
-IoPool::IoPool(int threads) : threads_limit_(std::max(threads, 1)) {}
+IoPool::IoPool(int io_threads, int compute_threads)
+    : threads_limit_(std::max(io_threads, 1) + compute_threads),
+      lanes_{{{.max_running = std::max(io_threads, 1)},
+              {.max_running = std::max(io_threads - 1, 1)},
+              {.max_running = compute_threads}}} {}
 
 IoPool::~IoPool() { stop(); }
 
@@ -12,23 +16,29 @@ void IoPool::Queue::push(Work& work) {
   work.next = nullptr;
   (last != nullptr ? last->next : first) = &work;
   last = &work;
+  ++queued;
 }
 
 IoPool::Work* IoPool::Queue::pop() {
   Work* work = first;
   first = work->next;
   if (first == nullptr) last = nullptr;
+  --queued;
   return work;
+}
+
+int IoPool::wanted_threads() const {
+  int wanted = 0;
+  for (const Queue& lane : lanes_) wanted += std::min(lane.running + lane.queued, lane.max_running);
+  return std::min(wanted, threads_limit_);
 }
 
 void IoPool::submit(Work& work, Lane lane) {
   {
     const std::lock_guard lock(mutex_);
     MOLDAU_ASSERT_MSG(!stopping_, "work submitted to the I/O threads after the main task ended");
-    (lane == Lane::flush ? flush_ : quick_).push(work);
-    // A thread that was woken for earlier work counts as idle until it runs.
-    if (++queued_ > idle_ && static_cast<int>(threads_.size()) < threads_limit_)
-      threads_.emplace_back([this] { serve(); });
+    lanes_[static_cast<size_t>(lane)].push(work);
+    if (std::ssize(threads_) < wanted_threads()) threads_.emplace_back([this] { serve(); });
     if (idle_ == 0) return;
   }
   ready_.notify_one();  // after unlocking, so that the woken thread does not block on the mutex
@@ -45,25 +55,21 @@ void IoPool::stop() {
 }
 
 void IoPool::serve() {
-  const int flushing_limit = std::max(threads_limit_ - 1, 1);
   std::unique_lock lock(mutex_);
   while (true) {
-    if (quick_.first != nullptr) {
-      Work* work = quick_.pop();
-      --queued_;
+    const auto lane =
+        std::ranges::find_if(lanes_, [](const Queue& one) { return one.queued > 0 && one.running < one.max_running; });
+    if (lane != lanes_.end()) {
+      Work* work = lane->pop();
+      ++lane->running;
       lock.unlock();
       work->run(*work);
       lock.lock();
-    } else if (flush_.first != nullptr && flushing_ < flushing_limit) {
-      Work* work = flush_.pop();
-      --queued_;
-      ++flushing_;
-      lock.unlock();
-      work->run(*work);
-      lock.lock();
-      --flushing_;
+      --lane->running;
+      // This thread may turn to an earlier lane; then another one must take the place that it leaves.
+      if (lane->queued > 0 && idle_ > 0) ready_.notify_one();
     } else if (stopping_) {
-      return;  // the threads that are flushing now will take the remaining flushes
+      return;  // the threads that are working now will take what remains in their lanes
     } else {
       ++idle_;
       ready_.wait(lock);

@@ -2,10 +2,12 @@
 // computation.
 //
 // `co_await on_io_thread(pool, lane, f)` runs f on one of them, then continues on the caller's shard with its value. f
-// lives in the caller's frame and may use the caller's data. Flushes may occupy all threads but one, so that fsync on a
-// slow disk does not delay reads. Threads start when first needed.
+// lives in the caller's frame and may use the caller's data. Flushes may occupy all I/O threads but one, so that fsync
+// on a slow disk does not delay reads. Computations have a limit of their own, which also bounds their memory. Threads
+// start when first needed.
 #pragma once
 
+#include <array>
 #include <condition_variable>
 #include <coroutine>
 #include <mutex>
@@ -18,11 +20,11 @@
 
 namespace moldau::runtime::real {
 
-enum class Lane : uint8_t { quick, flush };
+enum class Lane : uint8_t { quick, flush, compute };
 
 class IoPool {
  public:
-  explicit IoPool(int threads);
+  explicit IoPool(int io_threads, int compute_threads = 1);
   ~IoPool();
 
   struct Work {
@@ -38,18 +40,19 @@ class IoPool {
   struct Queue {
     Work* first = nullptr;
     Work* last = nullptr;
+    int queued = 0;
+    int running = 0;
+    int max_running = 0;
     void push(Work& work);
     Work* pop();
   };
   void serve();
+  [[nodiscard]] int wanted_threads() const;
 
   const int threads_limit_;
   std::mutex mutex_;
   std::condition_variable ready_;
-  Queue quick_;
-  Queue flush_;
-  int queued_ = 0;  // in both queues
-  int flushing_ = 0;
+  std::array<Queue, 3> lanes_;  // by Lane; an earlier one goes first
   int idle_ = 0;
   bool stopping_ = false;
   std::vector<std::thread> threads_;

@@ -53,7 +53,7 @@ int64_t SimulatedEnvironment::wall_clock_ms() const {
 }
 
 task<void> SimulatedEnvironment::run_off_shard(Job work) {
-  work();
+  world_.off_shard ? world_.off_shard(work) : work();
   return ready();
 }
 

@@ -21,6 +21,7 @@ class SimulatedShard final : public Shard {
   void post(Job job) override { ready_.push_back({nullptr, std::move(job)}); }
   void resume_soon(std::coroutine_handle<> waiting) override { ready_.push_back({waiting, {}}); }
   [[nodiscard]] int64_t now_us() const override { return now_us_; }
+  [[nodiscard]] int64_t read_clock_us() const override { return now_us_ + (world_.turn_us ? world_.turn_us() : 0); }
   TimerId call_at(int64_t deadline_us, Job job) override { return timers_.add(deadline_us, std::move(job)); }
   void cancel(TimerId timer) override { timers_.cancel(timer); }
 
@@ -56,6 +57,7 @@ class SimulatedEnvironment final : public Environment {
   [[nodiscard]] bool is_clock_synchronized() const override { return node_.is_clock_synchronized; }
   [[nodiscard]] int64_t uptime_ms() const override;
   [[nodiscard]] std::string boot_id() const override;
+  [[nodiscard]] size_t memory_limit_bytes() const override { return node_.memory_limit_bytes; }
   [[nodiscard]] uint64_t random() override { return random_.next(); }
   // Runs `work` immediately: no code on this shard could tell the difference.
   task<void> run_off_shard(Job work) override;

@@ -50,7 +50,8 @@ class Node {
   DiskFaults disk_faults;
   // wall_clock_ms is the world's time plus this; change it to make the clock jump.
   int64_t clock_offset_ms = 0;
-  bool is_clock_synchronized = false;  // as the system reports it
+  bool is_clock_synchronized = false;            // as the system reports it
+  size_t memory_limit_bytes = size_t{16} << 30;  // as the system reports it
   // Answers for every web server; null: none can be reached.
   std::function<result<WebAnswer, std::string>(const WebRequest&)> web;
 
@@ -112,6 +113,10 @@ class World {
   [[nodiscard]] uint64_t events() const { return events_; }
   // Receives each traced event as one line; null: none.
   void set_trace_sink(std::function<void(std::string)> sink) { trace_sink_ = std::move(sink); }
+
+  // For tests that measure the node's work; these make a run depend on more than the seed.
+  std::function<int64_t()> turn_us;          // how long the current turn has taken; null: no time
+  std::function<void(Job& work)> off_shard;  // runs what a shard hands to another thread; null: just runs it
 
   // For the parts of the world: adds to the trace.
   void trace(std::string_view what, std::string_view subject, uint64_t a = 0, uint64_t b = 0);

@@ -1,0 +1,53 @@
+// MemoryPlan: how a node divides the memory that it may use.
+//
+// Each thing that clients can make a node hold has a share. All shares together leave room for the rest, so a node that
+// is pressed from all sides stays within its limit. Arithmetic only; Environment::memory_limit_bytes() says what there
+// is. docs/internals/memory.md says what happens at each limit.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+
+namespace moldau::runtime {
+
+struct MemoryPlan {
+  // The default number of shards leaves each this much.
+  static constexpr size_t min_shard_bytes = 256 << 20;
+  // Every node can read a batch of this size, whichever node has accepted it.
+  static constexpr size_t min_batch_bytes = 16 << 20;
+
+  // Of the node:
+  size_t connections = 0;       // a number; each has buffers for small requests
+  size_t replicas = 0;          // a number
+  size_t frames_bytes = 0;      // requests as they arrive
+  size_t offset_map_bytes = 0;  // compaction
+  // Of each shard:
+  size_t requests_bytes = 0;  // decoded requests, the work on them, and responses that are not sent yet
+  size_t sessions_bytes = 0;  // fetch sessions; share sessions have as much
+  // Of one thing:
+  size_t max_frame_bytes = 0;
+  size_t max_request_weight_bytes = 0;  // see protocol::Reader
+  size_t max_batch_bytes = 0;           // decompressed. Work on it takes a few times this; one such job runs per shard
+
+  [[nodiscard]] static constexpr MemoryPlan of(size_t limit_bytes, size_t shards) {
+    constexpr size_t mib = 1 << 20;
+    constexpr size_t connection_bytes = 32 << 10;
+    constexpr size_t replica_bytes = 8 << 10;
+    const size_t shard_bytes = limit_bytes / shards;
+    return {.connections = limit_bytes / 8 / connection_bytes,
+            .replicas = limit_bytes / 6 / replica_bytes,
+            .frames_bytes = std::min(limit_bytes / 16, 512 * mib),
+            .offset_map_bytes = limit_bytes / 16,
+            .requests_bytes = shard_bytes / 16,
+            .sessions_bytes = shard_bytes / 64,
+            .max_frame_bytes = std::max(shard_bytes / 5, 16 * mib),
+            .max_request_weight_bytes = std::clamp(shard_bytes / 64, 2 * mib, 16 * mib),
+            .max_batch_bytes = std::clamp(shard_bytes / 16, min_batch_bytes, 256 * mib)};
+  }
+
+  [[nodiscard]] static constexpr size_t default_shards(size_t limit_bytes, size_t cpus) {
+    return std::max<size_t>(std::min(cpus, limit_bytes / min_shard_bytes), 1);
+  }
+};
+
+}  // namespace moldau::runtime
