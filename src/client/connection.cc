@@ -191,7 +191,7 @@ client_result<int16_t> BrokerConnection::choose_version(ApiKey key, VersionRange
 }
 
 client_result<Bytes> BrokerConnection::request_frame(const AnyRequest& request, int16_t version) {
-  auto writer = protocol::Writer::of_unchecked_text();
+  protocol::Writer writer;
   writer.skip(size_prefix);
   writer.int16(static_cast<int16_t>(request.key));
   writer.int16(version);
@@ -199,7 +199,7 @@ client_result<Bytes> BrokerConnection::request_frame(const AnyRequest& request, 
   writer.nullable_string(options_.client_id, false, true);
   if (protocol::api_info(request.key).request_header_version(version) >= 2) writer.unsigned_varint(0);
   request.write_message(writer, request.message.get(), version);
-  if (writer.has_long_string())
+  if (writer.failed())
     return fail(Error{.kind = Error::Kind::invalid,
                       .message = fmt::format("cannot send {}: a name or value is longer than {} bytes",
                                              protocol::api_info(request.key).name, protocol::Writer::max_string_bytes),

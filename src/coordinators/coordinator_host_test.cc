@@ -109,7 +109,9 @@ Bytes batch_of(const std::string& word) {
   builder.append(1'750'000'000'000, as_bytes(word), std::nullopt);
   return builder.finish();
 }
-EpochAppends::Batch encode(const Echo::Append& append, int64_t) { return {append.id, batch_of(append.word), {}}; }
+EpochAppends::Batch encode(const Echo::Append& append, int64_t) {
+  return {append.id, append.word == "unencodable" ? Bytes() : batch_of(append.word), {}};
+}
 
 struct HostWorld {
   runtime::Environment& environment;
@@ -210,6 +212,18 @@ TEST(CoordinatorHost, a_failed_append_fails_those_behind_it) {
     co_await world.clients.join();
     EXPECT_EQ(world.answers.back(), "committed");
     EXPECT_EQ(world.end(), 2) << "\"b\" builds on a word that is not in the log";
+  });
+}
+
+TEST(CoordinatorHost, an_append_that_cannot_be_encoded_fails) {
+  with_partition([](HostWorld& world) -> task<void> {
+    world.start();
+    world.ask({"unencodable"});
+    co_await world.clients.join();
+    world.ask({"a"});
+    co_await world.clients.join();
+    EXPECT_THAT(world.answers, ElementsAre("failed", "committed"));
+    EXPECT_EQ(world.end(), 1);
   });
 }
 

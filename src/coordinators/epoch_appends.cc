@@ -38,7 +38,8 @@ task<void> EpochAppends::write_all() {
   while (!unwritten_.empty()) {
     Batch next = std::move(unwritten_.front());
     unwritten_.pop_front();
-    const auto end = co_await partition_.append_own(next.bytes, epoch_, next.terms);
+    result<Offset, ErrorCode> end = fail(ErrorCode::message_too_large);
+    if (!next.bytes.empty()) end = co_await partition_.append_own(next.bytes, epoch_, next.terms);
     if (is_over_) break;
     if (end) {
       expect_commit(next.id, *end);

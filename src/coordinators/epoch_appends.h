@@ -21,7 +21,7 @@ class EpochAppends {
   using Id = uint64_t;  // given by the coordinator; later batches have higher ids
   struct Batch {
     Id id = 0;
-    Bytes bytes;
+    Bytes bytes;  // empty: its records cannot be encoded, so it fails with MESSAGE_TOO_LARGE
     replicas::OwnAppendTerms terms;
   };
 

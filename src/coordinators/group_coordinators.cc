@@ -5,7 +5,7 @@
 #include <set>
 
 #include "base/log.h"
-#include "protocol/batch_builder.h"
+#include "coordinators/record_batches.h"
 #include "protocol/topic_name.h"
 #include "replicas/partition.h"
 
@@ -46,10 +46,7 @@ static EpochAppends::Batch encode(const groups::Append& append, int64_t now_ms) 
     options.is_transactional = true;
     verification_guard = append.producer->verification_guard;
   }
-  protocol::BatchBuilder builder(options);
-  for (const groups::CoordinatorRecord& record : append.records)
-    builder.append(now_ms, ByteView(record.key), record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
-  return {append.id, builder.finish(), {.verification_guard = verification_guard}};
+  return {append.id, batch_of_records(append.records, now_ms, options), {.verification_guard = verification_guard}};
 }
 
 GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier,

@@ -1,8 +1,8 @@
 #include "coordinators/share_coordinators.h"
 
 #include "base/log.h"
+#include "coordinators/record_batches.h"
 #include "coordinators/share_state_messages.h"
-#include "protocol/batch_builder.h"
 #include "protocol/messages/delete_share_group_state_response.h"
 #include "protocol/messages/initialize_share_group_state_response.h"
 #include "protocol/messages/list_offsets_request.h"
@@ -29,10 +29,7 @@ using share::StateRequest;
 static constexpr int64_t state_retry_ms = 50;
 
 static EpochAppends::Batch encode_share_state(const share::StateCoordinator::Append& append, int64_t now_ms) {
-  protocol::BatchBuilder builder(protocol::BatchOptions{});
-  for (const share::StateRecord& record : append.records)
-    builder.append(now_ms, ByteView(record.key), record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
-  return {append.id, builder.finish(), {}};
+  return {append.id, batch_of_records(append.records, now_ms), {}};
 }
 
 static const share::StateKey& key_of(const StateRequest& request) {

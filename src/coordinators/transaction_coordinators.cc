@@ -3,7 +3,7 @@
 #include <map>
 
 #include "base/log.h"
-#include "protocol/batch_builder.h"
+#include "coordinators/record_batches.h"
 #include "protocol/topic_name.h"
 #include "replicas/partition.h"
 
@@ -23,10 +23,7 @@ static constexpr int64_t marker_retry_ms = 50;
 static constexpr int64_t marker_complaint_ms = 10'000;
 
 static EpochAppends::Batch encode_transactions(const transactions::Append& append, int64_t now_ms) {
-  protocol::BatchBuilder builder(protocol::BatchOptions{});
-  for (const transactions::TransactionRecord& record : append.records)
-    builder.append(now_ms, ByteView(record.key), record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
-  return {append.id, builder.finish(), {}};
+  return {append.id, batch_of_records(append.records, now_ms), {}};
 }
 
 static transactions::TransactionsConfig machine_config(const metadata::TransactionsConfig& from) {

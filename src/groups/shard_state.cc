@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "groups/group_records.h"
+#include "protocol/record_codec.h"
 
 namespace moldau::groups {
 
@@ -57,7 +58,9 @@ InFlight& append(Turn& turn, std::vector<CoordinatorRecord> records, std::option
   ShardState& shard = turn.shard;
   InFlight& in_flight = begin_append(shard);
   const int64_t producer_id = producer ? producer->id.value() : -1;
-  for (const CoordinatorRecord& record : records) {
+  // The host fails an append that cannot be encoded, and with it all that build on it.
+  const bool is_encoded = std::ranges::all_of(records, protocol::is_encoded<CoordinatorRecord>);
+  for (const CoordinatorRecord& record : std::span(records).first(is_encoded ? records.size() : 0)) {
     const bool is_group_value = load_be<int16_t>(record.key.data()) == 2 && record.value;
     if (is_group_value) continue;
     const auto value = record.value ? std::optional<ByteView>(*record.value) : std::nullopt;

@@ -73,6 +73,7 @@ struct MetadataRecord {
 using MetadataRecords = std::vector<MetadataRecord>;
 
 // Returns the value of the log record.
+// Empty if it cannot be encoded (protocol::Writer::failed()).
 [[nodiscard]] Bytes encode_record(const MetadataRecord& record);
 // The error names the unsupported type or version, or says why the bytes are invalid.
 [[nodiscard]] result<MetadataRecord, std::string> decode_record(ByteView value);

@@ -181,5 +181,39 @@ TEST(ErrorCode, has_kafkas_names_and_messages) {
   EXPECT_EQ(::testing::PrintToString(ErrorCode::unknown_topic_or_partition), "UNKNOWN_TOPIC_OR_PARTITION (3)");
 }
 
+TEST(Message, a_string_that_is_too_long_fails_the_encoding) {
+  ProduceResponse response;
+  response.responses.emplace_back().name = std::string(32'767, 'n');
+  EXPECT_FALSE(encode_to_bytes(response, 9).empty());
+  response.responses[0].name += 'n';
+  EXPECT_TRUE(encode_to_bytes(response, 9).empty());
+}
+
+TEST(Message, a_size_beyond_int32_fails_the_encoding) {
+  Writer writer;
+  writer.records(Records::deferred(1U << 30), true, true);
+  EXPECT_FALSE(writer.failed());
+  writer.records(Records::deferred(1U << 30), true, true);
+  EXPECT_TRUE(writer.failed());
+}
+
+TEST(Message, elements_weigh_as_much_as_the_names_that_they_share) {
+  const auto weight = [](size_t name_bytes, size_t limit) -> std::optional<size_t> {
+    ProduceRequest request;
+    request.topic_data.resize(2);
+    request.topic_data[0].name = std::string(name_bytes, 'n');
+    for (auto& topic : request.topic_data) topic.partition_data.resize(100);
+    const Bytes bytes = encode_to_bytes(request, 9);
+    Reader reader(bytes, limit);
+    if (decode<ProduceRequest>(reader, 9)) return reader.weight_bytes();
+    EXPECT_EQ(reader.error().reason, DecodeError::Reason::too_heavy);
+    return std::nullopt;
+  };
+  const size_t heavy = *weight(1000, SIZE_MAX);
+  EXPECT_EQ(heavy - *weight(0, SIZE_MAX), 101U * 1000) << "the name, and once for each partition of its own topic";
+  EXPECT_EQ(weight(1000, heavy), heavy);
+  EXPECT_EQ(weight(1000, heavy - 1), std::nullopt);
+}
+
 }  // namespace
 }  // namespace moldau::protocol

@@ -22,6 +22,9 @@ std::string DecodeError::to_string() const {
       return fmt::format("at byte {}: a count of {} is more than the remaining bytes can hold", position, value);
     case Reason::count_over_limit:
       return fmt::format("at byte {}: a count of {} is over the limit", position, value);
+    case Reason::too_heavy:
+      return fmt::format("at byte {}: it has too many or too long elements, which take more than {} bytes of memory",
+                         position, value);
     case Reason::varint_too_long:
       return fmt::format("at byte {}: a varint is too long", position);
     case Reason::tagged_field_size:
@@ -87,13 +90,20 @@ std::optional<ByteView> Reader::sized_bytes(int32_t length, bool nullable) {
   return take(static_cast<size_t>(length));
 }
 
+// For bytes that are about to be copied.
+std::optional<ByteView> Reader::weighed(std::optional<ByteView> bytes) {
+  if (bytes) add_weight(bytes->size());
+  return failed_ ? std::nullopt : bytes;
+}
+
 std::optional<ByteView> Reader::string_bytes(bool compact, bool nullable) {
   const int32_t length = compact ? compact_length() : int16();
   if (length > string_max_bytes) {
     fail(DecodeError::Reason::length_too_large, length);
     return std::nullopt;
   }
-  return sized_bytes(length, nullable);
+  enclosing_string_bytes_ += static_cast<size_t>(std::max(length, 0));
+  return weighed(sized_bytes(length, nullable));
 }
 
 std::string Reader::string(bool compact) {
@@ -108,12 +118,12 @@ std::optional<std::string> Reader::nullable_string(bool compact, bool nullable) 
 }
 
 Bytes Reader::bytes(bool compact) {
-  const auto view = sized_bytes(compact ? compact_length() : int32(), false);
+  const auto view = weighed(sized_bytes(compact ? compact_length() : int32(), false));
   return view ? to_bytes(*view) : Bytes();
 }
 
 std::optional<Bytes> Reader::nullable_bytes(bool compact, bool nullable) {
-  const auto view = sized_bytes(compact ? compact_length() : int32(), nullable);
+  const auto view = weighed(sized_bytes(compact ? compact_length() : int32(), nullable));
   if (!view) return std::nullopt;
   return to_bytes(*view);
 }
@@ -164,6 +174,7 @@ Reader::TaggedFieldStart Reader::begin_tagged_field() {
 
 void Reader::unknown_tagged_field(TaggedFieldStart start, std::vector<TaggedField>& kept) {
   const ByteView data = take(start.size_bytes);
+  add_weight(min_element_weight_bytes + data.size());
   if (!failed_) kept.push_back({start.tag, to_bytes(data)});
 }
 

@@ -5,6 +5,11 @@
 // stays proportional to the frame. Strings and byte arrays are copied; records are views into the bytes, which must
 // outlive them.
 //
+// Proportional is not small: an element of one byte becomes a struct, and a handler's result for it repeats the name of
+// its topic. So the reader adds up a weight, and fails beyond a limit. A string or byte array weighs its length. An
+// element weighs its size in memory, at least min_element_weight_bytes, plus the strings that precede it in the structs
+// around it.
+//
 // Like Kafka, it accepts any negative length as null, any non-zero byte as true, excess bits in the last byte of a
 // varint, tagged fields in any order, and trailing bytes after the message.
 #pragma once
@@ -26,6 +31,8 @@ namespace moldau::protocol {
 inline constexpr int32_t max_array_elements = 1'000'000;
 inline constexpr uint32_t max_tagged_fields = 10'000;  // of one struct
 
+inline constexpr size_t min_element_weight_bytes = 64;
+
 struct DecodeError {
   enum class Reason : uint8_t {
     truncated,            // value: the number of bytes requested
@@ -33,6 +40,7 @@ struct DecodeError {
     length_too_large,     // value: the length
     count_too_large,      // value: the count, for which the remaining bytes are too few
     count_over_limit,     // value: the count, which exceeds max_array_elements or max_tagged_fields
+    too_heavy,            // value: the limit of the weight, in bytes
     varint_too_long,      // more than 5 bytes, or 10 for 64-bit numbers
     tagged_field_size,    // value: the declared size of a known tagged field, which differs from its actual size
     unsupported_version,  // value: the version
@@ -47,7 +55,8 @@ struct DecodeError {
 
 class Reader {
  public:
-  explicit Reader(ByteView bytes) : begin_(bytes.data()), at_(begin_), end_(begin_ + bytes.size()) {}
+  explicit Reader(ByteView bytes, size_t max_weight_bytes = SIZE_MAX)
+      : begin_(bytes.data()), at_(begin_), end_(begin_ + bytes.size()), max_weight_bytes_(max_weight_bytes) {}
 
   bool boolean() { return number<uint8_t>() != 0; }
   int8_t int8() { return number<int8_t>(); }
@@ -89,6 +98,14 @@ class Reader {
   // Returns the number of elements; null for a null array.
   std::optional<uint32_t> array_count(bool compact, bool nullable, size_t smallest_element);
 
+  // Surround the reading of each element, which takes `size_bytes` in memory, with these two.
+  [[nodiscard]] size_t begin_element(size_t size_bytes) {
+    add_weight(std::max(size_bytes, min_element_weight_bytes) + enclosing_string_bytes_);
+    return enclosing_string_bytes_;
+  }
+  void end_element(size_t begun) { enclosing_string_bytes_ = begun; }
+  [[nodiscard]] size_t weight_bytes() const { return weight_bytes_; }
+
   // To read tagged fields, call tagged_field_count(), then for each field begin_tagged_field(), read or keep it, and
   // end_tagged_field().
   struct TaggedFieldStart {
@@ -124,6 +141,12 @@ class Reader {
     at_ += sizeof(Number);
     return value;
   }
+  void add_weight(size_t bytes) {
+    weight_bytes_ += bytes;
+    if (weight_bytes_ > max_weight_bytes_) [[unlikely]]
+      fail(DecodeError::Reason::too_heavy, static_cast<int64_t>(max_weight_bytes_));
+  }
+  std::optional<ByteView> weighed(std::optional<ByteView> bytes);
   uint32_t long_unsigned_varint();
   uint64_t long_unsigned_varlong();
   int32_t compact_length() { return static_cast<int32_t>(unsigned_varint() - 1); }
@@ -133,6 +156,9 @@ class Reader {
   const std::byte* begin_;
   const std::byte* at_;
   const std::byte* end_;
+  size_t max_weight_bytes_;
+  size_t weight_bytes_ = 0;
+  size_t enclosing_string_bytes_ = 0;
   bool failed_ = false;
   DecodeError error_;
 };
@@ -144,7 +170,11 @@ template <class Element, class ReadElement>
 void read_elements(Reader& reader, std::vector<Element>& out, uint32_t count, ReadElement read_element) {
   out.clear();
   out.reserve(std::min<size_t>(count, array_first_reserve_bytes / sizeof(Element) + 1));
-  for (; count > 0 && !reader.failed(); --count) read_element(out.emplace_back());
+  for (; count > 0 && !reader.failed(); --count) {
+    const size_t begun = reader.begin_element(sizeof(Element));
+    read_element(out.emplace_back());
+    reader.end_element(begun);
+  }
 }
 
 template <class Element, class ReadElement>

@@ -14,12 +14,19 @@
 
 namespace moldau::protocol {
 
+// Empty if the message cannot be encoded.
 template <class Message>
 Bytes with_prefix(int16_t prefix, const Message& message, int16_t version) {
   Writer writer;
   writer.int16(prefix);
   encode(writer, message, version);
   return writer.take();
+}
+
+// Whether key and value (null in a tombstone) of a coordinator's record could be encoded; see Writer::failed().
+template <class Record>
+[[nodiscard]] bool is_encoded(const Record& record) {
+  return !record.key.empty() && !(record.value && record.value->empty());
 }
 
 // The error says why the bytes are not such a value.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/mutant.h"
 
 namespace moldau::protocol {
 
@@ -26,19 +27,13 @@ Writer Writer::counting() {
   return writer;
 }
 
-Writer Writer::of_unchecked_text() {
-  Writer writer;
-  writer.takes_unchecked_text_ = true;
-  return writer;
-}
-
 void Writer::enlarge(size_t count) {
   buffer_.resize(std::max<size_t>({size_ + count, buffer_.size() * 2, 256}));
   use_capacity();
 }
 
 Bytes Writer::take() {
-  buffer_.resize(size_);
+  buffer_.resize(failed() ? 0 : size_);
   size_ = 0;
   return std::move(buffer_);
 }
@@ -61,7 +56,6 @@ void Writer::raw(ByteView data) {
 }
 
 void Writer::length(size_t count, bool compact) {
-  MOLDAU_ASSERT(count < 0x7fffffff);
   if (compact) {
     unsigned_varlong(count + 1);
   } else {
@@ -71,7 +65,7 @@ void Writer::length(size_t count, bool compact) {
 
 void Writer::string(std::string_view text, bool compact) {
   if (text.size() > max_string_bytes) [[unlikely]] {
-    MOLDAU_ASSERT_MSG(takes_unchecked_text_, "the protocol limits strings to 32767 bytes");
+    MOLDAU_ASSERT(!MOLDAU_MUTANT("long-string-asserted"));
     has_long_string_ = true;
     text = {};
   }
@@ -92,10 +86,15 @@ void Writer::nullable_string(const std::optional<std::string>& text, bool compac
   }
 }
 
-void Writer::error_message(const std::optional<std::string>& text, bool compact, bool nullable) {
-  constexpr size_t longest = 10'000;
-  if (!text || text->size() <= longest) return nullable_string(text, compact, nullable);
-  string(text->substr(0, longest) + "...", compact);
+void Writer::explanation(std::string_view text, bool compact) {
+  constexpr size_t max_bytes = 10'000;
+  if (text.size() <= max_bytes || MOLDAU_MUTANT("long-string-asserted")) return string(text, compact);
+  string(std::string(text.substr(0, max_bytes)) + "...", compact);
+}
+
+void Writer::nullable_explanation(const std::optional<std::string>& text, bool compact, bool nullable) {
+  if (text) return explanation(*text, compact);
+  nullable_string(text, compact, nullable);
 }
 
 void Writer::bytes(ByteView data, bool compact) {

@@ -3,6 +3,10 @@
 // Null becomes an empty value in versions where the field is not nullable. Records may be deferred: the writer stores
 // their length and adds the position to splices(), and the sender takes the bytes from a file. A counting writer only
 // computes the size.
+//
+// Messages quote what clients have sent, so no value is a programming error. One that the protocol cannot carry makes
+// the writer fail: later writes are harmless, and take() returns no bytes. No message or record is empty, so whoever
+// sends or stores the bytes can tell, and fails that one request.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +26,11 @@ class Writer {
   // Appends to `buffer` and reuses its capacity.
   explicit Writer(Bytes buffer) : buffer_(std::move(buffer)), size_(buffer_.size()) { use_capacity(); }
   [[nodiscard]] static Writer counting();
-  // For text from users. Other writers assert that no string exceeds max_string_bytes; this one leaves such a string
-  // empty, and the caller must look at has_long_string().
-  [[nodiscard]] static Writer of_unchecked_text();
 
   static constexpr size_t max_string_bytes = 0x7fff;
-  [[nodiscard]] bool has_long_string() const { return has_long_string_; }
+  static constexpr size_t max_total_bytes = 0x7ffffff0;  // sizes are int32
+  // Whether a string was longer than max_string_bytes, or everything together is more than max_total_bytes.
+  [[nodiscard]] bool failed() const { return has_long_string_ || total_size() > max_total_bytes; }
 
   void boolean(bool value) { number<uint8_t>(value ? 1 : 0); }
   void int8(int8_t value) { number(value); }
@@ -50,8 +53,9 @@ class Writer {
   // `compact`: encodes the length as a varint of length + 1 (KIP-482).
   void string(std::string_view text, bool compact);
   void nullable_string(const std::optional<std::string>& text, bool compact, bool nullable);
-  // Shortens the text if it is too long for a string: messages may quote what a client has sent.
-  void error_message(const std::optional<std::string>& text, bool compact, bool nullable);
+  // For text that only people read, such as an error message: shortens it instead of failing.
+  void explanation(std::string_view text, bool compact);
+  void nullable_explanation(const std::optional<std::string>& text, bool compact, bool nullable);
   void bytes(ByteView data, bool compact);
   void nullable_bytes(const std::optional<Bytes>& data, bool compact, bool nullable);
   void records(const Records& records, bool compact, bool nullable);
@@ -77,6 +81,7 @@ class Writer {
   [[nodiscard]] size_t size() const { return size_; }                          // of the buffer
   [[nodiscard]] size_t total_size() const { return size_ + deferred_bytes_; }  // including deferred records
   [[nodiscard]] ByteView view() const { return ByteView(buffer_).first(size_); }
+  // Empty if the writer has failed.
   [[nodiscard]] Bytes take();
 
  private:
@@ -104,7 +109,6 @@ class Writer {
   size_t size_ = 0;
   size_t deferred_bytes_ = 0;
   bool is_counting_ = false;
-  bool takes_unchecked_text_ = false;
   bool has_long_string_ = false;
   std::vector<Splice> splices_;
 };
@@ -159,6 +163,7 @@ template <class Message>
   return writer.total_size();
 }
 
+// Empty if the message cannot be encoded.
 template <class Message>
 [[nodiscard]] Bytes encode_to_bytes(const Message& message, int16_t version) {
   Writer writer;

@@ -32,6 +32,7 @@ static task<Done> write_snapshot(MetadataLog& log, raft::LogHistory& history, co
   std::vector<Bytes> values;
   for (const metadata::MetadataRecord& record : metadata::snapshot_records(image))
     values.push_back(metadata::encode_record(record));
+  MOLDAU_ASSERT_MSG(!values.back().empty(), "an image holds only what was decoded");
   Bytes bytes = history.snapshot_bytes(id, std::move(values), image.timestamp_ms, now_ms);
   const size_t size_bytes = bytes.size();
   MOLDAU_CO_CHECK(co_await log.write_snapshot(id, std::move(bytes)));

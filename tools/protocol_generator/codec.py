@@ -163,11 +163,10 @@ def write_field(message: Message, one: Field) -> list[str]:
             f"writer.unsigned_varint({value}.has_value() ? 1 : 0);")
         return [presence, f"if ({value}) write(writer, *{value}, version);"]
     if one.base in ("string", "bytes"):
-        if one.cpp_name.endswith("error_message"):
-            return [f"writer.error_message({value}, {compact}, {null});"]
+        method = "explanation" if one.cpp_name.endswith(("error_message", "status_detail")) else one.base
         if is_optional(one):
-            return [f"writer.nullable_{one.base}({value}, {compact}, {null});"]
-        return [f"writer.{one.base}({value}, {compact});"]
+            return [f"writer.nullable_{method}({value}, {compact}, {null});"]
+        return [f"writer.{method}({value}, {compact});"]
     return [WRITE_SCALAR[one.base].format(value) + ";"]
 
 

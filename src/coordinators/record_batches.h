@@ -1,0 +1,23 @@
+// Turns the records of a coordinator into a batch for its log.
+#pragma once
+
+#include <vector>
+
+#include "protocol/batch_builder.h"
+#include "protocol/record_codec.h"
+
+namespace moldau::coordinators {
+
+// Empty if one of the records could not be encoded; EpochAppends then fails the append.
+template <class Record>
+[[nodiscard]] Bytes batch_of_records(const std::vector<Record>& records, int64_t now_ms,
+                                     const protocol::BatchOptions& options = {}) {
+  protocol::BatchBuilder builder(options);
+  for (const Record& record : records) {
+    if (!protocol::is_encoded(record)) return {};
+    builder.append(now_ms, ByteView(record.key), record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
+  }
+  return builder.finish();
+}
+
+}  // namespace moldau::coordinators
