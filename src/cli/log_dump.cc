@@ -82,7 +82,7 @@ void dump_record(Dump& dump, RecordDecoder decoder, const protocol::RecordBatchH
     put_bytes(json, "value", copy_of(record.value));
   }
   boost::json::array headers;
-  for (const auto& header : record.headers.decode()) {
+  for (const auto& header : record.headers) {
     text += fmt::format(" {}: {}", printable(header.key), shown(header.value));
     boost::json::object one{{"name", header.key}};
     put_bytes(one, "value", copy_of(header.value));

@@ -122,8 +122,7 @@ FetchedPartition read_fetched(const protocol::FetchResponse::PartitionData& data
                                                                          .key = copy_of(record->key),
                                                                          .value = copy_of(record->value),
                                                                          .has_producer_id = header.has_producer_id()});
-        for (const auto& one : record->headers.decode())
-          copy.headers.emplace_back(std::string(one.key), copy_of(one.value));
+        for (const auto& one : record->headers) copy.headers.emplace_back(std::string(one.key), copy_of(one.value));
       }
     }
     fetched.next_offset = header.next_offset().value();

@@ -7,6 +7,7 @@
 #include "protocol/batch_builder.h"
 #include "protocol/messages/produce_request.h"
 #include "protocol/messages/produce_response.h"
+#include "protocol/record_places.h"
 
 namespace moldau::coordinators {
 
@@ -112,31 +113,29 @@ task<ErrorCode> produce(const replicas::Replicas& replicas, PeerConnections& pee
   co_return error;
 }
 
-// The headers of a letter, and the texts that they refer to.
-struct LetterHeaders {
-  LetterHeaders(const std::string& group, const replicas::Partition& source, const share::StateBatch& records,
-                bool was_rejected, const protocol::Record& record)
-      : texts{{"__dlq.errors.topic", source.topic()},
-              {"__dlq.errors.partition", std::to_string(source.index())},
-              {"__dlq.errors.offset", std::to_string(record.offset.value())},
-              {"__dlq.errors.group", group},
-              {"__dlq.errors.delivery.count", std::to_string(records.delivery_count)},
-              {"__dlq.errors.message",
-               was_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold."},
-              // No header of Kafka's: a topic of the same name may have other records at this offset later.
-              {"__dlq.errors.topic.id", source.topic_id().to_string()}} {
-    for (const auto& [key, value] : texts) headers.push_back({key, as_bytes(value)});
-  }
-  std::vector<std::pair<std::string_view, std::string>> texts;
-  std::vector<RecordHeader> headers;
-};
+protocol::HeadersBuilder letter_headers(const std::string& group, const replicas::Partition& source,
+                                        const share::StateBatch& records, bool was_rejected, int64_t offset) {
+  protocol::HeadersBuilder headers;
+  const auto add = [&headers](std::string_view key, std::string_view value) { headers.add({key, as_bytes(value)}); };
+  add("__dlq.errors.topic", source.topic());
+  add("__dlq.errors.partition", std::to_string(source.index()));
+  add("__dlq.errors.offset", std::to_string(offset));
+  add("__dlq.errors.group", group);
+  add("__dlq.errors.delivery.count", std::to_string(records.delivery_count));
+  add("__dlq.errors.message",
+      was_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.");
+  // No header of Kafka's: a topic of the same name may have other records at this offset later.
+  add("__dlq.errors.topic.id", source.topic_id().to_string());
+  return headers;
+}
 
 // Letters for the records from `at` on that `bytes` has, about `max_bytes` of them. Moves `at` behind the last one.
 // Their timestamp is `now_ms`: with that of an old record, retention would delete a letter at once.
 result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const Destination& to,
                                                          const std::string& group, const replicas::Partition& source,
                                                          const share::StateBatch& records, bool was_rejected,
-                                                         size_t max_bytes, int64_t now_ms, int64_t& at) {
+                                                         size_t max_bytes, int32_t max_record_bytes, int64_t now_ms,
+                                                         int64_t& at) {
   protocol::BatchBuilder letters(protocol::BatchOptions{});
   protocol::BatchCursor cursor(bytes);
   while (at <= records.last_offset) {
@@ -144,24 +143,35 @@ result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const D
     if (!batch || !*batch) break;
     if ((*batch)->magic < 2) return fail(std::string("the record is in a format of before Kafka 0.11"));
     const protocol::RecordBatchHeader header = protocol::read_batch_header((*batch)->bytes);
-    protocol::RecordIterator iterator((*batch)->bytes);
-    while (!header.is_control()) {
-      const auto record = iterator.next();
-      if (!record || *record == nullptr) break;
-      const int64_t offset = (*record)->offset.value();
+    // A letter that has no copy needs nothing of its record, however large that is.
+    protocol::RecordIterator whole((*batch)->bytes, protocol::decompressed_max_bytes, max_record_bytes);
+    protocol::RecordPlaces places((*batch)->bytes);
+    const auto next = [&]() -> result<std::optional<protocol::Record>, protocol::BatchError> {
+      if (to.copies_records) {
+        MOLDAU_TRY(const protocol::Record* record, whole.next());
+        return record == nullptr ? std::nullopt : std::optional(*record);
+      }
+      MOLDAU_TRY(const auto place, places.next());
+      return place ? std::optional(protocol::Record{.offset = place->offset}) : std::nullopt;
+    };
+    while (!header.is_control() && at <= records.last_offset) {
+      const auto record = next();
+      if (!record)
+        return fail(fmt::format("cannot read the batch at offset {}: {}", header.base_offset, record.error().what));
+      if (!*record) break;
+      protocol::Record letter = **record;
+      const int64_t offset = letter.offset.value();
       if (offset < at || offset > records.last_offset) continue;
       if (letters.count() > 0 && letters.uncompressed_size_bytes() >= max_bytes) return letters;
       at = offset + 1;
-      LetterHeaders letter(group, source, records, was_rejected, **record);
-      if (!to.copies_records) {
-        letters.append(now_ms, std::nullopt, std::nullopt, letter.headers);
-        continue;
-      }
+      protocol::HeadersBuilder headers = letter_headers(group, source, records, was_rejected, offset);
       // A letter must not expire before anybody has seen it.
-      for (const RecordHeader& own : (*record)->headers.decode())
-        if (own.key != delivery::expire_after_header && own.key != delivery::expire_at_header)
-          letter.headers.push_back(own);
-      letters.append(now_ms, (*record)->key, (*record)->value, letter.headers);
+      for (const RecordHeader& own : letter.headers)
+        if (own.key != delivery::expire_after_header && own.key != delivery::expire_at_header) headers.add(own);
+      letter.offset = letters.next_offset();
+      letter.timestamp_ms = now_ms;
+      letter.headers = headers.headers();
+      letters.copy(letter);
     }
     at = std::max(at, header.next_offset().value());
   }
@@ -189,9 +199,12 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
   if (!filled) co_return fail(std::string("cannot read the records"));
   for (size_t max_bytes = batch_bytes;; max_bytes /= 4) {
     int64_t next = records.first_offset;
-    MOLDAU_CO_TRY(protocol::BatchBuilder letters,
-                  make_letters(ByteView(bytes).first(*filled), to, group, *partition, records, was_rejected, max_bytes,
-                               replicas.wall_clock_ms(), next));
+    std::optional<result<protocol::BatchBuilder, std::string>> made;
+    co_await replicas.environment.run_off_shard([&, now_ms = replicas.wall_clock_ms()] {
+      made = make_letters(ByteView(bytes).first(*filled), to, group, *partition, records, was_rejected, max_bytes,
+                          static_cast<int32_t>(replicas.environment.memory_plan().max_batch_bytes), now_ms, next);
+    });
+    MOLDAU_CO_TRY(protocol::BatchBuilder letters, std::move(*made));
     if (next == records.first_offset) co_return fail(std::string("the records cannot be read"));
     next = std::min(next, records.last_offset + 1);
     const int count = static_cast<int>(letters.count());

@@ -38,7 +38,7 @@ std::vector<Offset> delivered_records(ByteView batch) {
   std::vector<Offset> offsets;
   protocol::RecordIterator records(batch);
   for (auto record = records.next(); record && *record != nullptr; record = records.next())
-    for (const RecordHeader& header : (*record)->headers.decode()) {
+    for (const RecordHeader& header : (*record)->headers) {
       if (header.key != delivery::delayed_offset_header || !header.value) continue;
       const std::string_view text = as_text(*header.value);
       int64_t offset = -1;
@@ -72,16 +72,20 @@ void append_copy(protocol::BatchBuilder& batch, const Record& record, int64_t ex
   const std::string offset = std::to_string(record.offset.value());
   const std::string timestamp = std::to_string(record.timestamp_ms);
   const std::string expiry = std::to_string(expiry_ms);
-  std::vector<RecordHeader> headers = record.headers.decode();
-  std::erase_if(headers, [](const RecordHeader& header) {
-    return header.key == delivery::deliver_after_header || header.key == delivery::deliver_at_header ||
-           header.key == delivery::expire_after_header || header.key == delivery::expire_at_header ||
-           header.key == delivery::delayed_offset_header || header.key == delivery::delayed_timestamp_header;
-  });
-  if (expiry_ms < INT64_MAX) headers.push_back({delivery::expire_at_header, as_bytes(expiry)});
-  headers.push_back({delivery::delayed_offset_header, as_bytes(offset)});
-  headers.push_back({delivery::delayed_timestamp_header, as_bytes(timestamp)});
-  batch.append(now_ms, record.key, record.value, headers);
+  constexpr std::string_view replaced[] = {delivery::deliver_after_header,  delivery::deliver_at_header,
+                                           delivery::expire_after_header,   delivery::expire_at_header,
+                                           delivery::delayed_offset_header, delivery::delayed_timestamp_header};
+  protocol::HeadersBuilder headers;
+  for (const RecordHeader& header : record.headers)
+    if (std::ranges::find(replaced, header.key) == std::end(replaced)) headers.add(header);
+  if (expiry_ms < INT64_MAX) headers.add({delivery::expire_at_header, as_bytes(expiry)});
+  headers.add({delivery::delayed_offset_header, as_bytes(offset)});
+  headers.add({delivery::delayed_timestamp_header, as_bytes(timestamp)});
+  batch.copy({.offset = batch.next_offset(),
+              .timestamp_ms = now_ms,
+              .key = record.key,
+              .value = record.value,
+              .headers = headers.headers()});
 }
 
 }  // namespace
@@ -343,13 +347,21 @@ task<bool> DeliveryQueue::deliver_due() {
         by_priority ? waiting_.take_most_urgent(now_ms(), std::min(count_at_once_, copied_on_demand))
                     : waiting_.take_due(now_ms(), count_at_once_);
     if (due.empty()) co_return true;
-    const auto records = co_await source.read(due);
-    if (!records || !co_await append_copies(*records, source.codec())) {
-      must_begin_anew_ = true;
-      co_return false;
+    for (std::span<const WaitingRecord> rest = due; !rest.empty();) {
+      const std::span<const WaitingRecord> now = rest.first(std::min(rest.size(), count_at_once_));
+      const auto records = co_await source.read(now);
+      if (!records && records.error() == ErrorCode::message_too_large) {
+        count_at_once_ = std::max<size_t>(now.size() / 16, 1);
+        continue;
+      }
+      if (!records || !co_await append_copies(*records, source.codec())) {
+        must_begin_anew_ = true;
+        co_return false;
+      }
+      rest = rest.subspan(now.size());
+      count_at_once_ = std::clamp<size_t>(copied_bytes * now.size() / (source.size_bytes() + 1), 1, copied_at_once);
+      co_await runtime::yield();
     }
-    count_at_once_ = std::clamp<size_t>(copied_bytes * due.size() / (source.size_bytes() + 1), 1, copied_at_once);
-    co_await runtime::yield();
   }
   co_return true;
 }

@@ -59,10 +59,14 @@ task<result<std::vector<Record>, ErrorCode>> DueRecords::read(std::span<const de
   contents_.clear();
   const auto offset_at = [&](size_t place) { return wanted[by_offset[place]].offset(); };
   size_t place = 0;
+  constexpr size_t max_contents_bytes = 4 << 20;
+  bool is_too_large = false;
   const auto take_loaded = [&] {
     for (; place < by_offset.size() && offset_at(place) < end_; ++place) {
       const Record* const record = find(offset_at(place));
       if (record == nullptr) continue;
+      is_too_large = wanted.size() > 1 && contents_.size() + record->size_bytes > max_contents_bytes;
+      if (is_too_large) return;
       const size_t at = by_offset[place];
       found[at] = *record;
       places[at] = contents_.size();
@@ -86,6 +90,7 @@ task<result<std::vector<Record>, ErrorCode>> DueRecords::read(std::span<const de
       co_await partition_.log().environment().run_off_shard(take_loaded);
     else
       take_loaded();
+    if (is_too_large) co_return fail(ErrorCode::message_too_large);
     co_await runtime::yield();  // there may be many
   }
   std::vector<Record> records;

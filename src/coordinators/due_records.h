@@ -16,7 +16,7 @@ class DueRecords {
   explicit DueRecords(replicas::Partition& partition) : partition_(partition) {}
 
   // The records, in the order in which they are given, without those that are no longer there. Reads each batch once.
-  // They stay valid until the next call.
+  // They stay valid until the next call. MESSAGE_TOO_LARGE if several take more than a few megabytes: ask for fewer.
   [[nodiscard]] runtime::task<result<std::vector<protocol::Record>, protocol::ErrorCode>> read(
       std::span<const delivery::WaitingRecord> wanted);
   // With which the last record was compressed.

@@ -16,24 +16,62 @@ uint64_t hash_of_key(ByteView key) {
   return std::max<uint64_t>(hasher(key).high, share::no_key + 1);
 }
 
-static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHeader& header, ByteView batch) {
+// Of one read. A small compressed batch may have millions of records.
+static constexpr int64_t max_examined_records = 50'000;
+
+// The records from `first` to `last` of a batch.
+static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHeader& header, ByteView batch,
+                                                 int64_t first, int64_t last, size_t max_record_bytes) {
   std::vector<share::ReadRecord> records;
   if (header.magic >= 2) {
     if (header.is_control()) return records;
-    records.reserve(static_cast<size_t>(std::clamp(header.count, 0, 100'000)));
-    protocol::RecordIterator iterator(batch);
-    while (true) {
+    protocol::RecordIterator iterator(batch, protocol::decompressed_max_bytes, static_cast<int32_t>(max_record_bytes));
+    for (Offset next = header.base_offset;;) {
       const auto record = iterator.next();
       if (!record) break;
       if (*record == nullptr) return records;
+      const Offset offset = (*record)->offset;
+      if (offset < next || offset > header.last_offset()) break;
+      if (offset.value() > last) return records;
+      next = offset + 1;
       const auto& key = (*record)->key;
-      records.push_back({(*record)->offset.value(), key ? hash_of_key(*key) : 0});
+      if (offset.value() >= first) records.push_back({offset.value(), key ? hash_of_key(*key) : 0});
     }
   }
-  // Damaged, or in a format of before Kafka 0.11: the members must see it, in any order.
+  // Damaged, too large, or in a format of before Kafka 0.11: the members must see it, in any order.
   records.clear();
-  for (int64_t at = header.base_offset.value(); at <= header.last_offset().value(); ++at) records.push_back({at, 0});
+  for (int64_t at = first; at <= last; ++at) records.push_back({at, 0});
   return records;
+}
+
+// Adds what a group must know of a batch. `whole` has its offsets and place, and says whether it was aborted.
+static void examine_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch whole,
+                          const SharedLogQuestion& question, std::optional<int64_t> delivery_now_ms,
+                          size_t max_record_bytes, std::vector<share::ReadBatch>& batches) {
+  std::vector<delivery::OffsetRun> runs{{whole.first_offset, whole.last_offset, !whole.is_unreadable}};
+  if (delivery_now_ms && !whole.is_unreadable && header.magic >= 2)
+    runs = delivery::readable_runs(bytes, *delivery_now_ms);
+  if (!question.needs_keys) {
+    for (const delivery::OffsetRun& run : runs) {
+      whole.first_offset = run.first_offset;
+      whole.last_offset = run.last_offset;
+      whole.is_unreadable = !run.is_readable;
+      batches.push_back(whole);
+    }
+    return;
+  }
+  if (!whole.is_unreadable) {
+    if (whole.last_offset - whole.first_offset >= max_examined_records) {
+      whole.first_offset = std::max(whole.first_offset, question.from);
+      whole.last_offset = std::min(whole.last_offset, whole.first_offset + max_examined_records - 1);
+    }
+    whole.records = records_in(header, bytes, whole.first_offset, whole.last_offset, max_record_bytes);
+    std::erase_if(whole.records, [&runs](const share::ReadRecord& record) {
+      const auto run = std::ranges::lower_bound(runs, record.offset, {}, &delivery::OffsetRun::last_offset);
+      return run != runs.end() && !run->is_readable;
+    });
+  }
+  batches.push_back(std::move(whole));
 }
 
 task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQuestion question) {
@@ -49,7 +87,12 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
   const bool looks_inside = question.needs_keys || has_delivery_times;
   storage::BatchScanner scanner(read.file, read.position, read.position + read.size_bytes,
                                 looks_inside ? storage::ScanDepth::whole_batches : storage::ScanDepth::headers);
-  while (part.batches.empty() || part.batches.back().last_offset - question.from + 1 < question.max_records) {
+  runtime::Environment& environment = partition.log().environment();
+  const std::optional<int64_t> delivery_now_ms =
+      has_delivery_times ? std::optional(partition.log().expiry_now_ms()) : std::nullopt;
+  const int64_t max_records =
+      looks_inside ? std::min(question.max_records, max_examined_records) : question.max_records;
+  while (part.batches.empty() || part.batches.back().last_offset - question.from + 1 < max_records) {
     const storage::ScanStep step = scanner.next();
     if (step == storage::ScanStep::need_bytes) {
       if (!co_await scanner.fill()) break;
@@ -62,55 +105,51 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
     const auto found = std::ranges::find(aborting, header.producer_id);
     const bool is_aborted = header.is_transactional() && found != aborting.end();
     if (is_aborted && header.is_control()) aborting.erase(found);  // the marker that ends it
-    std::vector<delivery::OffsetRun> runs{{header.base_offset.value(), header.last_offset().value(), !is_aborted}};
-    if (has_delivery_times && !is_aborted && header.magic >= 2)
-      runs = delivery::readable_runs(scanner.bytes(), partition.log().expiry_now_ms());
-    const auto add = [&](const delivery::OffsetRun& run) {
-      part.batches.push_back({.first_offset = run.first_offset,
-                              .last_offset = run.last_offset,
-                              .is_unreadable = !run.is_readable,
-                              .position = scanner.position(),
-                              .end_position = scanner.next_position(),
-                              .records = {}});
+    const ByteView bytes = looks_inside ? scanner.bytes() : ByteView();
+    if (question.needs_keys) part.bytes.insert(part.bytes.end(), bytes.begin(), bytes.end());
+    const auto examine = [&] {
+      examine_batch(header, bytes,
+                    {.first_offset = header.base_offset.value(),
+                     .last_offset = header.last_offset().value(),
+                     .is_unreadable = is_aborted,
+                     .position = scanner.position(),
+                     .end_position = scanner.next_position()},
+                    question, delivery_now_ms, environment.memory_plan().max_batch_bytes, part.batches);
     };
-    if (!question.needs_keys) {
-      std::ranges::for_each(runs, add);
-      continue;
-    }
-    const ByteView bytes = scanner.bytes();
-    part.bytes.insert(part.bytes.end(), bytes.begin(), bytes.end());
-    add({header.base_offset.value(), header.last_offset().value(), !is_aborted});
-    if (is_aborted) continue;
-    std::vector<share::ReadRecord>& records = part.batches.back().records;
-    records = records_in(header, bytes);
-    for (const delivery::OffsetRun& run : runs)
-      if (!run.is_readable)
-        std::erase_if(records, [&run](const share::ReadRecord& record) {
-          return run.first_offset <= record.offset && record.offset <= run.last_offset;
-        });
+    if (looks_inside && header.codec() != protocol::Codec::none)
+      co_await environment.run_off_shard(examine);
+    else
+      examine();
   }
   co_return part;
 }
 
 // --- what members get ---
 
-// Adds a batch of the records of `batch` that are in `acquired`. Returns false if it is of before Kafka 0.11.
-static bool copy_records(ByteView batch, std::span<const share::AcquiredRange> acquired, Bytes& to) {
+// Adds a batch of the records of `batch` that are in `acquired`. Returns false, and adds nothing, if it is of before
+// Kafka 0.11, is damaged, or decompresses to more than `left_bytes`, which it reduces.
+static bool copy_records(ByteView batch, std::span<const share::AcquiredRange> acquired, size_t& left_bytes,
+                         Bytes& to) {
   const protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
   if (header.magic < 2) return false;
   protocol::BatchBuilder copy({.base_offset = header.base_offset,
                                .leader_epoch = header.leader_epoch,
                                .timestamp_type = header.timestamp_type(),
                                .log_append_time_ms = header.max_timestamp_ms});
-  protocol::RecordIterator iterator(batch);
+  protocol::RecordIterator iterator(batch, left_bytes);
   while (true) {
     const auto record = iterator.next();
-    if (!record || *record == nullptr) break;
+    if (!record) {
+      left_bytes = 0;
+      return false;
+    }
+    if (*record == nullptr) break;
     const protocol::Record& one = **record;
+    if (one.offset < copy.next_offset() || one.offset > header.last_offset()) return false;
+    left_bytes -= std::min<size_t>(left_bytes, one.size_bytes);
     while (!acquired.empty() && acquired.front().last_offset < one.offset.value()) acquired = acquired.subspan(1);
     if (acquired.empty()) break;
-    if (acquired.front().first_offset <= one.offset.value())
-      copy.append_at(one.offset, one.timestamp_ms, one.key, one.value, one.headers.decode());
+    if (acquired.front().first_offset <= one.offset.value()) copy.copy(one);
   }
   const Bytes made = copy.finish();
   to.insert(to.end(), made.begin(), made.end());
@@ -124,6 +163,7 @@ uint64_t SharedBatches::range_bytes() const {
 }
 
 void SharedBatches::add(const SharedLogPart& part, std::span<const share::AcquiredRange> acquired) {
+  size_t left_bytes = 4 << 20;  // this runs on the shard
   for (const share::ReadBatch& batch : part.batches) {
     while (!acquired.empty() && acquired.front().last_offset < batch.first_offset) acquired = acquired.subspan(1);
     int64_t count = 0;
@@ -135,7 +175,7 @@ void SharedBatches::add(const SharedLogPart& part, std::span<const share::Acquir
     const uint64_t size_bytes = batch.end_position - batch.position;
     if (count * 2 < std::ssize(batch.records) &&
         copy_records(ByteView(part.bytes).subspan(batch.position - part.batches.front().position, size_bytes), acquired,
-                     made))
+                     left_bytes, made))
       continue;
     FileRange* const before = ranges.empty() ? nullptr : &ranges.back();
     // Of a batch that some records keep from being read as a whole, another part is there already.

@@ -376,7 +376,7 @@ TEST(ShareReaders, rejected_records_wait_until_they_are_in_the_dead_letter_topic
     EXPECT_TRUE(letter && *letter != nullptr && (*letter)->value);
     if (!letter || *letter == nullptr) co_return;
     std::map<std::string, std::string> headers;
-    for (const RecordHeader& header : (*letter)->headers.decode()) headers.emplace(header.key, as_text(*header.value));
+    for (const RecordHeader& header : (*letter)->headers) headers.emplace(header.key, as_text(*header.value));
     EXPECT_EQ(headers["__dlq.errors.topic"], "t");
     EXPECT_EQ(headers["__dlq.errors.offset"], "1");
     EXPECT_EQ(headers["__dlq.errors.group"], "g");

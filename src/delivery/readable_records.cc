@@ -34,9 +34,7 @@ Bytes rewrite(ByteView batch, int64_t now_ms) {
                                .is_transactional = header.is_transactional()});
   protocol::RecordIterator records(batch);
   for (auto record = records.next(); record && *record != nullptr; record = records.next())
-    if (is_readable(header, **record, now_ms))
-      kept.append_at((*record)->offset, (*record)->timestamp_ms, (*record)->key, (*record)->value,
-                     (*record)->headers.decode());
+    if (is_readable(header, **record, now_ms)) kept.copy(**record);
   Bytes bytes = kept.finish();
   RecordBatchHeader rewritten = protocol::read_batch_header(bytes);
   rewritten.last_offset_delta = header.last_offset_delta;
@@ -80,6 +78,7 @@ std::vector<OffsetRun> readable_runs(ByteView batch, int64_t now_ms) {
     if (!record) return {{first, last, true}};
     if (*record == nullptr) break;
     const int64_t offset = (*record)->offset.value();
+    if (offset < next || offset > last) return {{first, last, true}};  // as for any other damage
     add(next, offset - 1, false);
     add(offset, offset, is_readable(header, **record, now_ms));
     next = offset + 1;

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <tuple>
 
+#include "base/mutant.h"
+
 namespace moldau::delivery {
 
 using protocol::ErrorCode;
@@ -45,7 +47,7 @@ int64_t RecordTimes::expiry_ms(int64_t since_ms) const {
 result<RecordTimes, std::string> read_times(const Record& record) {
   RecordTimes times;
   if (record.headers.size() == 0) return times;
-  for (const RecordHeader& header : record.headers.decode()) {
+  for (const RecordHeader& header : record.headers) {
     if (!header.key.starts_with(common_prefix)) continue;
     MOLDAU_TRY(const std::optional<int64_t> number, read_number(header));
     if (!number) continue;
@@ -63,20 +65,30 @@ result<RecordTimes, std::string> read_times(const Record& record) {
   return times;
 }
 
-bool takes_long(ByteView batch) {
-  constexpr size_t small_bytes = 4096;
-  return batch.size() > small_bytes && protocol::read_batch_header(batch).codec() != protocol::Codec::none;
-}
+bool takes_long(ByteView batch) { return protocol::read_batch_header(batch).codec() != protocol::Codec::none; }
 
 result<void, protocol::BatchRejection> mark_times(MutableByteView batch, const DeliveryTerms& terms) {
   if (batch.size() < protocol::record_batch_header_bytes || !protocol::is_batch_crc_right(batch)) return {};
   int16_t marks = terms.topic_delay_ms > 0 || terms.priorities > 1 ? protocol::delayed_bit : int16_t{0};
   std::vector<protocol::RecordError> errors;
-  protocol::RecordIterator records(batch);
-  for (int32_t index = 0;; ++index) {
+  constexpr size_t max_errors = 1000;
+  size_t max_bytes = protocol::max_decompressed_bytes(protocol::read_batch_header(batch), terms.batch_memory_bytes);
+  if (MOLDAU_MUTANT("held-batch-unbounded")) max_bytes = protocol::decompressed_max_bytes;
+  protocol::RecordIterator records(batch, max_bytes);
+  for (int32_t index = 0; errors.size() < max_errors; ++index) {
     const auto record = records.next();
+    if (!record && record.error().reason == protocol::BatchError::Reason::too_large)
+      return fail(protocol::BatchRejection{
+          ErrorCode::message_too_large,
+          fmt::format("a compressed batch in a topic with delivery times may take {} bytes of memory when it is "
+                      "decompressed. Send smaller batches",
+                      terms.batch_memory_bytes)});
     if (!record) return {};
     if (*record == nullptr) break;
+    // Records are told apart by their offsets. Kafka checks these only in compressed batches.
+    if ((*record)->offset_delta != index)
+      return fail(protocol::BatchRejection{ErrorCode::invalid_record,
+                                           "the offsets in the batch do not count from 0 in steps of one"});
     protocol::Record written = **record;
     if (terms.sets_timestamps) written.timestamp_ms = terms.now_ms;
     const auto times = read_times(written);
@@ -87,7 +99,7 @@ result<void, protocol::BatchRejection> mark_times(MutableByteView batch, const D
     if (times->deliver_at_ms || times->expire_at_ms || times->expire_after_ms) marks |= protocol::timed_bit;
     const int64_t due_ms = times->deliver_at_ms.value_or(later(written.timestamp_ms, terms.topic_delay_ms));
     const bool waits = terms.topic_delay_ms > 0 || times->deliver_at_ms;
-    if (waits && terms.retention_ms >= 0 && due_ms - terms.now_ms > terms.retention_ms)
+    if (waits && terms.retention_ms >= 0 && due_ms > later(terms.now_ms, terms.retention_ms))
       errors.push_back({index, fmt::format("the record would wait for {} ms, longer than retention.ms={} allows",
                                            due_ms - terms.now_ms, terms.retention_ms)});
   }

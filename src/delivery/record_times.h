@@ -42,14 +42,16 @@ struct DeliveryTerms {
   int32_t priorities = 1;      // moldau.delivery.priorities
   int64_t retention_ms = -1;   // retention.ms, the longest wait; -1: none
   int64_t now_ms = 0;
-  bool sets_timestamps = false;  // message.timestamp.type=LogAppendTime
+  bool sets_timestamps = false;          // message.timestamp.type=LogAppendTime
+  size_t batch_memory_bytes = 16 << 20;  // for a compressed batch: see protocol::max_decompressed_bytes
 };
 
 // Whether the records of a batch are better read off the shard: a few compressed bytes may hold many megabytes.
 [[nodiscard]] bool takes_long(ByteView batch);
 
 // Checks the times in a producer's batch, and marks the batch if records have some. INVALID_RECORD for times that are
-// invalid or too far away. Leaves a damaged batch as it is, for the log to refuse.
+// invalid or too far away, and for offsets out of order; MESSAGE_TOO_LARGE if it decompresses to too much. Leaves a
+// damaged batch as it is, for the log to refuse.
 [[nodiscard]] result<void, protocol::BatchRejection> mark_times(MutableByteView batch, const DeliveryTerms& terms);
 
 // Whether a record of a marked batch waits, or has waited, for its time where it lies. Consumers never read it there.

@@ -17,12 +17,21 @@ void BatchBuilder::append(int64_t timestamp_ms, std::optional<ByteView> key, std
 
 void BatchBuilder::append_at(Offset offset, int64_t timestamp_ms, std::optional<ByteView> key,
                              std::optional<ByteView> value, std::span<const RecordHeader> headers) {
+  HeadersBuilder encoded;
+  for (const RecordHeader& header : headers) encoded.add(header);
+  copy({.offset = offset, .timestamp_ms = timestamp_ms, .key = key, .value = value, .headers = encoded.headers()});
+}
+
+void BatchBuilder::copy(const Record& record) {
+  const Offset offset = record.offset;
+  const int64_t timestamp_ms = record.timestamp_ms;
   MOLDAU_ASSERT_MSG(offset > last_offset_, "offsets in a batch must increase");
   if (count_ == 0) base_timestamp_ms_ = options_.delete_horizon_ms.value_or(timestamp_ms);
   // The delta may overflow; readers overflow in the same way and get the timestamp back.
   const auto timestamp_delta =
       static_cast<int64_t>(static_cast<uint64_t>(timestamp_ms) - static_cast<uint64_t>(base_timestamp_ms_));
-  write_record(records_, timestamp_delta, static_cast<int32_t>(offset - options_.base_offset), key, value, headers);
+  write_record(records_, timestamp_delta, static_cast<int32_t>(offset - options_.base_offset), record.key, record.value,
+               record.headers);
   max_timestamp_ms_ = std::max(max_timestamp_ms_, timestamp_ms);
   last_offset_ = offset;
   ++count_;

@@ -41,6 +41,10 @@ class BatchBuilder {
   void append_at(Offset offset, int64_t timestamp_ms, std::optional<ByteView> key, std::optional<ByteView> value,
                  std::span<const RecordHeader> headers = {});
 
+  // Appends a record that was read, at its offset, which must be at least next_offset().
+  void copy(const Record& record);
+  [[nodiscard]] Offset next_offset() const { return last_offset_ + 1; }
+
   [[nodiscard]] int32_t count() const { return count_; }
   // The size of the finished batch without compression.
   [[nodiscard]] size_t uncompressed_size_bytes() const { return records_.size(); }

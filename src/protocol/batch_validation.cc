@@ -20,15 +20,6 @@ constexpr size_t small_compressed_bytes = 64 * 1024;
 constexpr size_t small_decompressed_bytes = 256 * 1024;
 constexpr size_t small_rewritten_bytes = 16 * 1024;
 
-// Recompression holds all decompressed records in memory, and a small batch can expand enormously, so limit their size.
-constexpr size_t recompressed_least_limit_bytes = 64 * 1024 * 1024;
-constexpr size_t recompressed_limit_in_max_messages = 4;
-
-size_t recompressed_limit_bytes(const ValidationSettings& settings) {
-  return std::max(recompressed_least_limit_bytes,
-                  recompressed_limit_in_max_messages * static_cast<size_t>(std::max(settings.max_message_bytes, 0)));
-}
-
 BatchRejection rejection(ErrorCode code, std::string message) { return {code, std::move(message), {}}; }
 
 BatchRejection rejection(const BatchError& error) {
@@ -154,29 +145,28 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
                                                         const ValidationSettings& settings,
                                                         size_t decompressed_bound_bytes, bool* is_within_bound) {
   std::optional<BatchBuilder> builder;
-  const bool recompresses = plan.is_rewritten && plan.wanted != Codec::none;
-  const size_t recompressed_limit = recompressed_limit_bytes(settings);
-  if (recompresses) decompressed_bound_bytes = std::min(decompressed_bound_bytes, recompressed_limit);
+  const RecordBatchHeader header = read_batch_header(batch);
+  const bool is_limited = !is_copy(header, append.origin);
+  // Recompression and compaction hold all decompressed records in memory, and a small batch can expand enormously.
+  const bool is_held = (plan.is_rewritten || settings.is_compacted) && !MOLDAU_MUTANT("held-batch-unbounded");
+  if (is_held && is_limited)
+    decompressed_bound_bytes =
+        std::min(decompressed_bound_bytes, max_decompressed_bytes(header, settings.batch_memory_bytes));
   // Uncompressed records beyond max.message.bytes will be rejected anyway, so do not copy more.
-  const bool is_limited = !is_copy(read_batch_header(batch), append.origin);
   const size_t copied_max_bytes = plan.wanted == Codec::none && is_limited
                                       ? static_cast<size_t>(std::max(settings.max_message_bytes, 0))
-                                      : recompressed_limit;
+                                      : SIZE_MAX;
   if (plan.is_rewritten) builder.emplace(builder_for(batch, plan, append, settings));
   auto findings = builder ? check_and_copy_records(batch, settings, append.clock_ms, decompressed_bound_bytes,
                                                    copied_max_bytes, *builder)
                           : check_records(batch, plan.codec, settings, append.clock_ms, decompressed_bound_bytes);
   if (!findings) {
-    if (is_within_bound != nullptr && findings.error().reason == BatchError::Reason::too_large)
-      *is_within_bound = false;
-    if (recompresses && findings.error().reason == BatchError::Reason::too_large)
-      return fail(
-          rejection(ErrorCode::message_too_large, fmt::format("the batch holds more than {} bytes of records, the most "
-                                                              "that is compressed again as {} (compression.type); "
-                                                              "the limit is 64 MiB or four times max.message.bytes: "
-                                                              "send smaller batches, or set compression.type=producer",
-                                                              recompressed_limit, codec_name(plan.wanted))));
-    return fail(rejection(findings.error()));
+    if (findings.error().reason != BatchError::Reason::too_large) return fail(rejection(findings.error()));
+    if (is_within_bound != nullptr) *is_within_bound = false;
+    return fail(rejection(ErrorCode::message_too_large,
+                          fmt::format("{}: this broker has {} bytes of memory to decompress, recompress "
+                                      "(compression.type) or compact one batch. Send smaller batches",
+                                      findings.error().what, settings.batch_memory_bytes)));
   }
   if (findings->error_count > 0) return fail(records_rejected(std::move(*findings)));
 

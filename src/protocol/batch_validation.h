@@ -45,6 +45,8 @@ enum class AppendOrigin : uint8_t {
 struct ValidationSettings {
   int32_t max_message_bytes = 1048588;
   int32_t max_decompressed_message_bytes = 2147483639;  // of one record in a compressed batch
+  // Limits the codec's buffer, and a compressed batch that is recompressed now or compacted later: MemoryPlan.
+  size_t batch_memory_bytes = 256 << 20;
   TimestampType timestamp_type = TimestampType::create_time;
   int64_t timestamp_before_max_ms = std::numeric_limits<int64_t>::max();
   int64_t timestamp_after_max_ms = 3'600'000;

@@ -145,7 +145,7 @@ TEST(BatchValidation, a_converted_batch_must_not_exceed_the_limit) {
 // One megabyte can decompress to a gigabyte. Recompression needs all of it in memory, so there is a limit.
 TEST(BatchValidation, a_decompression_bomb_is_not_recompressed) {
   const std::string zeros(9 << 20, '\0');
-  const ValidationSettings settings{.max_message_bytes = 8 << 20};
+  const ValidationSettings settings{.max_message_bytes = 8 << 20, .batch_memory_bytes = 64 << 20};
   for (const Codec codec : {Codec::gzip, Codec::snappy, Codec::lz4, Codec::zstd}) {
     for (const int count : {7, 8}) {
       BatchBuilder builder({.codec = codec});
@@ -160,7 +160,7 @@ TEST(BatchValidation, a_decompression_bomb_is_not_recompressed) {
       EXPECT_EQ(checked.has_value(), count == 7) << codec_name(codec);
       if (checked) continue;
       EXPECT_EQ(checked.error().code, ErrorCode::message_too_large);
-      EXPECT_THAT(checked.error().message, HasSubstr("more than 67108864 bytes of records"));
+      EXPECT_THAT(checked.error().message, HasSubstr("67108864 bytes of memory"));
     }
   }
 }
@@ -195,6 +195,32 @@ TEST(BatchValidation, lists_a_limited_number_of_record_errors) {
   const auto refused = check(batch, {.is_compacted = true});
   EXPECT_EQ(refused.error().record_errors.size(), 1000U);
   EXPECT_THAT(refused.error().message, HasSubstr("5000"));
+}
+
+TEST(BatchValidation, a_compacted_topic_takes_no_batch_that_compaction_could_not_hold) {
+  constexpr size_t memory_bytes = 1 << 20;
+  for (const bool is_compacted : {false, true}) {
+    const ValidationSettings settings{.batch_memory_bytes = memory_bytes, .is_compacted = is_compacted};
+    Bytes few = batch_of(5'000, {.codec = Codec::gzip});
+    EXPECT_TRUE(check(few, settings).has_value());
+    Bytes many = batch_of(20'000, {.codec = Codec::gzip});  // their bytes alone would fit
+    const auto checked = check(many, settings);
+    EXPECT_EQ(checked ? ErrorCode::none : checked.error().code,
+              is_compacted ? ErrorCode::message_too_large : ErrorCode::none);
+  }
+}
+
+TEST(BatchValidation, a_zstd_window_is_limited_only_as_far_as_it_is_used) {
+  const auto batch_with = [](size_t value_bytes) {
+    BatchBuilder builder({.codec = Codec::zstd});  // its window has 2 MiB
+    builder.append(clock_ms, std::nullopt, Bytes(value_bytes));
+    return builder.finish();
+  };
+  Bytes large = batch_with(8 << 20);
+  EXPECT_EQ(check(large, {.batch_memory_bytes = 1 << 20}).error().code, ErrorCode::message_too_large);
+  EXPECT_TRUE(check(large, {.batch_memory_bytes = 4 << 20}).has_value());
+  Bytes small = batch_with(1000);
+  EXPECT_TRUE(check(small, {.batch_memory_bytes = 2000}).has_value());
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ bool begins_stream(ByteView bytes) {
 
 class Snappy : public Decompressor {
  public:
-  explicit Snappy(ByteView compressed) : rest_(compressed) {}
+  Snappy(ByteView compressed, size_t max_block_bytes) : rest_(compressed), max_block_bytes_(max_block_bytes) {}
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (given_ == block_.size()) {
@@ -39,7 +39,7 @@ class Snappy : public Decompressor {
 
  private:
   result<bool, CompressionError> next_block() {
-    if (error_ != nullptr) return fail(CompressionError{error_});
+    if (error_) return fail(CompressionError(*error_));
     if (!is_begun_) {
       is_begun_ = true;
       if (rest_.empty()) return broken("the snappy data is empty");
@@ -59,6 +59,7 @@ class Snappy : public Decompressor {
     size_t uncompressed = 0;
     if (!snappy::GetUncompressedLength(from, length, &uncompressed) || uncompressed > length * ratio_max)
       return broken("a snappy block states an impossible size");
+    if (uncompressed > max_block_bytes_) return broken("a snappy block is too large", true);
     block_.resize(uncompressed);
     given_ = 0;
     if (!snappy::RawUncompress(from, length, reinterpret_cast<char*>(block_.data())))
@@ -67,23 +68,26 @@ class Snappy : public Decompressor {
     return true;
   }
 
-  result<bool, CompressionError> broken(const char* what) {
-    error_ = what;
+  result<bool, CompressionError> broken(const char* what, bool is_too_large = false) {
+    error_ = {what, is_too_large};
     block_.clear();
     given_ = 0;
-    return fail(CompressionError{what});
+    return fail(CompressionError(*error_));
   }
 
   ByteView rest_;
+  size_t max_block_bytes_;
   Bytes block_;
   size_t given_ = 0;  // of block_
   bool is_begun_ = false;
-  const char* error_ = nullptr;
+  std::optional<CompressionError> error_;
 };
 
 }  // namespace
 
-std::unique_ptr<Decompressor> open_snappy(ByteView compressed) { return std::make_unique<Snappy>(compressed); }
+std::unique_ptr<Decompressor> open_snappy(ByteView compressed, size_t max_buffer_bytes) {
+  return std::make_unique<Snappy>(compressed, max_buffer_bytes);
+}
 
 Bytes compress_snappy(ByteView bytes) {
   Bytes out(stream_header_bytes);

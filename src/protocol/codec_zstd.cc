@@ -14,7 +14,8 @@ constexpr int default_zstd_level = 3;
 
 class Zstd : public Decompressor {
  public:
-  explicit Zstd(ByteView compressed) : rest_(compressed), stream_(ZSTD_createDStream()) {
+  Zstd(ByteView compressed, size_t max_window_bytes)
+      : rest_(compressed), max_window_bytes_(max_window_bytes), stream_(ZSTD_createDStream()) {
     MOLDAU_ASSERT(stream_ != nullptr);
   }
   ~Zstd() override { ZSTD_freeDStream(stream_); }
@@ -24,6 +25,9 @@ class Zstd : public Decompressor {
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (true) {
       if (error_ != nullptr) return fail(CompressionError{error_});
+      // The highest levels announce a window of 128 MiB whatever they compress. Only the used part takes memory.
+      if (output_bytes_ > max_window_bytes_ && ZSTD_sizeof_DStream(stream_) > max_window_bytes_)
+        return fail(CompressionError{"the zstd window is too large", true});
       if (rest_.empty() && is_between_frames_) return 0;
       ZSTD_inBuffer in{rest_.data(), rest_.size(), 0};
       ZSTD_outBuffer out{to.data(), to.size(), 0};
@@ -34,6 +38,7 @@ class Zstd : public Decompressor {
       }
       rest_ = rest_.subspan(in.pos);
       is_between_frames_ = outcome == 0;
+      output_bytes_ += out.pos;
       if (out.pos > 0) return out.pos;
       if (in.pos == 0 && !is_between_frames_) error_ = "the zstd stream ends too early";
     }
@@ -41,6 +46,8 @@ class Zstd : public Decompressor {
 
  private:
   ByteView rest_;
+  size_t max_window_bytes_;
+  size_t output_bytes_ = 0;
   ZSTD_DStream* stream_;
   bool is_between_frames_ = true;
   const char* error_ = nullptr;
@@ -48,7 +55,9 @@ class Zstd : public Decompressor {
 
 }  // namespace
 
-std::unique_ptr<Decompressor> open_zstd(ByteView compressed) { return std::make_unique<Zstd>(compressed); }
+std::unique_ptr<Decompressor> open_zstd(ByteView compressed, size_t max_buffer_bytes) {
+  return std::make_unique<Zstd>(compressed, max_buffer_bytes);
+}
 
 Bytes compress_zstd(ByteView bytes, std::optional<int> level) {
   Bytes out(ZSTD_compressBound(bytes.size()));

@@ -10,9 +10,9 @@
 namespace moldau::protocol {
 
 std::unique_ptr<Decompressor> open_gzip(ByteView compressed);
-std::unique_ptr<Decompressor> open_snappy(ByteView compressed);
+std::unique_ptr<Decompressor> open_snappy(ByteView compressed, size_t max_buffer_bytes);
 std::unique_ptr<Decompressor> open_lz4(ByteView compressed);
-std::unique_ptr<Decompressor> open_zstd(ByteView compressed);
+std::unique_ptr<Decompressor> open_zstd(ByteView compressed, size_t max_buffer_bytes);
 
 // Corrects the header checksum of an LZ4 frame: the oldest clients computed it wrongly, and magic 0 requires that
 // (KIP-57).

@@ -43,24 +43,24 @@ std::optional<Codec> codec_of_attributes(int16_t attributes) {
   return static_cast<Codec>(code);
 }
 
-std::unique_ptr<Decompressor> open_decompressor(Codec codec, ByteView compressed) {
+std::unique_ptr<Decompressor> open_decompressor(Codec codec, ByteView compressed, size_t max_buffer_bytes) {
   switch (codec) {
     case Codec::none:
       return std::make_unique<Uncompressed>(compressed);
     case Codec::gzip:
       return open_gzip(compressed);
     case Codec::snappy:
-      return open_snappy(compressed);
+      return open_snappy(compressed, max_buffer_bytes);
     case Codec::lz4:
       return open_lz4(compressed);
     case Codec::zstd:
-      return open_zstd(compressed);
+      return open_zstd(compressed, max_buffer_bytes);
   }
   MOLDAU_UNREACHABLE("invalid codec");
 }
 
 result<Bytes, CompressionError> decompress(Codec codec, ByteView compressed, size_t max_bytes) {
-  const auto source = open_decompressor(codec, compressed);
+  const auto source = open_decompressor(codec, compressed, max_bytes);
   Bytes bytes(std::min(max_bytes, std::max<size_t>(compressed.size() * 4, 4096)));
   size_t size = 0;
   while (true) {
@@ -77,7 +77,7 @@ result<Bytes, CompressionError> decompress(Codec codec, ByteView compressed, siz
   }
   std::byte beyond{};
   MOLDAU_TRY(const size_t got, source->read(MutableByteView(&beyond, 1)));
-  if (got != 0) return fail(CompressionError{"decompressed beyond the limit"});
+  if (got != 0) return fail(CompressionError{"decompressed beyond the limit", true});
   return bytes;
 }
 

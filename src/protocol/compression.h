@@ -24,7 +24,8 @@ enum class Codec : uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 }
 [[nodiscard]] std::optional<Codec> codec_of_attributes(int16_t attributes);
 
 struct CompressionError {
-  std::string_view what;  // describes the error; static text
+  std::string_view what;      // describes the error; static text
+  bool is_too_large = false;  // the data may be valid, but needs more memory than allowed
 };
 
 class Decompressor {
@@ -35,8 +36,10 @@ class Decompressor {
   [[nodiscard]] virtual result<size_t, CompressionError> read(MutableByteView to) = 0;
 };
 
-// `compressed` must outlive the decompressor, which reads nothing before the first read().
-[[nodiscard]] std::unique_ptr<Decompressor> open_decompressor(Codec codec, ByteView compressed);
+// `compressed` must outlive the decompressor, which reads nothing before the first read(). It fails rather than
+// fill more than `max_buffer_bytes` with one Snappy block or zstd window, whose sizes the producer chooses.
+[[nodiscard]] std::unique_ptr<Decompressor> open_decompressor(Codec codec, ByteView compressed,
+                                                              size_t max_buffer_bytes = SIZE_MAX);
 
 // Decompresses everything; fails if the result exceeds `max_bytes`.
 [[nodiscard]] result<Bytes, CompressionError> decompress(Codec codec, ByteView compressed, size_t max_bytes);

@@ -12,10 +12,16 @@ namespace {
 
 constexpr size_t window_first_bytes = 16 * 1024;
 
+BatchError batch_error(const CompressionError& error) {
+  return {error.is_too_large ? BatchError::Reason::too_large : BatchError::Reason::malformed_codec,
+          std::string(error.what)};
+}
+
 }  // namespace
 
-DecompressedBytes::DecompressedBytes(Codec codec, ByteView compressed, size_t max_bytes)
-    : decompressor_(open_decompressor(codec, compressed)), left_bytes_(max_bytes) {}
+DecompressedBytes::DecompressedBytes(Codec codec, ByteView compressed, size_t max_bytes, size_t max_buffer_bytes)
+    : decompressor_(open_decompressor(codec, compressed, std::min(max_bytes, max_buffer_bytes))),
+      left_bytes_(max_bytes) {}
 
 result<ByteView, BatchError> DecompressedBytes::peek(size_t count) {
   while (end_ - begin_ < count && !is_at_end_) MOLDAU_CHECK(read_more(count));
@@ -43,7 +49,7 @@ result<bool, BatchError> DecompressedBytes::ends_here() {
   if (is_at_end_) return true;
   std::byte lost{};
   auto got = decompressor_->read(MutableByteView(&lost, 1));
-  if (!got) return fail(BatchError{BatchError::Reason::malformed_codec, std::string(got.error().what)});
+  if (!got) return fail(batch_error(got.error()));
   return *got == 0;
 }
 
@@ -55,12 +61,14 @@ result<void, BatchError> DecompressedBytes::read_more(size_t wanted) {
     end_ -= begin_;
     begin_ = 0;
   }
-  if (end_ == window_.size())
-    window_.resize(std::max(window_first_bytes, std::min(window_.size() * 2, std::max(wanted, window_first_bytes))));
-  if (end_ == window_.size()) window_.resize(window_.size() * 2);
+  if (end_ == window_.size()) {  // which is less than `wanted`
+    const size_t size = std::max(window_first_bytes, std::min({end_ * 2, wanted, end_ + left_bytes_ + 1}));
+    window_.reserve(size);  // resize() alone would double it
+    window_.resize(size);
+  }
 
   auto got = decompressor_->read(MutableByteView(window_).subspan(end_));
-  if (!got) return fail(BatchError{BatchError::Reason::malformed_codec, std::string(got.error().what)});
+  if (!got) return fail(batch_error(got.error()));
   if (*got > left_bytes_) return fail(BatchError{BatchError::Reason::too_large, "the decompressed batch is too large"});
   left_bytes_ -= *got;
   end_ += *got;

@@ -13,8 +13,8 @@ namespace moldau::protocol {
 
 class DecompressedBytes {
  public:
-  // Fails with `too_large` if the data exceeds `max_bytes`.
-  DecompressedBytes(Codec codec, ByteView compressed, size_t max_bytes);
+  // Fails with `too_large` if the data exceeds `max_bytes`, or the codec's buffer `max_buffer_bytes`.
+  DecompressedBytes(Codec codec, ByteView compressed, size_t max_bytes, size_t max_buffer_bytes = SIZE_MAX);
 
   // Returns the next bytes: at least `count`, unless the data ends first. Valid until the next call.
   [[nodiscard]] result<ByteView, BatchError> peek(size_t count);

@@ -1,7 +1,5 @@
 #include "protocol/record.h"
 
-#include <limits>
-
 #include "base/assert.h"
 #include "protocol/reader.h"
 
@@ -56,17 +54,13 @@ result<void, BatchError> read_record(ByteView& rest, Record& record) {
   return {};
 }
 
-std::vector<RecordHeader> RecordHeaders::decode() const {
-  std::vector<RecordHeader> headers;
-  headers.reserve(count_);
-  Reader in(encoded_);
-  for (uint32_t i = 0; i < count_; ++i) {
-    RecordHeader& header = headers.emplace_back();
-    header.key = as_text(in.take(static_cast<size_t>(in.varint())));
-    header.value = read_nullable(in);
-  }
-  MOLDAU_ASSERT(!in.failed());
-  return headers;
+void RecordHeaders::Iterator::read() {
+  if (left_ == 0) return;
+  Reader in(rest_);
+  header_.key = as_text(in.take(static_cast<size_t>(in.varint())));
+  header_.value = read_nullable(in);
+  MOLDAU_ASSERT_MSG(!in.failed(), "read_record has validated the headers");
+  rest_ = in.peek_rest();
 }
 
 namespace {
@@ -87,13 +81,16 @@ void write_nullable(Writer& writer, std::optional<ByteView> bytes) {
 
 }  // namespace
 
-void write_record(Writer& writer, int64_t timestamp_delta, int32_t offset_delta, std::optional<ByteView> key,
-                  std::optional<ByteView> value, std::span<const RecordHeader> headers) {
-  size_t size = 1 + signed_varint_size(timestamp_delta) + signed_varint_size(offset_delta) + nullable_size(key) +
-                nullable_size(value) + signed_varint_size(static_cast<int64_t>(headers.size()));
-  for (const RecordHeader& header : headers) size += nullable_size(as_bytes(header.key)) + nullable_size(header.value);
-  MOLDAU_ASSERT(size <= std::numeric_limits<int32_t>::max());
+void HeadersBuilder::add(const RecordHeader& header) {
+  write_nullable(encoded_, as_bytes(header.key));
+  write_nullable(encoded_, header.value);
+  ++count_;
+}
 
+void write_record(Writer& writer, int64_t timestamp_delta, int32_t offset_delta, std::optional<ByteView> key,
+                  std::optional<ByteView> value, RecordHeaders headers) {
+  const size_t size = 1 + signed_varint_size(timestamp_delta) + signed_varint_size(offset_delta) + nullable_size(key) +
+                      nullable_size(value) + signed_varint_size(headers.size()) + headers.encoded().size();
   writer.varint(static_cast<int32_t>(size));
   writer.int8(0);
   writer.varlong(timestamp_delta);
@@ -101,10 +98,7 @@ void write_record(Writer& writer, int64_t timestamp_delta, int32_t offset_delta,
   write_nullable(writer, key);
   write_nullable(writer, value);
   writer.varint(static_cast<int32_t>(headers.size()));
-  for (const RecordHeader& header : headers) {
-    write_nullable(writer, as_bytes(header.key));
-    write_nullable(writer, header.value);
-  }
+  writer.raw(headers.encoded());
 }
 
 }  // namespace moldau::protocol

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -21,17 +22,55 @@ struct RecordHeader {
   std::optional<ByteView> value;
 };
 
-// The headers of a record, still encoded but already validated.
+// The headers of a record, still encoded but already validated. A range that decodes them one at a time: a header may
+// take two bytes, so a vector of them would be twenty times as large.
 class RecordHeaders {
  public:
+  class Iterator {
+   public:
+    using value_type = RecordHeader;
+    using difference_type = std::ptrdiff_t;
+
+    Iterator(ByteView encoded, uint32_t count) : rest_(encoded), left_(count) { read(); }
+    const RecordHeader& operator*() const { return header_; }
+    Iterator& operator++() {
+      --left_;
+      read();
+      return *this;
+    }
+    void operator++(int) { ++*this; }
+    bool operator==(std::default_sentinel_t) const { return left_ == 0; }
+
+   private:
+    void read();
+
+    ByteView rest_;
+    uint32_t left_;
+    RecordHeader header_;
+  };
+
   RecordHeaders() = default;
   RecordHeaders(ByteView encoded, uint32_t count) : encoded_(encoded), count_(count) {}
+
   [[nodiscard]] uint32_t size() const { return count_; }
-  [[nodiscard]] std::vector<RecordHeader> decode() const;
+  [[nodiscard]] Iterator begin() const { return {encoded_, count_}; }
+  [[nodiscard]] std::default_sentinel_t end() const { return {}; }
   [[nodiscard]] ByteView encoded() const { return encoded_; }
 
  private:
   ByteView encoded_;
+  uint32_t count_ = 0;
+};
+
+// Encodes headers one at a time.
+class HeadersBuilder {
+ public:
+  void add(const RecordHeader& header);
+  // Valid until the next add().
+  [[nodiscard]] RecordHeaders headers() const { return {encoded_.view(), count_}; }
+
+ private:
+  Writer encoded_;
   uint32_t count_ = 0;
 };
 
@@ -52,6 +91,6 @@ struct Record {
 
 // Appends a record in Kafka's encoding.
 void write_record(Writer& writer, int64_t timestamp_delta, int32_t offset_delta, std::optional<ByteView> key,
-                  std::optional<ByteView> value, std::span<const RecordHeader> headers);
+                  std::optional<ByteView> value, RecordHeaders headers);
 
 }  // namespace moldau::protocol

@@ -30,7 +30,7 @@ Count count_records(ByteView batch) {
     if (*record == nullptr) break;
     seen.push_back({(*record)->offset, (*record)->timestamp_ms});
     ++count.records;
-    (void)(*record)->headers.decode();
+    for (const RecordHeader& header : (*record)->headers) (void)header;
   }
   count.is_whole = true;
   // For a complete batch, RecordPlaces must agree. (For a truncated one it may stop a record earlier, because it reads

@@ -42,7 +42,8 @@ TEST(RecordBatch, every_codec_restores_the_records) {
       EXPECT_EQ((*record)->timestamp_ms, 1000 + i);
       EXPECT_EQ(as_text(*(*record)->key), "key");
       EXPECT_EQ((*record)->value->size(), 100'000U);
-      const auto headers = (*record)->headers.decode();
+      std::vector<RecordHeader> headers;
+      for (const RecordHeader& header : (*record)->headers) headers.push_back(header);
       ASSERT_EQ(headers.size(), 2U);
       EXPECT_EQ(headers[0].key, "trace");
       EXPECT_EQ(as_text(*headers[0].value), "1");

@@ -82,7 +82,8 @@ result<RecordFindings, BatchError> check_records(ByteView batch, Codec codec, co
   if (codec == Codec::none) return check_uncompressed(batch, settings, clock_ms);
   RecordFindings findings;
   const RecordBatchHeader header = read_batch_header(batch);
-  DecompressedBytes bytes(codec, batch.subspan(record_batch_header_bytes), decompressed_bound_bytes);
+  DecompressedBytes bytes(codec, batch.subspan(record_batch_header_bytes), decompressed_bound_bytes,
+                          settings.batch_memory_bytes);
   for (int32_t index = 0; index < header.count; ++index) {
     MOLDAU_TRY(const SkimmedRecord record, skim_record(bytes, settings.max_decompressed_message_bytes));
     check_record(header, settings, clock_ms, index, timestamp_of(header, record), record, findings);
@@ -105,8 +106,9 @@ result<RecordFindings, BatchError> check_and_copy_records(ByteView batch, const 
     const SkimmedRecord seen{record->timestamp_delta, record->offset_delta, record->key.has_value()};
     check_record(header, settings, clock_ms, index, record->timestamp_ms, seen, findings);
     if (findings.error_count > 0 || into.uncompressed_size_bytes() > copied_max_bytes) continue;
-    const std::vector<RecordHeader> headers = record->headers.decode();
-    into.append(record->timestamp_ms, record->key, record->value, headers);
+    Record renumbered = *record;
+    renumbered.offset = into.next_offset();
+    into.copy(renumbered);
   }
 }
 

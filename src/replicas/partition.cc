@@ -297,8 +297,10 @@ task<AppendAnswer> Partition::append(MutableByteView records, AppendTerms terms)
       co_return answer;
     }
   }
-  auto appended_info = co_await append_to_log(
-      {.records = records.first(batch->size()), .leader_epoch = epoch, .verification_guard = terms.verification_guard});
+  auto appended_info = co_await append_to_log({.records = records.first(batch->size()),
+                                               .leader_epoch = epoch,
+                                               .verification_guard = terms.verification_guard,
+                                               .needs_known_producer = terms.needs_known_producer});
   turn.reset();
   if (!appended_info) {
     answer.error = appended_info.error().code;
@@ -323,7 +325,9 @@ task<result<void, protocol::BatchRejection>> Partition::mark_delivery_times(Muta
       .priorities = delivery_.priorities,
       .retention_ms = log_->config().retention_ms,
       .now_ms = log_->expiry_now_ms(),
-      .sets_timestamps = log_->config().timestamp_type == protocol::TimestampType::log_append_time};
+      .sets_timestamps = log_->config().timestamp_type == protocol::TimestampType::log_append_time,
+      // Not this node's own limit, because every later leader must read the batch too.
+      .batch_memory_bytes = runtime::MemoryPlan::min_batch_bytes};
   if (!delivery::takes_long(batch)) co_return delivery::mark_times(batch, terms);
   result<void, protocol::BatchRejection> marked;
   co_await log_->environment().run_off_shard([&] { marked = delivery::mark_times(batch, terms); });

@@ -32,8 +32,9 @@ namespace moldau::replicas {
 struct AppendTerms {
   int16_t acks = -1;
   int16_t produce_version = 0;
-  int64_t deadline_us = INT64_MAX;  // for acks = -1, on the shard's clock
-  uint64_t verification_guard = 0;  // for a batch in a transaction: from storage::Log::start_verification
+  int64_t deadline_us = INT64_MAX;    // for acks = -1, on the shard's clock
+  uint64_t verification_guard = 0;    // for a batch in a transaction: from storage::Log::start_verification
+  bool needs_known_producer = false;  // see storage::LeaderAppend
 };
 
 // For a batch that this broker has created itself.

@@ -23,7 +23,7 @@ protocol::ValidationSettings settings_of(const LogConfig& config) {
 }  // namespace
 
 LeaderCheck::LeaderCheck(MutableByteView batch, const LeaderAppend& append, const LogConfig& config,
-                         Offset first_offset, int64_t clock_ms)
+                         Offset first_offset, int64_t clock_ms, size_t batch_memory_bytes)
     : batch_(batch),
       origin_(append.origin),
       settings_(settings_of(config)),
@@ -34,9 +34,15 @@ LeaderCheck::LeaderCheck(MutableByteView batch, const LeaderAppend& append, cons
           config.has_delivery_times && batch.size() >= protocol::record_batch_header_bytes
               ? static_cast<int16_t>(protocol::read_batch_header(batch).attributes & protocol::delivery_marks)
               : int16_t{0}) {
+  settings_.batch_memory_bytes = batch_memory_bytes;
   // The copy of a record that has waited is a little larger than the record.
   if (origin_ == AppendOrigin::coordinator && (delivery_marks_ & protocol::delivered_bit) != 0)
     settings_.max_decompressed_message_bytes = INT32_MAX;
+}
+
+bool LeaderCheck::uses_codec() const {
+  return protocol::read_batch_header(batch_).codec() != protocol::Codec::none ||
+         settings_.codec.value_or(protocol::Codec::none) != protocol::Codec::none;
 }
 
 std::optional<LeaderCheck::Verdict> LeaderCheck::check_if_small() const {

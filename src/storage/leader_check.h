@@ -16,7 +16,10 @@ class LeaderCheck {
 
   // `batch` is changed in place by a check that passes.
   LeaderCheck(MutableByteView batch, const LeaderAppend& append, const LogConfig& config, Offset first_offset,
-              int64_t clock_ms);
+              int64_t clock_ms, size_t batch_memory_bytes);
+
+  // Whether the check decompresses or compresses.
+  [[nodiscard]] bool uses_codec() const;
 
   // Null, with nothing changed, if the check would hold up the shard.
   [[nodiscard]] std::optional<Verdict> check_if_small() const;

@@ -90,8 +90,16 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
     if (append.origin == AppendOrigin::raft_leader) {
       MOLDAU_CO_CHECK(take_batches(batch, append.origin, append.leader_epoch, prepared));
     } else {
-      const LeaderCheck check(batch, append, config(), end_.offset, now_ms());
-      auto verdict = check.check_if_small();
+      const RecordBatchHeader header = protocol::read_batch_header(batch);
+      if (append.needs_known_producer && state_.producers.find(header.producer_id) == nullptr)
+        co_return fail(Error(ErrorCode::out_of_order_sequence_number,
+                             fmt::format("the batch of producer {} before sequence {} was not appended",
+                                         header.producer_id, header.base_sequence)));
+      const LeaderCheck check(batch, append, config(), end_.offset, now_ms(),
+                              state_.options.environment->memory_plan().max_batch_bytes);
+      // One request may have thousands of small batches that each take a millisecond.
+      const bool is_late = check.uses_codec() && runtime::Shard::current().is_turn_long();
+      auto verdict = is_late ? std::nullopt : check.check_if_small();
       // Other partitions of this shard go on; appends to this one wait behind the mutex, so that nothing which the
       // check was given changes meanwhile.
       if (!verdict) co_await state_.options.environment->run_off_shard([&] { verdict = check.check(); });

@@ -72,6 +72,8 @@ struct LeaderAppend {
   AppendOrigin origin = AppendOrigin::client;
   uint64_t verification_guard = 0;
   int transaction_version = -1;  // at which a coordinator writes markers; -1 for clients
+  // An earlier batch of this producer may have been rejected. Then this one must not become its first in the log.
+  bool needs_known_producer = false;
 };
 
 struct AppendInfo {

@@ -16,9 +16,6 @@ using protocol::TimestampType;
 
 namespace {
 
-// Of one batch; it is held whole while it is filtered.
-constexpr size_t decompressed_limit_bytes = 256U << 20;
-
 int64_t wrapping_difference(int64_t a, int64_t b) {
   return static_cast<int64_t>(static_cast<uint64_t>(a) - static_cast<uint64_t>(b));
 }
@@ -77,24 +74,28 @@ log_result<std::optional<ControlRecordType>> control_type_of(ByteView batch) {
   return type;
 }
 
-log_result<ByteView> plain_records(const RecordBatchHeader& header, ByteView batch, Bytes& decompressed) {
+log_result<ByteView> plain_records(const RecordBatchHeader& header, ByteView batch, size_t memory_bytes,
+                                   Bytes& decompressed) {
   const ByteView payload = batch.subspan(protocol::record_batch_header_bytes);
   const auto codec = header.codec();
   if (!codec) return fail(corrupt_batch(header, "an unknown codec"));
   if (*codec == Codec::none || header.count == 0) return payload;
   constexpr size_t first_bytes = 64U << 10;
-  const auto source = protocol::open_decompressor(*codec, payload);
-  size_t size = 0;
-  while (true) {
-    if (size == decompressed.size()) decompressed.resize(std::max(first_bytes, size * 2));
+  const size_t max_bytes = protocol::max_decompressed_bytes(header, memory_bytes);
+  const auto source = protocol::open_decompressor(*codec, payload, memory_bytes);
+  for (size_t size = 0; size <= max_bytes;) {
+    if (size == decompressed.size()) {
+      const size_t larger = std::min(std::max(first_bytes, size * 2), max_bytes + 1);
+      decompressed.reserve(larger);  // resize() alone would double it
+      decompressed.resize(larger);
+    }
     const auto got = source->read(MutableByteView(decompressed).subspan(size));
     if (!got) return fail(corrupt_batch(header, got.error().what));
     if (*got == 0) return ByteView(decompressed).first(size);
     size += *got;
-    if (size > decompressed_limit_bytes)
-      return fail(
-          corrupt_batch(header, fmt::format("it decompresses to more than {} bytes", decompressed_limit_bytes)));
   }
+  return fail(corrupt_batch(
+      header, fmt::format("it decompresses to more than the {} bytes of memory for one batch", memory_bytes)));
 }
 
 log_result<WalkedRecord> next_record(const RecordBatchHeader& header, ByteView& rest, int32_t max_record_bytes) {
@@ -107,8 +108,8 @@ log_result<WalkedRecord> next_record(const RecordBatchHeader& header, ByteView& 
   return std::move(*record);
 }
 
-log_result<protocol::LegacyBatch> legacy_records(const RecordBatchHeader& header, ByteView batch) {
-  auto read = protocol::read_legacy_batch(batch, decompressed_limit_bytes);
+log_result<protocol::LegacyBatch> legacy_records(const RecordBatchHeader& header, ByteView batch, size_t memory_bytes) {
+  auto read = protocol::read_legacy_batch(batch, memory_bytes);
   if (!read) return fail(corrupt_batch(header, read.error().what));
   if (read->records_error) return fail(corrupt_batch(header, read->records_error->what));
   for (const protocol::LegacyRecord& record : read->records)
@@ -120,7 +121,7 @@ log_result<protocol::LegacyBatch> legacy_records(const RecordBatchHeader& header
 // (Where the last batch of a round would lose all its records, its round fails; here a header stays, as of any other
 // batch.)
 log_result<> BatchFilter::filter_legacy(const RecordBatchHeader& header, ByteView batch, FilteredBatches& kept) {
-  MOLDAU_TRY(const protocol::LegacyBatch read, legacy_records(header, batch));
+  MOLDAU_TRY(const protocol::LegacyBatch read, legacy_records(header, batch, rules_.limits.batch_memory_bytes));
   counts_.records_read += read.records.size();
   std::vector<const protocol::LegacyRecord*> staying;
   bool has_tombstones = false;
@@ -207,9 +208,9 @@ log_result<> BatchFilter::filter(ByteView batch, FilteredBatches& kept) {
 log_result<> BatchFilter::walk(const RecordBatchHeader& header, ByteView batch) {
   records_.clear();
   keys_.clear();
-  MOLDAU_TRY(ByteView rest, plain_records(header, batch, decompressed_));
+  MOLDAU_TRY(ByteView rest, plain_records(header, batch, rules_.limits.batch_memory_bytes, decompressed_));
   for (int32_t i = 0; i < header.count; ++i) {
-    MOLDAU_TRY(const WalkedRecord record, next_record(header, rest, rules_.max_record_bytes));
+    MOLDAU_TRY(const WalkedRecord record, next_record(header, rest, rules_.limits.max_record_bytes));
     records_.push_back(record);
     keys_.push_back(record.key && !header.is_control() ? map_.hash(*record.key) : KeyHash());
   }

@@ -37,13 +37,19 @@ struct CompressionLevels {
   [[nodiscard]] std::optional<int> of(protocol::Codec codec) const;
 };
 
+// What a compressed batch may decompress to.
+struct DecompressionLimits {
+  int32_t max_record_bytes = INT32_MAX;    // max.decompressed.message.bytes
+  size_t batch_memory_bytes = 256U << 20;  // MemoryPlan::max_batch_bytes; a batch is held whole
+};
+
 struct CleaningRules {
   int64_t now_ms = 0;                   // when the round began
   int64_t delete_retention_ms = 0;      // delete.retention.ms
   Offset upper_bound;                   // the batch that ends right before it stays, if only as a header
   bool keeps_legacy_tombstones = true;  // of the segment at hand; batches before magic 2 have no delete horizon
   CompressionLevels levels;
-  int32_t max_record_bytes = INT32_MAX;  // max.decompressed.message.bytes
+  DecompressionLimits limits;
 };
 
 struct CleaningCounts {
@@ -124,14 +130,14 @@ class BatchFilter {
 [[nodiscard]] log_result<std::optional<protocol::ControlRecordType>> control_type_of(ByteView batch);
 // The records of a batch as plain bytes, in the batch or in `decompressed`, which only grows.
 [[nodiscard]] log_result<ByteView> plain_records(const protocol::RecordBatchHeader& header, ByteView batch,
-                                                 Bytes& decompressed);
+                                                 size_t memory_bytes, Bytes& decompressed);
 // Advances `rest`, the plain records of a batch, past its first one. corrupt_message if that cannot be read, or has
 // more than `max_record_bytes` and was compressed.
 [[nodiscard]] log_result<WalkedRecord> next_record(const protocol::RecordBatchHeader& header, ByteView& rest,
                                                    int32_t max_record_bytes);
 // The same of a batch of magic 0 or 1.
 [[nodiscard]] log_result<protocol::LegacyBatch> legacy_records(const protocol::RecordBatchHeader& header,
-                                                               ByteView batch);
+                                                               ByteView batch, size_t memory_bytes);
 // For an error message: which batch it is.
 [[nodiscard]] Error corrupt_batch(const protocol::RecordBatchHeader& header, std::string_view what);
 

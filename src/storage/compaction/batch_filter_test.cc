@@ -57,7 +57,7 @@ TEST(BatchFilter, refuses_a_compressed_record_that_is_larger_than_the_topic_allo
   const std::vector<Row> rows = {{0, now_ms, "key", std::string(1000, 'v')}};
   for (const Codec codec : {Codec::none, Codec::zstd}) {
     Pass pass;
-    pass.rules.max_record_bytes = 1000;
+    pass.rules.limits.max_record_bytes = 1000;
     FilteredBatches kept;
     const auto done = pass.filter.filter(batch_of({.codec = codec}, rows), kept);
     EXPECT_EQ(done.has_value(), codec == Codec::none);

@@ -94,7 +94,7 @@ class Round {
     rules.delete_retention_ms = config.delete_retention_ms;
     rules.upper_bound = range_.first_uncleanable;
     rules.levels = {config.gzip_level, config.lz4_level, config.zstd_level};
-    rules.max_record_bytes = config.max_decompressed_message_bytes;
+    rules.limits = {config.max_decompressed_message_bytes, log_.environment().memory_plan().max_batch_bytes};
     return rules;
   }
 
@@ -137,7 +137,7 @@ class Round {
     CleanedTransactions transactions;
     MOLDAU_CO_TRY(const auto aborted, co_await log_.aborted_between(range_.first_dirty, range_.first_uncleanable));
     transactions.add_aborted(aborted);
-    MapBuilding building(map_, transactions, range_.first_dirty, rules_.max_record_bytes);
+    MapBuilding building(map_, transactions, range_.first_dirty, rules_.limits);
     bool is_full = false;
     const auto use = [&](ByteView batch) -> log_result<bool> {
       MOLDAU_TRY(const bool has_room, building.take(batch));

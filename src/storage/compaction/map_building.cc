@@ -3,7 +3,7 @@
 namespace moldau::storage {
 
 log_result<> MapBuilding::take_legacy_records(const protocol::RecordBatchHeader& header, ByteView batch) {
-  MOLDAU_TRY(const protocol::LegacyBatch read, legacy_records(header, batch));
+  MOLDAU_TRY(const protocol::LegacyBatch read, legacy_records(header, batch, limits_.batch_memory_bytes));
   for (const protocol::LegacyRecord& record : read.records)
     if (record.key && record.offset >= first_dirty_) records_.push_back({map_.hash(*record.key), record.offset});
   return {};
@@ -21,9 +21,9 @@ log_result<bool> MapBuilding::take(ByteView batch) {
     (void)transactions_.take_control(header, type);
   } else if (!transactions_.take_data(header)) {
     records_.clear();
-    MOLDAU_TRY(ByteView rest, plain_records(header, batch, decompressed_));
+    MOLDAU_TRY(ByteView rest, plain_records(header, batch, limits_.batch_memory_bytes, decompressed_));
     for (int32_t i = 0; i < header.count; ++i) {
-      MOLDAU_TRY(const WalkedRecord record, next_record(header, rest, max_record_bytes_));
+      MOLDAU_TRY(const WalkedRecord record, next_record(header, rest, limits_.max_record_bytes));
       const Offset offset(protocol::wrapping_sum(header.base_offset.value(), record.offset_delta));
       if (offset < Offset(0)) return fail(corrupt_batch(header, "a record with a negative offset"));
       if (!record.key || offset < first_dirty_) continue;

@@ -11,9 +11,8 @@ namespace moldau::storage {
 class MapBuilding {
  public:
   // Both must outlive it. `transactions` knows the aborted ones that overlap the dirty part.
-  MapBuilding(OffsetMap& map, CleanedTransactions& transactions, Offset first_dirty,
-              int32_t max_record_bytes = INT32_MAX)
-      : map_(map), transactions_(transactions), first_dirty_(first_dirty), max_record_bytes_(max_record_bytes) {}
+  MapBuilding(OffsetMap& map, CleanedTransactions& transactions, Offset first_dirty, DecompressionLimits limits = {})
+      : map_(map), transactions_(transactions), first_dirty_(first_dirty), limits_(limits) {}
 
   // Takes a batch, which may lie below the first dirty offset in part or whole. False: the map is full.
   [[nodiscard]] log_result<bool> take(ByteView batch);
@@ -24,7 +23,7 @@ class MapBuilding {
   OffsetMap& map_;
   CleanedTransactions& transactions_;
   Offset first_dirty_;
-  int32_t max_record_bytes_;  // as CleaningRules
+  DecompressionLimits limits_;
   // Of the batch at hand; kept for their memory.
   Bytes decompressed_;
   struct Hashed {

@@ -96,7 +96,7 @@ json::object describe(const RecordBatchHeader& header, const Record& record) {
   put_bytes(out, "key", record.key);
   put_bytes(out, "value", record.value);
   json::array headers;
-  for (const RecordHeader& one : record.headers.decode()) {
+  for (const RecordHeader& one : record.headers) {
     json::object described{{"key", java_text(one.key)}};
     put_bytes(described, "value", one.value);
     headers.push_back(std::move(described));
