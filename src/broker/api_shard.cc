@@ -35,8 +35,10 @@ ApiShard::ApiShard(replicas::ReplicaShard& of, SharedBuckets& buckets)
       shard(of.shard),
       authorizer(make_authorizer(of)),
       refusals(of.metrics),
-      fetch_sessions(session_slots(of.replicas), of.replicas.environment.random()),
-      share_sessions(share_session_slots(of.replicas), of.shard.index()),
+      memory_plan(of.replicas.environment.memory_plan()),
+      request_memory(memory_plan.requests_bytes),
+      fetch_sessions(session_slots(of.replicas), of.replicas.environment.random(), SessionMemory::of(memory_plan)),
+      share_sessions(share_session_slots(of.replicas), of.shard.index(), SessionMemory::of(memory_plan)),
       metered_clients(buckets, of.replicas.given_config, of.metrics) {}
 
 const metadata::MetadataImagePtr& ApiShard::image() const {

@@ -11,6 +11,7 @@
 #include "broker/metered_client.h"
 #include "broker/notable_writers.h"
 #include "broker/refusal.h"
+#include "broker/request_memory.h"
 #include "broker/share_sessions.h"
 #include "replicas/replicas.h"
 #include "security/authorizer.h"
@@ -30,6 +31,8 @@ class ApiShard {
   runtime::Shard& shard;
   std::unique_ptr<security::Authorizer> authorizer;  // the gate of every request consults it
   Refusals refusals;
+  const runtime::MemoryPlan memory_plan;
+  RequestMemory request_memory;
   FetchSessionCache fetch_sessions;
   ShareSessions share_sessions;
   NotableWriters notable_writers;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/assert.h"
 #include "base/mutant.h"
 
 namespace moldau::broker {
@@ -49,14 +50,20 @@ std::vector<FetchItem> items_of(const FetchRequest& request) {
   return items;
 }
 
-void add(FetchSession& session, FetchItem item) {
+// In the list and the map of a session.
+size_t bytes_of(const FetchItem& item) { return sizeof item + 2 * item.topic.size() + 128; }
+
+// Returns false if there is no memory for it.
+bool add(FetchSession& session, FetchItem item) {
   std::string key = key_of(item.topic, item.topic_id, item.partition, session.by_topic_id);
   if (const auto known = session.by_key.find(key); known != session.by_key.end()) {
     *known->second = std::move(item);
-    return;
+    return true;
   }
+  if (!session.size.grow(bytes_of(item))) return false;
   session.items.push_back(std::move(item));
   session.by_key.emplace(std::move(key), std::prev(session.items.end()));
+  return true;
 }
 
 int32_t following(int32_t epoch) { return epoch == INT32_MAX ? 1 : epoch + 1; }
@@ -98,14 +105,19 @@ FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t v
   context.own_items = items_of(request);
   const bool wanted = request.session_epoch == initial_epoch;
   const bool privileged = request.replica_id >= 0 || request.replica_state.replica_id >= 0;
-  if (wanted && !context.own_items.empty() && make_room(privileged, context.own_items.size(), now_us)) {
-    auto session = std::make_shared<FetchSession>();
+  size_t bytes = 0;
+  for (const FetchItem& item : context.own_items) bytes += bytes_of(item);
+  if (wanted && !context.own_items.empty() && make_room(privileged, context.own_items.size(), bytes, now_us)) {
+    auto session = std::make_shared<FetchSession>(memory_);
     session->id = new_id();
     session->owner = caller;
     session->by_topic_id = version >= first_fetch_session_version_by_id;
     session->privileged = privileged;
     session->created_us = session->last_used_us = now_us;
-    for (FetchItem& item : context.own_items) add(*session, std::move(item));
+    for (FetchItem& item : context.own_items) {
+      const bool has_room = add(*session, std::move(item));
+      MOLDAU_ASSERT(has_room);
+    }
     context.own_items.clear();
     context.kind = FetchContext::Kind::full;
     context.session_id = session->id;
@@ -151,13 +163,17 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
       item.topic_id = topic.topic_id;
       item.partition = asked.partition;
       update(item, asked);
-      add(session, std::move(item));
+      if (add(session, std::move(item))) continue;
+      sessions_.erase(found);  // the client goes on with full requests
+      context.error = ErrorCode::fetch_session_id_not_found;
+      return context;
     }
   }
   for (const auto& topic : request.forgotten_topics_data) {
     for (const int32_t partition : topic.partitions) {
       const auto known = session.by_key.find(key_of(topic.topic, topic.topic_id, partition, by_topic_id));
       if (known == session.by_key.end()) continue;
+      session.size.shrink(bytes_of(*known->second));
       session.items.erase(known->second);
       session.by_key.erase(known);
     }
@@ -178,9 +194,13 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
 
 // Evicts a session if the cache is full, by Kafka's rules: one that has been idle for two minutes, or else one that is
 // at least two minutes old and less important: a consumer's rather than a follower's, or with fewer partitions.
-bool FetchSessionCache::make_room(bool privileged, size_t item_count, int64_t now_us) {
-  if (sessions_.size() < slots_) return true;
-  if (slots_ == 0) return false;
+bool FetchSessionCache::make_room(bool privileged, size_t item_count, size_t bytes, int64_t now_us) {
+  const auto has_room = [&] {
+    return sessions_.size() < slots_ && memory_->used_bytes + bytes <= memory_->limit_bytes;
+  };
+  if (bytes > memory_->max_session_bytes) return false;
+  if (has_room()) return true;
+  if (sessions_.empty()) return false;
   auto oldest = sessions_.begin();
   for (auto at = sessions_.begin(); at != sessions_.end(); ++at)
     if (at->second->last_used_us < oldest->second->last_used_us) oldest = at;
@@ -198,7 +218,7 @@ bool FetchSessionCache::make_room(bool privileged, size_t item_count, int64_t no
   if (victim == sessions_.end()) return false;
   sessions_.erase(victim);
   ++evictions_;
-  return true;
+  return has_room();
 }
 
 int32_t FetchSessionCache::new_id() {

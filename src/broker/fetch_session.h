@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/uuid.h"
+#include "broker/session_memory.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/fetch_request.h"
 #include "protocol/messages/fetch_response.h"
@@ -37,6 +38,9 @@ struct FetchItem {
 };
 
 struct FetchSession {
+  explicit FetchSession(std::shared_ptr<SessionMemory> memory) : size(std::move(memory)) {}
+
+  SessionSize size;
   int32_t id = 0;
   std::string owner;  // a principal: others cannot use or end it
   int32_t next_epoch = 1;
@@ -70,8 +74,10 @@ struct FetchContext {
 
 class FetchSessionCache {
  public:
-  // Keeps at most `slots` sessions. Give each shard another `seed`, so that their session ids differ.
-  FetchSessionCache(size_t slots, uint64_t seed) : slots_(slots), next_random_(seed) {}
+  // Keeps at most `slots` sessions, within `memory`; other clients fetch without one. Give each shard another `seed`,
+  // so that their session ids differ.
+  FetchSessionCache(size_t slots, uint64_t seed, SessionMemory memory = {})
+      : slots_(slots), memory_(std::make_shared<SessionMemory>(memory)), next_random_(seed) {}
 
   // `caller` is the client's principal.
   [[nodiscard]] FetchContext open(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
@@ -85,10 +91,11 @@ class FetchSessionCache {
                                        const std::string& caller);
   [[nodiscard]] FetchContext open_incremental(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
                                               const std::string& caller);
-  [[nodiscard]] bool make_room(bool privileged, size_t item_count, int64_t now_us);
+  [[nodiscard]] bool make_room(bool privileged, size_t item_count, size_t bytes, int64_t now_us);
   [[nodiscard]] int32_t new_id();
 
   size_t slots_;
+  std::shared_ptr<SessionMemory> memory_;
   uint64_t next_random_;
   uint64_t evictions_ = 0;
   std::unordered_map<int32_t, std::shared_ptr<FetchSession>> sessions_;

@@ -160,5 +160,17 @@ TEST(FetchSessions, belong_to_the_principal_that_has_created_them) {
   EXPECT_EQ(partitions(cache.open(fetch(id, 1, {}), by_name, 0, "alice")), std::vector<int32_t>{0});
 }
 
+TEST(FetchSessions, stay_within_their_memory) {
+  FetchSessionCache cache(10, 1, {.limit_bytes = 1200, .max_session_bytes = 900});  // about five and four partitions
+  EXPECT_EQ(cache.open(fetch(0, 0, {0, 1, 2, 3, 4}), by_name, 0).session_id, 0);
+  const int32_t id = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session_id;
+  ASSERT_NE(id, 0);
+  const FetchContext without_session = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0);
+  EXPECT_EQ(without_session.session_id, 0);
+  EXPECT_EQ(partitions(without_session), (std::vector{0, 1, 2}));
+  EXPECT_EQ(cache.open(fetch(id, 1, {3, 4}), by_name, 0).error, ErrorCode::fetch_session_id_not_found);
+  EXPECT_NE(cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session_id, 0) << "the memory of the other is free again";
+}
+
 }  // namespace
 }  // namespace moldau::broker

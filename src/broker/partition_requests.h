@@ -7,6 +7,7 @@
 #include <functional>
 #include <optional>
 #include <string_view>
+#include <unordered_set>
 #include <vector>
 
 #include "broker/metered_time.h"
@@ -76,13 +77,24 @@ inline constexpr bool is_concurrent = requires { requires Call::is_concurrent; }
 template <AsksPartition Call>
 runtime::task<void> call_partitions_here(replicas::ReplicaShard& shard, const std::vector<Call>& calls) {
   runtime::Scope answers;
+  size_t served = 0;
+  // Each concurrent call takes kilobytes while it waits, so a request cannot have thousands for one partition.
+  constexpr size_t max_repeats = 2000;
+  std::unordered_set<const replicas::Partition*> named;
+  auto is_excess = [&, repeats = size_t{0}](const replicas::Partition* partition) mutable {
+    return calls.size() > max_repeats && !named.insert(partition).second && ++repeats > max_repeats;
+  };
   for (const Call& call : calls) {
     if (&shard.replicas.home_of(call.key.topic_id, call.key.partition) != &shard) continue;
+    // Not between appends, because the connection's next request would overtake them.
+    if (!is_concurrent<Call> && ++served % 16 == 0 && shard.shard.is_turn_long()) co_await runtime::yield();
     replicas::Partition* partition = shard.find(call.key.topic_id, call.key.partition);
     if (partition == nullptr)
       call.refuse(shard.absent_error(call.key));
     else if (!may_answer(call, *partition))
       call.refuse(partition->refusal());
+    else if (is_concurrent<Call> && is_excess(partition))
+      call.refuse(protocol::ErrorCode::invalid_request);
     else if (is_concurrent<Call> && calls.size() > 1)
       answers.spawn(call.answer(*partition));
     else

@@ -1,5 +1,8 @@
 #include "broker/reply.h"
 
+#include "base/mutant.h"
+#include "broker/api_shard.h"
+
 namespace moldau::broker {
 
 static constexpr size_t size_prefix_bytes = 4;
@@ -14,9 +17,14 @@ protocol::Writer begin_reply(const RequestContext& context) {
   return writer;
 }
 
-Reply end_reply(protocol::Writer writer) {
-  writer.patch_int32(0, static_cast<int32_t>(writer.total_size() - size_prefix_bytes));
+Reply end_reply(const RequestContext& context, protocol::Writer writer) {
   Reply reply;
+  if (writer.failed()) {
+    reply.refusal = Refusal{RefusalKind::unanswered,
+                            fmt::format("{}: {}", protocol::find_api(context.api_key)->name, unencodable_response)};
+    return reply;
+  }
+  writer.patch_int32(0, static_cast<int32_t>(writer.total_size() - size_prefix_bytes));
   reply.ranges.reserve(writer.splices().size());
   for (const auto& splice : writer.splices())
     reply.ranges.push_back({.after_bytes = splice.position, .size_bytes = splice.bytes});
@@ -27,9 +35,33 @@ Reply end_reply(protocol::Writer writer) {
 Reply refuse_malformed(const RequestContext& context, const protocol::DecodeError& error) {
   const protocol::ApiInfo* api = protocol::find_api(context.api_key);
   Reply reply;
-  reply.refusal = Refusal{RefusalKind::malformed_request, fmt::format("malformed {} request, version {}: {}", api->name,
-                                                                      context.version, error.to_string())};
+  const bool is_heavy = error.reason == protocol::DecodeError::Reason::too_heavy;
+  reply.refusal =
+      is_heavy ? Refusal{RefusalKind::memory,
+                         fmt::format("{} request {}. Split it into smaller requests", api->name, error.to_string())}
+               : Refusal{RefusalKind::malformed_request, fmt::format("malformed {} request, version {}: {}", api->name,
+                                                                     context.version, error.to_string())};
   return reply;
+}
+
+protocol::Reader body_reader(const RequestContext& context) {
+  if (MOLDAU_MUTANT("request-weight-unbounded") || MOLDAU_MUTANT("share-session-unbounded"))
+    return protocol::Reader(context.body);
+  return protocol::Reader(context.body, context.shard.memory_plan.max_request_weight_bytes);
+}
+
+bool charge_request(RequestContext& context, const protocol::Reader& reader) {
+  // For each element, a handler has a call or a record, a larger result, and the encoded result.
+  constexpr size_t copies = 8;
+  if (context.api_key != static_cast<int16_t>(protocol::ApiKey::produce)) {  // it may wait for a long time
+    context.body = {};
+    context.bytes = nullptr;
+  }
+  RequestMemory::Holder* const holder = context.connection.memory;
+  if (holder == nullptr) return true;
+  const bool was_closed = holder->is_closed();
+  context.memory = RequestMemory::Charge(*holder, copies * reader.weight_bytes());
+  return was_closed || !holder->is_closed();
 }
 
 }  // namespace moldau::broker

@@ -10,24 +10,53 @@
 
 namespace moldau::broker {
 
+inline constexpr const char* unencodable_response =
+    "The response cannot be encoded: it has a string of more than 32767 bytes, or is larger than 2 GiB.";
+
 // Starts the frame of a response: leaves room for its size, and writes the response header.
 [[nodiscard]] protocol::Writer begin_reply(const RequestContext& context);
 // Completes the frame with its size. If the writer has splices, the reply has a range for each, and the caller must set
-// their files in order.
-[[nodiscard]] Reply end_reply(protocol::Writer writer);
+// their files in order. If the writer has failed, the reply closes the connection.
+[[nodiscard]] Reply end_reply(const RequestContext& context, protocol::Writer writer);
 
 [[nodiscard]] Reply refuse_malformed(const RequestContext& context, const protocol::DecodeError& error);
 
+[[nodiscard]] protocol::Reader body_reader(const RequestContext& context);
+// Counts the memory of the request that `reader` has decoded, and releases its frame unless records point into it.
+// False if that has closed the connection.
+[[nodiscard]] bool charge_request(RequestContext& context, const protocol::Reader& reader);
+
 template <class Request>
-[[nodiscard]] result<Request, protocol::DecodeError> decode_request(const RequestContext& context) {
-  return protocol::decode<Request>(context.body, context.version);
+[[nodiscard]] result<Request, protocol::DecodeError> decode_request(RequestContext& context) {
+  protocol::Reader reader = body_reader(context);
+  auto request = protocol::decode<Request>(reader, context.version);
+  if (request && !charge_request(context, reader))
+    return fail(protocol::DecodeError{.reason = protocol::DecodeError::Reason::too_heavy});
+  return request;
 }
 
+// If the response cannot be encoded, only this request fails: with UNKNOWN_SERVER_ERROR, as in Kafka, or by closing the
+// connection if this version of the response has no error code of its own.
 template <class Response>
 [[nodiscard]] Reply make_reply(const RequestContext& context, const Response& response) {
-  protocol::Writer writer = begin_reply(context);
-  protocol::encode(writer, response, context.version);
-  return end_reply(std::move(writer));
+  const auto encoded = [&context](const Response& message) {
+    protocol::Writer writer = begin_reply(context);
+    protocol::encode(writer, message, context.version);
+    return writer;
+  };
+  protocol::Writer writer = encoded(response);
+  if constexpr (requires { response.error_code; }) {
+    if (writer.failed()) [[unlikely]] {
+      Response failure;
+      const protocol::Writer success = encoded(failure);
+      failure.error_code = protocol::ErrorCode::unknown_server_error;
+      if (!equal(encoded(failure).view(), success.view())) {
+        if constexpr (requires { failure.error_message; }) failure.error_message = unencodable_response;
+        writer = encoded(failure);
+      }
+    }
+  }
+  return end_reply(context, std::move(writer));
 }
 
 }  // namespace moldau::broker

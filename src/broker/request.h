@@ -1,7 +1,7 @@
 // A request and its reply, as handlers see them.
 //
 // broker/dispatch creates a RequestContext for each frame, and the handler of its API returns a Reply. Both live on the
-// shard of their connection. Views in the decoded request point into the frame, which the context keeps alive.
+// shard of their connection. Records in a decoded request point into the frame, which the context keeps alive.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,8 @@
 #include "base/bytes.h"
 #include "broker/listener_role.h"
 #include "broker/refusal.h"
+#include "broker/request_memory.h"
+#include "broker/unconfirmed_batches.h"
 #include "metadata/image.h"
 #include "runtime/network.h"
 #include "security/authorizer.h"
@@ -50,6 +52,8 @@ struct ClientConnection {
   std::string software_name;  // from ApiVersions (KIP-511), "unknown" before
   std::string software_version;
   std::shared_ptr<ConnectionWatch> watch;
+  RequestMemory::Holder* memory = nullptr;  // null: its requests are not counted
+  UnconfirmedBatches unconfirmed_batches;
   bool needs_another_controller = false;  // this node does not decide what was asked last
   int64_t paused_until_us = 0;            // by a quota: the connection reads no further request before that
 };
@@ -71,6 +75,7 @@ struct RequestContext {
   int64_t received_us = 0;      // on the shard's clock
   // The client, if its requests may be limited by quotas. A handler that finds out that the client is a node resets it.
   std::shared_ptr<const MeteredClient> payer = nullptr;
+  RequestMemory::Charge memory;  // for the decoded request and the work on it
 
   // The newest metadata on this shard.
   [[nodiscard]] metadata::MetadataImagePtr image() const;

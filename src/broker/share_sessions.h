@@ -4,6 +4,7 @@
 // One for each shard, for its connections.
 #pragma once
 
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 
 #include "base/result.h"
 #include "base/uuid.h"
+#include "broker/session_memory.h"
 #include "protocol/error_code.h"
 #include "share/holder.h"
 
@@ -20,16 +22,29 @@ namespace moldau::broker {
 struct SharePlace {
   Uuid topic_id;
   int32_t partition = 0;
-  friend bool operator==(const SharePlace&, const SharePlace&) = default;
+  friend auto operator<=>(const SharePlace&, const SharePlace&) = default;
 };
 
-struct ShareSession {
-  share::HolderPtr holder;
-  int32_t next_epoch = 1;
-  std::vector<SharePlace> places;  // in the order of reading; one that returned records moves to the end
+class ShareSession {
+ public:
+  ShareSession(share::HolderPtr of, std::shared_ptr<SessionMemory> memory)
+      : holder(std::move(of)), size(std::move(memory)) {}
 
-  void add(const SharePlace& place);
-  void remove(const SharePlace& place) { std::erase(places, place); }
+  const share::HolderPtr holder;
+  int32_t next_epoch = 1;
+  SessionSize size;
+
+  // In the order of reading.
+  [[nodiscard]] const std::list<SharePlace>& places() const { return places_; }
+  // Returns false if there is no memory for it.
+  [[nodiscard]] bool add(const SharePlace& place);
+  void remove(const SharePlace& place);
+  // For a partition that has returned records, so that the others get their turn.
+  void move_to_end(const SharePlace& place);
+
+ private:
+  std::list<SharePlace> places_;
+  std::map<SharePlace, std::list<SharePlace>::iterator> positions_;
 };
 using ShareSessionPtr = std::shared_ptr<ShareSession>;
 
@@ -39,7 +54,10 @@ class ShareSessions {
   static constexpr int32_t last_epoch = -1;  // of one that ends it
 
   // Keeps at most `most` sessions. `shard` makes the connections' numbers differ from those of other shards.
-  ShareSessions(size_t most, int shard) : most_(most), next_connection_((static_cast<uint64_t>(shard) << 48) + 1) {}
+  ShareSessions(size_t most, int shard, SessionMemory memory = {})
+      : most_(most),
+        memory_(std::make_shared<SessionMemory>(memory)),
+        next_connection_((static_cast<uint64_t>(shard) << 48) + 1) {}
 
   // Begins, continues or ends the session of this member on this connection, which is any pointer that identifies it.
   // Fails with SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH or SHARE_SESSION_LIMIT_REACHED.
@@ -55,6 +73,7 @@ class ShareSessions {
     std::map<std::pair<std::string, std::string>, ShareSessionPtr> sessions;  // by group and member
   };
   size_t most_;
+  std::shared_ptr<SessionMemory> memory_;
   size_t count_ = 0;
   uint64_t next_connection_;
   std::map<const void*, Connection> connections_;

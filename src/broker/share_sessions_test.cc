@@ -32,5 +32,18 @@ TEST(ShareSessions, are_limited_and_end_with_their_connection) {
   EXPECT_TRUE(sessions.open(&b, "g", "n", 0));
 }
 
+TEST(ShareSessions, stay_within_their_memory) {
+  ShareSessions sessions(10, 0, {.limit_bytes = 300});
+  const int connection = 0;
+  EXPECT_EQ(sessions.open(&connection, std::string(400, 'g'), "m", 0).error(), ErrorCode::share_session_limit_reached);
+  ShareSession& session = **sessions.open(&connection, "g", "m", 0);
+  EXPECT_TRUE(session.add({zero_uuid, 0}) && session.add({zero_uuid, 1}) && session.add({zero_uuid, 0}));
+  EXPECT_FALSE(session.add({zero_uuid, 2}));
+  session.remove({zero_uuid, 1});
+  EXPECT_TRUE(session.add({zero_uuid, 2}));
+  session.move_to_end({zero_uuid, 0});
+  EXPECT_EQ(session.places(), (std::list<SharePlace>{{zero_uuid, 2}, {zero_uuid, 0}}));
+}
+
 }  // namespace
 }  // namespace moldau::broker

@@ -18,12 +18,14 @@ static constexpr size_t max_parts_in_a_write = 256;
 
 ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
                              std::unique_ptr<runtime::Connection> connection, std::string listener_name,
-                             const ListenerSecurity& security, MemoryBudget& budget, const SessionLimits& limits,
-                             SessionCounters& counters)
+                             const ListenerSecurity& security, MemoryBudget& budget, PendingLogins& logins,
+                             const SessionLimits& limits, SessionCounters& counters)
     : broker_(broker),
       shard_(shard),
       connection_(std::move(connection)),
       budget_(budget),
+      logins_(logins),
+      memory_(shard.request_memory, [this] { evict(); }),
       security_(security),
       limits_(limits),
       counters_(counters),
@@ -43,14 +45,16 @@ ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
   client_.role = broker.role_of(client_.listener_name);
   client_.software_name = client_.software_version = "unknown";
   client_.watch = std::make_shared<broker::ConnectionWatch>();
+  client_.memory = &memory_;
   if (security.sasl != nullptr) {
     client_.sasl = std::make_shared<security::SaslSession>(security.sasl);
-    buffer_.set_max_frame_bytes(std::min(limits.max_frame_bytes, security.sasl->max_receive_bytes));
+    buffer_.set_limits(logins.budget, std::min(limits.max_frame_bytes, security.sasl->max_receive_bytes));
   }
 }
 
 task<void> ClientSession::run() {
   timers_.start();
+  if (tls_ != nullptr || awaits_login()) begin_login();
   if (co_await authenticate()) {
     runtime::Scope halves;
     halves.spawn(read_requests());
@@ -58,7 +62,29 @@ task<void> ClientSession::run() {
     co_await halves.join();
     co_await requests_.join();
   }
+  end_login();
   timers_.stop();
+}
+
+// Connections that never log in must not take the places of those that would.
+void ClientSession::begin_login() {
+  pending_login_ = logins_.sessions.insert(logins_.sessions.end(), this);
+  if (logins_.sessions.size() > limits_.max_logins)
+    logins_.sessions.front()->refuse(
+        {broker::RefusalKind::slow, "too many connections have not logged in, and this one is the oldest"});
+}
+
+void ClientSession::end_login() {
+  if (!pending_login_) return;
+  logins_.sessions.erase(*std::exchange(pending_login_, std::nullopt));
+  buffer_.set_limits(budget_, limits_.max_frame_bytes);
+}
+
+void ClientSession::evict() {
+  refuse({broker::RefusalKind::memory,
+          fmt::format("requests and unsent responses exceed their {} bytes of memory on this shard, and those of this "
+                      "connection take {}",
+                      shard_.request_memory.limit_bytes(), memory_.bytes())});
 }
 
 task<bool> ClientSession::authenticate() {
@@ -89,6 +115,9 @@ void ClientSession::close(std::string_view reason) {
   closed_ = true;
   reading_ = false;
   log_debug("closing the connection from {}: {}", client_.peer.to_string(), reason);
+  if (buffer_.lacks_memory()) buffer_.budget().freed.notify_all();  // so that it stops waiting
+  end_login();
+  memory_.note_closed();
   client_.watch->close();
   connection_->close();
   changed_.notify_all();
@@ -113,7 +142,8 @@ task<bool> ClientSession::wait_for_memory() {
   counters_.memory_waits->add();
   const int64_t began_us = runtime::Shard::current().now_us();
   bool room = true;
-  while (!closed_ && !budget_.has_room() && room) room = co_await budget_.freed.wait_until(began_us + memory_wait_us);
+  while (!closed_ && buffer_.lacks_memory() && room)
+    room = co_await buffer_.budget().freed.wait_until(began_us + memory_wait_us);
   if (!room)
     refuse({broker::RefusalKind::memory,
             "waited 30 s for request memory (queued.max.request.bytes or moldau.request.memory.bytes)"});
@@ -137,8 +167,8 @@ static broker::Refusal describe_stranger(ByteView bytes, FrameFault fault, std::
 task<bool> ClientSession::wait_for_turn(bool overlaps) {
   while (!closed_ && !ends_) {
     const bool alone = overlaps ? exclusive_ == 0 : under_way_ == 0;
-    if (alone && slots_.size() < limits_.max_requests_under_way && answer_bytes_ <= limits_.max_answer_bytes_waiting)
-      co_return true;
+    const bool has_memory = slots_.empty() || (memory_.may_hold_more() && budget_.has_room());
+    if (alone && slots_.size() < limits_.max_requests_under_way && has_memory) co_return true;
     co_await changed_.wait();
   }
   co_return false;
@@ -162,15 +192,12 @@ task<void> ClientSession::read_requests() {
   while (!closed_ && !ends_) {
     if (client_.paused_until_us > 0) co_await wait_out_pause();
     if (closed_) break;
-    if (client_.sasl != nullptr && client_.sasl->is_authenticated())
-      buffer_.set_max_frame_bytes(limits_.max_frame_bytes);
+    if (!awaits_login()) end_login();
     auto next = buffer_.next();
     if (!next) {
-      refuse(awaits_login()
-                 ? describe_stranger(buffer_.pending(), next.error(), "sasl.server.max.receive.size",
-                                     std::min(limits_.max_frame_bytes, client_.sasl->listener().max_receive_bytes))
-                 : describe_stranger(buffer_.pending(), next.error(), "socket.request.max.bytes",
-                                     limits_.max_frame_bytes));
+      refuse(describe_stranger(buffer_.pending(), next.error(),
+                               awaits_login() ? "sasl.server.max.receive.size" : limits_.max_frame_reason,
+                               buffer_.max_frame_bytes()));
       break;
     }
     if (next->has_value()) {
@@ -186,10 +213,11 @@ task<void> ClientSession::read_requests() {
       ++under_way_;
       if (!overlaps) ++exclusive_;
       requests_.spawn(serve(std::move(**next), slot));
+      if (shard_.shard.is_turn_long()) co_await runtime::yield();
       continue;
     }
     timers_.note_incomplete(buffer_.pending_bytes() > 0 || awaits_login());
-    if (buffer_.wants_large_block() && !budget_.has_room() && !co_await wait_for_memory()) break;
+    if (buffer_.lacks_memory() && !co_await wait_for_memory()) break;
     const MutableByteView space = buffer_.space();
     const auto read = co_await connection_->read(space);
     if (!read || *read == 0) {
@@ -205,6 +233,13 @@ task<void> ClientSession::read_requests() {
   answers_.notify_all();
 }
 
+static size_t memory_of(const broker::Reply& reply) {
+  size_t bytes = reply.frame.capacity() + reply.ranges.size() * sizeof(broker::Reply::FileRange);
+  for (const broker::Reply::FileRange& range : reply.ranges)
+    if (range.bytes != nullptr) bytes += range.bytes->capacity();
+  return bytes;
+}
+
 task<void> ClientSession::serve(Frame frame, Slot& slot) {
   const ByteView bytes = frame.bytes;
   slot.reply = co_await broker::serve_request(broker_, shard_, client_, bytes, std::move(frame.owner));
@@ -212,7 +247,14 @@ task<void> ClientSession::serve(Frame frame, Slot& slot) {
   ends_ = ends_ || slot.reply.closes || slot.reply.refusal;
   --under_way_;
   if (!slot.overlaps) --exclusive_;
-  answer_bytes_ += slot.reply.frame.size();
+  if (!awaits_login()) end_login();
+  if (closed_) {
+    slot.reply = {};
+  } else {
+    slot.memory = broker::RequestMemory::Charge(memory_, memory_of(slot.reply));
+    unconfirmed_memory_ = {};
+    unconfirmed_memory_ = broker::RequestMemory::Charge(memory_, client_.unconfirmed_batches.size_bytes());
+  }
   changed_.notify_all();
   answers_.notify_all();
 }
@@ -266,7 +308,6 @@ task<void> ClientSession::write_answers() {
       }
     }
     counters_.bytes_out->add(sent_bytes + sent_range_bytes);
-    answer_bytes_ -= sent_bytes;
     slots_.erase(slots_.begin(), slots_.begin() + static_cast<ptrdiff_t>(sent));
     timers_.note_activity();
     changed_.notify_all();

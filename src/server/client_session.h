@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 
 #include "base/metrics.h"
@@ -19,9 +20,10 @@
 namespace moldau::server {
 
 struct SessionLimits {
-  uint32_t max_frame_bytes = 100 << 20;        // socket.request.max.bytes
-  size_t max_requests_under_way = 64;          // per connection; further requests are not read until one has finished
-  size_t max_answer_bytes_waiting = 64 << 20;  // per connection, if the client does not read its responses
+  uint32_t max_frame_bytes = 100 << 20;
+  std::string_view max_frame_reason = "socket.request.max.bytes";
+  size_t max_requests_under_way = 64;  // per connection; further requests are not read until one has finished
+  size_t max_logins = SIZE_MAX;        // of a shard: connections that are in a TLS handshake or have not logged in
   SessionDeadlines deadlines;
 };
 
@@ -35,11 +37,19 @@ struct SessionCounters {
   Gauge* memory_used_bytes = nullptr;
 };
 
+class ClientSession;
+
+// What the connections of a shard share until they have authenticated.
+struct PendingLogins {
+  MemoryBudget budget{2 << 20};
+  std::list<ClientSession*> sessions;  // the oldest first
+};
+
 class ClientSession {
  public:
   ClientSession(broker::Broker& broker, broker::ApiShard& shard, std::unique_ptr<runtime::Connection> connection,
                 std::string listener_name, const ListenerSecurity& security, MemoryBudget& budget,
-                const SessionLimits& limits, SessionCounters& counters);
+                PendingLogins& logins, const SessionLimits& limits, SessionCounters& counters);
 
   // Runs until the client or the server has closed the connection and every request has ended.
   [[nodiscard]] runtime::task<void> run();
@@ -54,6 +64,7 @@ class ClientSession {
  private:
   struct Slot {
     broker::Reply reply;
+    broker::RequestMemory::Charge memory;  // for the reply
     bool overlaps = false;
     bool finished = false;
   };
@@ -66,6 +77,9 @@ class ClientSession {
   [[nodiscard]] runtime::task<bool> wait_for_turn(bool overlaps);
   void refuse(broker::Refusal refusal);
   void refuse_slow();
+  void evict();
+  void begin_login();
+  void end_login();
   [[nodiscard]] bool awaits_login() const;
   [[nodiscard]] bool is_logging_in() const;
   [[nodiscard]] runtime::task<bool> wait_for_memory();
@@ -77,14 +91,17 @@ class ClientSession {
   tls::Connection* tls_ = nullptr;  // the same connection, if its listener uses TLS
   broker::ClientConnection client_;
   MemoryBudget& budget_;
+  PendingLogins& logins_;
+  std::optional<std::list<ClientSession*>::iterator> pending_login_;
+  broker::RequestMemory::Holder memory_;
+  broker::RequestMemory::Charge unconfirmed_memory_;
   const ListenerSecurity& security_;
   const SessionLimits& limits_;
   SessionCounters& counters_;
   FrameBuffer buffer_;
-  std::deque<Slot> slots_;   // requests in order; serve() keeps a reference to its slot, which stays valid in a deque
-  size_t under_way_ = 0;     // requests started and not finished
-  size_t exclusive_ = 0;     // those among them that may not overlap
-  size_t answer_bytes_ = 0;  // of responses that wait to be sent
+  std::deque<Slot> slots_;  // requests in order; serve() keeps a reference to its slot, which stays valid in a deque
+  size_t under_way_ = 0;    // requests started and not finished
+  size_t exclusive_ = 0;    // those among them that may not overlap
   bool reading_ = true;
   bool closed_ = false;
   bool ends_ = false;  // a reply will close the connection: no later request is served

@@ -4,23 +4,37 @@
 #include <cstring>
 #include <utility>
 
+#include "base/mutant.h"
+
 namespace moldau::server {
 
 static constexpr size_t size_prefix_bytes = 4;
 static constexpr size_t max_trusted_bytes = 2 << 20;  // that a client gets for announced bytes
 static constexpr size_t min_read_bytes = 2048;        // a smaller read is not worth a system call
 
-Block::Block(MemoryBudget& budget, size_t capacity) : budget_(budget), capacity_(capacity) {
+Block::Block(MemoryBudget& budget, size_t capacity, bool overdraws)
+    : budget_(budget), capacity_(capacity), overdraws_(overdraws) {
   data_ = budget_.spare.take(capacity_);
-  budget_.take(capacity_);
+  if (!overdraws) {
+    budget_.take(capacity_);
+    return;
+  }
+  MOLDAU_ASSERT(!budget_.is_overdrawn);
+  budget_.is_overdrawn = true;
 }
+
 Block::~Block() {
   budget_.spare.give_back(std::move(data_), capacity_);
-  budget_.give_back(capacity_);
+  if (!overdraws_) {
+    budget_.give_back(capacity_);
+    return;
+  }
+  budget_.is_overdrawn = false;
+  budget_.freed.notify_all();
 }
 
 FrameBuffer::FrameBuffer(MemoryBudget& budget, uint32_t max_frame_bytes)
-    : budget_(budget), max_frame_bytes_(max_frame_bytes) {}
+    : budget_(&budget), max_frame_bytes_(max_frame_bytes) {}
 
 result<std::optional<Frame>, FrameFault> FrameBuffer::next() {
   if (end_ - begin_ < size_prefix_bytes) {
@@ -42,18 +56,30 @@ size_t FrameBuffer::wanted_capacity() const {
   // Large frames usually follow each other. Start them in a small block, because the bytes that arrive before the size
   // is known must be copied to the frame's own block.
   const bool many_small = busy_ && last_frame_bytes_ <= usual_block_bytes;
-  const size_t ordinary = many_small && budget_.has_room() ? usual_block_bytes : initial_block_bytes;
+  const size_t ordinary = many_small && budget_->has_room() ? usual_block_bytes : initial_block_bytes;
   if (next_frame_bytes_ <= ordinary) return ordinary;
   // The block of a large frame grows as its bytes arrive: it has room for twice the bytes received, but not for more
   // than the frame.
-  const size_t trusted = budget_.has_room() ? std::min(2 * last_frame_bytes_, max_trusted_bytes) : 0;
+  const size_t trusted = budget_->has_room(max_trusted_bytes) ? std::min(2 * last_frame_bytes_, max_trusted_bytes) : 0;
   return std::min(next_frame_bytes_, std::max({4 * usual_block_bytes, 2 * pending_bytes(), trusted}));
 }
 
-bool FrameBuffer::wants_large_block() const {
-  const size_t wanted = wanted_capacity();
-  return next_frame_bytes_ > initial_block_bytes && (!block_ || block_->capacity() < wanted);
+// Whether the next read can go into the block as it is.
+bool FrameBuffer::has_room() const {
+  const size_t free = block_ ? block_->capacity() - end_ : 0;
+  if (free == 0) return false;
+  if (next_frame_bytes_ == 0) return free >= min_read_bytes;
+  // A large frame fills its block before it moves, so that each byte is copied less than twice on average.
+  const bool has_own_block = begin_ == 0 && block_->capacity() > usual_block_bytes;
+  return free >= next_frame_bytes_ - pending_bytes() ||
+         (has_own_block && !MOLDAU_MUTANT("large-frame-copied-at-each-read"));
 }
+
+bool FrameBuffer::exceeds_budget() const {
+  return next_frame_bytes_ > initial_block_bytes && !budget_->has_room(wanted_capacity());
+}
+
+bool FrameBuffer::lacks_memory() const { return budget_->is_overdrawn && !has_room() && exceeds_budget(); }
 
 // Offers the free part of the block. For a large frame it offers only what the frame lacks, so that the next frame
 // starts in its own block.
@@ -64,29 +90,26 @@ MutableByteView FrameBuffer::offer() {
 }
 
 // Returns room for the next read. The first case that applies decides:
-// 1. The block has room for the rest of the frame, or for more small frames: use it.
+// 1. The block has room: use it.
 // 2. No request uses the block, and it has enough room if the incomplete frame moves to its start: move the frame.
-// 3. A large frame has not filled its block yet: continue in it.
-// 4. Copy the incomplete frame to a larger block.
+// 3. Copy the incomplete frame to a larger block. One that overdraws the budget holds the whole frame.
 MutableByteView FrameBuffer::space() {
   const size_t pending = pending_bytes();
   // A connection that waits for its next request keeps no large block.
-  if (block_ && pending == 0 && block_->capacity() > usual_block_bytes) block_ = nullptr;
+  if (block_ && pending == 0 && (block_->capacity() > usual_block_bytes || block_->overdraws())) block_ = nullptr;
   const bool is_ours_alone = block_ && block_.use_count() == 1;
   if (!block_ || (is_ours_alone && pending == 0)) begin_ = end_ = 0;
-  const size_t free = block_ ? block_->capacity() - end_ : 0;
+  if (has_room()) return offer();
   const size_t missing = next_frame_bytes_ > pending ? next_frame_bytes_ - pending : 1;
-  const bool has_room = free >= missing && (free >= min_read_bytes || next_frame_bytes_ != 0);
-  if (block_ && has_room) return offer();
-
   const size_t wanted = std::max(wanted_capacity(), pending + 1);
   const bool is_large_enough = block_ && block_->capacity() >= wanted;
   if (is_large_enough && is_ours_alone && block_->capacity() - pending >= missing) {
     std::memmove(block_->data(), block_->data() + begin_, pending);
     begin_ = 0;
     end_ = pending;
-  } else if (!(is_large_enough && free > 0 && begin_ == 0)) {
-    move_to(std::make_shared<Block>(budget_, wanted));
+  } else {
+    const bool overdraws = exceeds_budget();
+    move_to(std::make_shared<Block>(*budget_, overdraws ? next_frame_bytes_ : wanted, overdraws));
   }
   return offer();
 }

@@ -21,17 +21,19 @@ namespace moldau::server {
 // Memory for frames. It counts against the budget until the last frame in it is released.
 class Block {
  public:
-  Block(MemoryBudget& budget, size_t capacity);
+  Block(MemoryBudget& budget, size_t capacity, bool overdraws);
   Block(const Block&) = delete;
   Block& operator=(const Block&) = delete;
   ~Block();
   [[nodiscard]] std::byte* data() { return data_.get(); }
   [[nodiscard]] size_t capacity() const { return capacity_; }
+  [[nodiscard]] bool overdraws() const { return overdraws_; }
 
  private:
   MemoryBudget& budget_;
   std::unique_ptr<std::byte[]> data_;
   size_t capacity_;
+  bool overdraws_;
 };
 
 struct Frame {
@@ -48,7 +50,13 @@ class FrameBuffer {
 
   FrameBuffer(MemoryBudget& budget, uint32_t max_frame_bytes);
 
-  void set_max_frame_bytes(uint32_t bytes) { max_frame_bytes_ = bytes; }
+  // For further blocks and frames.
+  void set_limits(MemoryBudget& budget, uint32_t max_frame_bytes) {
+    budget_ = &budget;
+    max_frame_bytes_ = max_frame_bytes;
+  }
+  [[nodiscard]] MemoryBudget& budget() const { return *budget_; }
+  [[nodiscard]] uint32_t max_frame_bytes() const { return max_frame_bytes_; }
 
   // Returns the next complete frame, nothing if it is incomplete, or a fault if its size is invalid.
   [[nodiscard]] result<std::optional<Frame>, FrameFault> next();
@@ -59,8 +67,8 @@ class FrameBuffer {
   // The first `bytes` of the last space() have been read.
   void filled(size_t bytes);
 
-  // Whether space() would allocate a large block. The caller must first check that the budget has room.
-  [[nodiscard]] bool wants_large_block() const;
+  // Whether space() would need a large block for which there is no memory now. Then wait for the budget.
+  [[nodiscard]] bool lacks_memory() const;
   // The size of the incomplete frame, with its prefix; 0 if it is not known yet.
   [[nodiscard]] size_t next_frame_bytes() const { return next_frame_bytes_; }
   // How many bytes of the incomplete frame have arrived.
@@ -72,10 +80,12 @@ class FrameBuffer {
 
  private:
   [[nodiscard]] size_t wanted_capacity() const;
+  [[nodiscard]] bool has_room() const;
+  [[nodiscard]] bool exceeds_budget() const;
   [[nodiscard]] MutableByteView offer();
   void move_to(std::shared_ptr<Block> larger);
 
-  MemoryBudget& budget_;
+  MemoryBudget* budget_;
   uint32_t max_frame_bytes_;
   std::shared_ptr<Block> block_;
   size_t begin_ = 0;             // of the bytes that next() has not returned yet

@@ -147,5 +147,34 @@ TEST(FrameBuffer, releases_its_memory) {
   EXPECT_EQ(budget.used_bytes, 0U);
 }
 
+TEST(FrameBuffer, copies_a_large_frame_that_arrives_in_pieces_less_than_twice) {
+  MemoryBudget budget(64 << 20);
+  FrameBuffer buffer(budget, 100 << 20);
+  const Bytes frame = frame_of(4'000'000, 1);
+  size_t copied_bytes = 0;
+  for (ByteView rest = frame; !rest.empty() && !buffer.next()->has_value();) {
+    const ByteView before = buffer.pending();
+    const size_t step = std::min({buffer.space().size(), rest.size(), size_t{65'536}});
+    if (buffer.pending().data() != before.data()) copied_bytes += before.size();
+    feed(buffer, rest.first(step));
+    rest = rest.subspan(step);
+  }
+  EXPECT_LT(copied_bytes, 2 * frame.size());
+}
+
+TEST(FrameBuffer, one_frame_at_a_time_may_overdraw_the_budget) {
+  MemoryBudget budget(100'000);
+  FrameBuffer first(budget, 1 << 20);
+  FrameBuffer second(budget, 1 << 20);
+  const Bytes frame = frame_of(500'000, 1);
+  feed(first, frame);
+  feed(second, ByteView(frame).first(FrameBuffer::initial_block_bytes));
+  ASSERT_FALSE(second.next()->has_value());
+  EXPECT_TRUE(second.lacks_memory());
+  ASSERT_TRUE(first.next()->has_value());
+  (void)first.space();
+  EXPECT_FALSE(second.lacks_memory());
+}
+
 }  // namespace
 }  // namespace moldau::server

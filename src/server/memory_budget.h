@@ -1,7 +1,8 @@
 // MemoryBudget: limits the memory for requests on one shard.
 //
 // Owned by ShardSessions, and used on its shard only. Small blocks count but never wait, so that every connection can
-// always send a request of ordinary size. Connections that need a large block wait while the budget is exhausted.
+// always send a request of ordinary size. Connections that need a large block wait until it fits. So that
+// incomplete frames cannot wait for each other for ever, one frame at a time may overdraw the budget.
 #pragma once
 
 #include <cstddef>
@@ -39,7 +40,8 @@ struct MemoryBudget {
 
   size_t limit_bytes;
   size_t used_bytes = 0;
-  SpareMemory spare;  // not counted as used
+  bool is_overdrawn = false;  // by a block that is not counted as used
+  SpareMemory spare;          // not counted as used
   runtime::Signal freed;
 
   void take(size_t bytes) { used_bytes += bytes; }
@@ -48,7 +50,7 @@ struct MemoryBudget {
     used_bytes -= bytes;
     if (used_bytes <= limit_bytes) freed.notify_all();
   }
-  [[nodiscard]] bool has_room() const { return used_bytes <= limit_bytes; }
+  [[nodiscard]] bool has_room(size_t bytes = 0) const { return used_bytes + bytes <= limit_bytes; }
 };
 
 }  // namespace moldau::server

@@ -11,6 +11,7 @@
 #include "replicas/closing.h"
 #include "replicas/directory_set.h"
 #include "replicas/incarnation.h"
+#include "runtime/descriptor_budget.h"
 #include "server/controller_options.h"
 #include "server/lockout.h"
 #include "server/node_principals.h"
@@ -358,11 +359,21 @@ task<Outcome> Node::register_controller() {
 
 void Node::make_sessions() {
   const metadata::NetworkConfig& network = config_.node.network;
-  const SessionLimits limits{.max_frame_bytes = static_cast<uint32_t>(network.socket_request_max_bytes),
-                             .deadlines = {.idle_ms = network.connections_max_idle_ms,
-                                           .receive_timeout_ms = config_.node.own.request_receive_timeout_ms}};
-  const int64_t memory_bytes =
-      network.queued_max_request_bytes > 0 ? network.queued_max_request_bytes : config_.node.own.request_memory_bytes;
+  const metadata::OwnConfig& own = config_.node.own;
+  const runtime::MemoryPlan plan = environment_.memory_plan();
+  const size_t connections = std::min({static_cast<size_t>(own.connections_max), plan.connections,
+                                       runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections});
+  SessionLimits limits{
+      .max_frame_bytes = static_cast<uint32_t>(network.socket_request_max_bytes),
+      .max_logins = std::max<size_t>(connections / 4 / broker_.shards.size(), 16),
+      .deadlines = {.idle_ms = network.connections_max_idle_ms, .receive_timeout_ms = own.request_receive_timeout_ms}};
+  if (plan.max_frame_bytes < limits.max_frame_bytes) {
+    limits.max_frame_bytes = static_cast<uint32_t>(plan.max_frame_bytes);
+    limits.max_frame_reason = "what the memory limit allows (moldau.memory.limit.bytes)";
+  }
+  const int64_t memory_bytes = network.queued_max_request_bytes > 0
+                                   ? network.queued_max_request_bytes
+                                   : own.request_memory_bytes.value_or(static_cast<int64_t>(plan.frames_bytes));
   const auto memory_of_shard = static_cast<size_t>(memory_bytes) / broker_.shards.size();
   // A listener that brokers share with clients has nothing to reserve.
   const std::string reserved = network.listeners.size() > 1 ? network.inter_broker_listener_name : std::string();

@@ -39,7 +39,7 @@ void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::
   MemoryBudget& budget = listener_name == reserved_listener_ ? reserved_ : budget_;
   const ListenerSecurity& security = security_.of(listener_name);
   auto session = std::make_unique<ClientSession>(broker_, shard_, std::move(connection), std::move(listener_name),
-                                                 security, budget, limits_, counters_);
+                                                 security, budget, logins_, limits_, counters_);
   const uint64_t number = next_number_++;
   open_.emplace(number, session.get());
   sessions_.spawn(run(std::move(session), number));

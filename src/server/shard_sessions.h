@@ -38,6 +38,7 @@ class ShardSessions {
   std::string reserved_listener_;
   MemoryBudget budget_;
   MemoryBudget reserved_;
+  PendingLogins logins_;
   SessionCounters counters_;
   std::map<uint64_t, ClientSession*> open_;  // by number, in the order of arrival
   uint64_t next_number_ = 0;

@@ -1,6 +1,7 @@
 """Opens too many, too fast and too slow connections to a node, and checks that its limits hold, its memory stays bounded, and it still serves other
 clients.
 """
+import contextlib
 import pathlib
 import resource
 import socket
@@ -9,6 +10,7 @@ import time
 
 import pytest
 
+from tests.harness import raw
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.node import API_VERSIONS_V0
 
@@ -112,6 +114,28 @@ def test_memory_limit(world):
         check(grown < 96 * MiB, f"200 large requests cost {grown // MiB} MiB with a limit of 32")
         print(f"    200 requests of 4 MiB at a limit of 32 MiB: {grown / MiB:.1f} MiB")
         close_all(large)
+
+
+def test_connections_without_a_login(world):
+    """They have memory and places of their own, so they take none from a user."""
+    node = world.new_node(moldau_request_memory_bytes=8 * MiB, moldau_connections_max=200, moldau_request_receive_timeout_ms=3_600_000)
+    node.properties |= {"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+                        "sasl.enabled.mechanisms": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN",
+                        "listener.name.plaintext.plain.sasl.jaas.config":
+                            'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b";'}
+    node.start()
+    strangers = []
+    for _ in range(300):
+        strangers.append(connect(node))
+        strangers[-1].setblocking(False)
+        with contextlib.suppress(OSError):
+            strangers[-1].send(struct.pack(">i", 500_000) + bytes(499_000))
+    check(is_closed(strangers[0]), "the oldest connection without a login keeps its place")
+    with connect(node) as user:
+        ask(user, frame=raw.request(17, 1, raw.string("PLAIN")))
+        equal(ask(user, frame=raw.request(36, 0, struct.pack(">i", 4) + b"\0a\0b"))[4:6], b"\0\0", "the error of the login")
+        check(ask(user, frame=raw.request(18, 0, bytes(300_000))) is not None, "a user's large request was not served")
+    close_all(strangers)
 
 
 def test_max_connections(world):

@@ -63,8 +63,7 @@ FetchResponse make_response(FetchContext& fetch, std::vector<FetchedPartition>& 
 Reply make_fetch_reply(const RequestContext& context, const FetchResponse& response,
                        const std::vector<FetchedPartition*>& with_records) {
   Reply reply = make_reply(context, response);
-  MOLDAU_ASSERT(reply.ranges.size() == with_records.size());
-  for (size_t i = 0; i < with_records.size(); ++i) {
+  for (size_t i = 0; i < reply.ranges.size(); ++i) {  // none if the response cannot be encoded
     MOLDAU_ASSERT(reply.ranges[i].size_bytes == with_records[i]->size_bytes);
     reply.ranges[i].file = std::move(with_records[i]->file);
     reply.ranges[i].position = with_records[i]->position;

@@ -35,7 +35,7 @@ FetchResponse refuse_follower_of_log(const FetchRequest& request, int16_t versio
 template <class Response>
 Reply make_file_reply(const RequestContext& context, quorum::FileResponse<Response> fetched) {
   Reply reply = make_reply(context, fetched.response);
-  MOLDAU_ASSERT(reply.ranges.size() == (fetched.file == nullptr ? 0 : 1));
+  MOLDAU_ASSERT(reply.ranges.size() <= (fetched.file == nullptr ? 0 : 1));
   for (Reply::FileRange& range : reply.ranges) {
     range.file = std::move(fetched.file);
     range.position = fetched.position;

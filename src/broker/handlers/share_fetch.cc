@@ -131,9 +131,11 @@ task<std::vector<PlaceRead>> read_places(RequestContext& context, const Gate<Api
   int64_t records_left = request.max_records > 0 ? request.max_records : INT32_MAX;
   uint64_t bytes_left =
       static_cast<uint64_t>(std::clamp(request.max_bytes, 1, context.broker.config.fetch.fetch_max_bytes));
-  const std::vector<SharePlace> places = session.places;  // the session may change meanwhile
+  const std::vector<SharePlace> places(session.places().begin(),
+                                       session.places().end());  // the session may change meanwhile
   for (const SharePlace& place : places) {
     if (records_left <= 0 || bytes_left == 0) break;
+    if (context.shard.shard.is_turn_long()) co_await runtime::yield();
     PlaceRead one{place, {}};
     const auto topic = resolve_topic<Operation::read>(gate, *image, "", place.topic_id);
     if (!topic) {
@@ -189,22 +191,27 @@ void name_leader(const RequestContext& context, const SharePlace& place, ErrorCo
   node.port = endpoint->port;
 }
 
-// The entry of a partition, made if it is not there yet.
+// The entries of a response, by partition.
 template <class Response>
-auto& entry_of(Response& response, const SharePlace& place) {
-  auto topic = std::ranges::find(response.responses, place.topic_id, [](const auto& one) { return one.topic_id; });
-  if (topic == response.responses.end()) {
-    topic = response.responses.emplace(topic);
-    topic->topic_id = place.topic_id;
+class PartitionEntries {
+ public:
+  explicit PartitionEntries(Response& response) : topics_(response.responses) {}
+
+  // Makes it if it is not there yet. Valid until the next call.
+  auto& of(const SharePlace& place) {
+    const auto [topic, is_new_topic] = topic_positions_.try_emplace(place.topic_id, topics_.size());
+    if (is_new_topic) topics_.emplace_back().topic_id = place.topic_id;
+    auto& partitions = topics_[topic->second].partitions;
+    const auto [partition, is_new] = positions_.try_emplace(place, partitions.size());
+    if (is_new) partitions.emplace_back().partition_index = place.partition;
+    return partitions[partition->second];
   }
-  auto partition =
-      std::ranges::find(topic->partitions, place.partition, [](const auto& one) { return one.partition_index; });
-  if (partition == topic->partitions.end()) {
-    partition = topic->partitions.emplace(partition);
-    partition->partition_index = place.partition;
-  }
-  return *partition;
-}
+
+ private:
+  decltype(Response::responses)& topics_;
+  std::map<Uuid, size_t> topic_positions_;
+  std::map<SharePlace, size_t> positions_;
+};
 
 // Whether the request's sender may act as this member.
 template <ApiKey api>
@@ -259,7 +266,12 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
   if (request.share_session_epoch == ShareSessions::first_epoch)
     co_await context.broker.share_readers.member_arrives(group);
   for (const auto& topic : request.topics)
-    for (const auto& partition : topic.partitions) session.add({topic.topic_id, partition.partition_index});
+    for (const auto& partition : topic.partitions)
+      if (!session.add({topic.topic_id, partition.partition_index})) {
+        (void)open_session(context, group, session.holder->member, ShareSessions::last_epoch);
+        co_return refuse(ErrorCode::share_session_limit_reached,
+                         "The broker has no memory for further partitions in share sessions.");
+      }
   for (const auto& topic : request.forgotten_topics_data)
     for (const int32_t partition : topic.partitions) session.remove({topic.topic_id, partition});
 
@@ -272,7 +284,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
     const int64_t deadline_us = context.received_us + int64_t{std::max(request.max_wait_ms, 0)} * 1000;
     while (true) {
       // Who has acknowledged something wants to know what became of it.
-      const bool may_wait = acknowledged.empty() && shard.now_us() < deadline_us && !session.places.empty() &&
+      const bool may_wait = acknowledged.empty() && shard.now_us() < deadline_us && !session.places().empty() &&
                             !context.connection.watch->closed();
       auto watch = may_wait ? std::make_shared<FetchWatch>(shard) : nullptr;
       found = co_await read_places(context, gate, request, group, session, watch);
@@ -292,16 +304,18 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
   }
 
   response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
+  PartitionEntries entries(response);
   for (const Acknowledged& one : acknowledged) {
-    auto& entry = entry_of(response, one.place);
+    auto& entry = entries.of(one.place);
     entry.acknowledge_error_code = one.outcome.error;
     if (one.outcome.error != ErrorCode::none)
       entry.acknowledge_error_message =
           one.outcome.message.empty() ? std::string(protocol::error_message(one.outcome.error)) : one.outcome.message;
     name_leader(context, one.place, one.outcome.error, response, entry);
   }
+  std::map<SharePlace, const coordinators::SharedBatches*> with_records;
   for (const PlaceRead& one : found) {
-    auto& entry = entry_of(response, one.place);
+    auto& entry = entries.of(one.place);
     entry.error_code = one.read.error;
     if (one.read.error != ErrorCode::none)
       entry.error_message =
@@ -318,20 +332,20 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
       records.deferred_bytes = static_cast<uint32_t>(one.read.batches.range_bytes());
       entry.records = records;
       context.shard.count_fetched({one.place.topic_id, one.place.partition}, one.read.batches.size_bytes());
-      session.remove(one.place);
-      session.places.push_back(one.place);
+      session.move_to_end(one.place);
+      with_records.emplace(one.place, &one.read.batches);
     }
   }
   // The reply has one range for each partition with parts of files, in the order in which the response names them.
   Reply reply = make_reply(context, response);
+  if (reply.ranges.empty()) co_return reply;
   std::vector<Reply::FileRange> ranges;
   auto whole = reply.ranges.begin();
   for (const auto& topic : response.responses)
     for (const auto& partition : topic.partitions) {
-      const auto read =
-          std::ranges::find(found, SharePlace{topic.topic_id, partition.partition_index}, &PlaceRead::place);
-      if (read == found.end() || read->read.batches.ranges.empty()) continue;
-      const coordinators::SharedBatches& batches = read->read.batches;
+      const auto read = with_records.find({topic.topic_id, partition.partition_index});
+      if (read == with_records.end() || read->second->ranges.empty()) continue;
+      const coordinators::SharedBatches& batches = *read->second;
       MOLDAU_ASSERT(whole != reply.ranges.end() && whole->size_bytes == batches.range_bytes());
       const size_t begin = whole->after_bytes - batches.made.size();
       for (const auto& range : batches.ranges)
@@ -363,8 +377,9 @@ task<Reply> handle_share_acknowledge(RequestContext& context, Gate<ApiKey::share
   if (request.share_session_epoch == ShareSessions::last_epoch)
     co_await context.broker.share_readers.release_member(group, holder->member);
   response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
+  PartitionEntries entries(response);
   for (const Acknowledged& one : acknowledged) {
-    auto& entry = entry_of(response, one.place);
+    auto& entry = entries.of(one.place);
     entry.error_code = one.outcome.error;
     if (one.outcome.error != ErrorCode::none)
       entry.error_message =

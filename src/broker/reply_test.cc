@@ -1,0 +1,28 @@
+#include "broker/reply.h"
+
+#include "protocol/messages/find_coordinator_response.h"
+#include "server/node_for_test.h"
+
+namespace moldau::broker {
+namespace {
+
+runtime::task<void> unencodable_story(server::TestBroker& broker) {
+  RequestContext context{.broker = broker.broker(),
+                         .shard = broker.broker().shards.first(),
+                         .connection = broker.client(),
+                         .api_key = static_cast<int16_t>(protocol::ApiKey::find_coordinator),
+                         .version = 2};
+  protocol::FindCoordinatorResponse response;
+  response.host = response.coordinators.emplace_back().host = std::string(40'000, 'h');
+  const Reply reply = make_reply(context, response);
+  const auto sent = protocol::decode<protocol::FindCoordinatorResponse>(ByteView(reply.frame).subspan(8), 2);
+  EXPECT_EQ(sent.value().error_code, protocol::ErrorCode::unknown_server_error);
+  context.version = 4;  // has no error code of its own, so an empty response would look like a success
+  EXPECT_TRUE(make_reply(context, response).refusal.has_value());
+  co_return;
+}
+
+TEST(Reply, that_cannot_be_encoded_fails_only_its_request) { server::with_broker(unencodable_story); }
+
+}  // namespace
+}  // namespace moldau::broker

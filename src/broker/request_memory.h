@@ -1,0 +1,79 @@
+// RequestMemory: limits what the requests of one shard hold once they have arrived: the decoded request, the work on
+// it, and its response until that is sent.
+//
+// Requests cannot wait for this memory, because those that hold it may wait for ever: a fetch for records, a response
+// for a client that does not read. So at the limit the connection that holds the most is closed, and clients with
+// ordinary requests notice nothing. The largest holder is not counted, so that one response may exceed the limit.
+//
+// Owned by the ApiShard, and used on its shard only.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <list>
+#include <utility>
+
+namespace moldau::broker {
+
+class RequestMemory {
+ public:
+  // What every connection may hold, whatever the others do.
+  static constexpr size_t allowance_bytes = 32 << 10;
+
+  // The share of one connection. Must outlive its charges.
+  class Holder {
+   public:
+    // `evict` closes the connection, which ends its requests soon.
+    Holder(RequestMemory& memory, std::function<void()> evict);
+    ~Holder();
+    Holder(const Holder&) = delete;
+    Holder& operator=(const Holder&) = delete;
+
+    [[nodiscard]] size_t bytes() const { return bytes_; }
+    // Whether it may start a further request before earlier ones have ended.
+    [[nodiscard]] bool may_hold_more() const;
+    // Its connection is closed, so evicting it would free nothing more.
+    void note_closed() { is_closed_ = true; }
+    [[nodiscard]] bool is_closed() const { return is_closed_; }
+
+   private:
+    friend RequestMemory;
+    RequestMemory& memory_;
+    std::function<void()> evict_;
+    std::list<Holder*>::iterator position_;
+    size_t bytes_ = 0;
+    bool is_closed_ = false;
+  };
+
+  // Counts until it is destroyed.
+  class Charge {
+   public:
+    Charge() = default;
+    // May evict any holder, also this one.
+    Charge(Holder& holder, size_t bytes);
+    Charge(Charge&& other) noexcept : holder_(std::exchange(other.holder_, nullptr)), bytes_(other.bytes_) {}
+    Charge& operator=(Charge other) noexcept {
+      std::swap(holder_, other.holder_);
+      std::swap(bytes_, other.bytes_);
+      return *this;
+    }
+    ~Charge();
+
+   private:
+    Holder* holder_ = nullptr;
+    size_t bytes_ = 0;
+  };
+
+  explicit RequestMemory(size_t limit_bytes) : limit_bytes_(limit_bytes) {}
+  [[nodiscard]] size_t limit_bytes() const { return limit_bytes_; }
+  [[nodiscard]] size_t used_bytes() const { return used_bytes_; }
+
+ private:
+  void make_room(Holder& growing);
+
+  size_t limit_bytes_;
+  size_t used_bytes_ = 0;
+  std::list<Holder*> holders_;
+};
+
+}  // namespace moldau::broker

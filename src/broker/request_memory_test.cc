@@ -1,0 +1,52 @@
+#include "broker/request_memory.h"
+
+#include <gtest/gtest.h>
+
+#include <deque>
+
+namespace moldau::broker {
+namespace {
+
+constexpr size_t mib = 1 << 20;
+
+struct Holding {
+  explicit Holding(RequestMemory& memory) : holder(memory, [this] { holder.note_closed(); }) {}
+  RequestMemory::Holder holder;
+  RequestMemory::Charge charge;
+};
+
+struct RequestMemoryTest : testing::Test {
+  Holding& hold(size_t bytes) {
+    Holding& holding = holdings.emplace_back(memory);
+    holding.charge = RequestMemory::Charge(holding.holder, bytes);
+    return holding;
+  }
+  RequestMemory memory{10 * mib};
+  std::deque<Holding> holdings;
+};
+
+TEST_F(RequestMemoryTest, closes_the_connection_that_holds_the_most) {
+  const Holding& huge = hold(50 * mib);
+  const Holding& large = hold(9 * mib);
+  EXPECT_FALSE(huge.holder.is_closed()) << "one response may exceed the limit";
+  const Holding& last = hold(2 * mib);
+  EXPECT_TRUE(huge.holder.is_closed());
+  EXPECT_FALSE(large.holder.is_closed() || last.holder.is_closed());
+}
+
+TEST_F(RequestMemoryTest, rejects_large_requests_while_closed_connections_hold_too_much) {
+  for (int i = 0; i < 6; ++i) hold(8 * mib);
+  EXPECT_TRUE(hold(mib).holder.is_closed());
+  EXPECT_FALSE(hold(RequestMemory::allowance_bytes).holder.is_closed());
+  holdings.clear();
+  EXPECT_EQ(memory.used_bytes(), 0U);
+}
+
+TEST_F(RequestMemoryTest, a_connection_starts_no_further_request_while_it_holds_much) {
+  EXPECT_TRUE(hold(mib).holder.may_hold_more());
+  EXPECT_FALSE(hold(20 * mib).holder.may_hold_more());
+  EXPECT_FALSE(holdings.front().holder.may_hold_more()) << "the shard is beyond its limit";
+}
+
+}  // namespace
+}  // namespace moldau::broker

@@ -1,0 +1,47 @@
+// The memory of fetch sessions or share sessions on one shard. A session may outlive its cache while a request uses it,
+// so each counts itself.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+
+#include "runtime/memory_plan.h"
+
+namespace moldau::broker {
+
+struct SessionMemory {
+  size_t limit_bytes = SIZE_MAX;
+  size_t max_session_bytes = SIZE_MAX;  // every request of a session visits all its partitions
+  size_t used_bytes = 0;
+
+  [[nodiscard]] static SessionMemory of(const runtime::MemoryPlan& plan) {
+    return {.limit_bytes = plan.sessions_bytes, .max_session_bytes = plan.max_request_weight_bytes};
+  }
+};
+
+// What one session takes of it.
+class SessionSize {
+ public:
+  explicit SessionSize(std::shared_ptr<SessionMemory> memory) : memory_(std::move(memory)) {}
+  ~SessionSize() { shrink(bytes_); }
+  SessionSize(const SessionSize&) = delete;
+  SessionSize& operator=(const SessionSize&) = delete;
+
+  // Returns false, and stays as it is, if there is no room.
+  [[nodiscard]] bool grow(size_t bytes) {
+    if (bytes_ + bytes > memory_->max_session_bytes || memory_->used_bytes + bytes > memory_->limit_bytes) return false;
+    bytes_ += bytes;
+    memory_->used_bytes += bytes;
+    return true;
+  }
+  void shrink(size_t bytes) {
+    bytes_ -= bytes;
+    memory_->used_bytes -= bytes;
+  }
+
+ private:
+  std::shared_ptr<SessionMemory> memory_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,52 @@
+// UnconfirmedBatches: the batches of idempotent producers on one connection that are not known to be appended.
+//
+// A log takes any sequence from a producer that it does not know. With two batches in flight, it could thus append the
+// second after the first was rejected, for example because this node was not yet the leader. The first would then be
+// out of order for ever, and librdkafka reports such a batch as delivered. Both come on the same connection, so the
+// connection remembers the first, and the log takes the second only from a producer that it knows.
+//
+// Owned by a ClientConnection, on its shard.
+#pragma once
+
+#include <cstdint>
+#include <unordered_map>
+
+namespace moldau::broker {
+
+class UnconfirmedBatches {
+ public:
+  // A hash of topic, partition, producer id and producer epoch.
+  using Key = uint64_t;
+
+  // Notes a batch as it arrives. Returns whether another one of this key before it is unconfirmed.
+  [[nodiscard]] bool arrive(Key key, int32_t first_sequence, int64_t now_us) {
+    if (now_us >= forget_us_ || first_.size() >= max_keys) forget_old(now_us);
+    First& first = first_.try_emplace(key, First{first_sequence, now_us}).first->second;
+    if (first_sequence <= first.sequence) first = {first_sequence, now_us};
+    return first_sequence > first.sequence;
+  }
+  [[nodiscard]] size_t size_bytes() const { return first_.size() * 64; }
+  // A batch of this key was appended, so the log knows the producer.
+  void confirm(Key key) { first_.erase(key); }
+
+ private:
+  static constexpr size_t max_keys = 10'000;
+  // Longer than clients wait for a response. Since then the batch may have gone to another leader.
+  static constexpr int64_t kept_us = 60'000'000;
+
+  struct First {
+    int32_t sequence;
+    int64_t arrived_us;
+  };
+
+  void forget_old(int64_t now_us) {
+    std::erase_if(first_, [now_us](const auto& one) { return now_us - one.second.arrived_us > kept_us; });
+    if (first_.size() >= max_keys * 3 / 4) first_.clear();
+    forget_us_ = now_us + kept_us;
+  }
+
+  std::unordered_map<Key, First> first_;
+  int64_t forget_us_ = 0;
+};
+
+}  // namespace moldau::broker
