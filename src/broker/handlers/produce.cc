@@ -4,6 +4,7 @@
 // of the request. With a quorum of one and one replica, what is appended is what all in-sync replicas have.
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/metered_request.h"
@@ -36,6 +37,7 @@ struct Terms {
   // Set if the transaction must be verified before its first batch.
   coordinators::TransactionVerifier* verifier = nullptr;
   std::string transactional_id{};
+  size_t max_record_errors = 0;  // of each partition
 };
 
 void answer_with(ProduceResponse::PartitionProduceResponse& answer, ErrorCode error) {
@@ -50,6 +52,24 @@ MutableByteView writable(ByteView records) { return {const_cast<std::byte*>(reco
 bool is_transactional(const protocol::Records& records) {
   return records.bytes.size() >= protocol::record_batch_header_bytes &&
          protocol::read_batch_header(records.bytes).is_transactional();
+}
+
+// The header of an idempotent producer's batch; null for any other.
+std::optional<protocol::RecordBatchHeader> sequenced_batch(const protocol::Records& records) {
+  if (records.bytes.size() < protocol::record_batch_header_bytes) return std::nullopt;
+  const protocol::RecordBatchHeader header = protocol::read_batch_header(records.bytes);
+  return header.has_producer_id() && header.base_sequence >= 0 ? std::optional(header) : std::nullopt;
+}
+
+UnconfirmedBatches::Key key_of(const ProduceRequest::TopicProduceData& topic, int32_t partition,
+                               const protocol::RecordBatchHeader& batch) {
+  const int64_t parts[] = {static_cast<int64_t>(std::hash<std::string>()(topic.name)),
+                           topic.topic_id.most_significant,
+                           topic.topic_id.least_significant,
+                           partition,
+                           batch.producer_id.value(),
+                           batch.producer_epoch.value()};
+  return std::hash<std::string_view>()(as_text(std::as_bytes(std::span(parts))));
 }
 
 bool has_transactional_batch(const ProduceRequest& request) {
@@ -67,6 +87,7 @@ struct ProduceCall {
   const ProduceRequest::PartitionProduceData* data = nullptr;
   ProduceResponse::PartitionProduceResponse* result = nullptr;
   const Terms* terms = nullptr;
+  bool needs_known_producer = false;
 
   [[nodiscard]] task<void> answer(Partition& partition) const { return append(*this, partition); }
   void refuse(ErrorCode error) const { answer_with(*result, error); }
@@ -103,8 +124,10 @@ task<result<uint64_t, ErrorCode>> verify(const Terms& terms, const protocol::Rec
 
 task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
   std::shared_ptr<Partition> held;
-  replicas::AppendTerms terms{
-      .acks = call.terms->acks, .produce_version = call.terms->version, .deadline_us = call.terms->deadline_us};
+  replicas::AppendTerms terms{.acks = call.terms->acks,
+                              .produce_version = call.terms->version,
+                              .deadline_us = call.terms->deadline_us,
+                              .needs_known_producer = call.needs_known_producer};
   if (call.terms->verifier != nullptr && is_transactional(call.data->records)) {
     held = partition.shared_from_this();
     const auto guard = co_await verify(*call.terms, call.data->records, partition);
@@ -124,6 +147,7 @@ task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
   result.log_start_offset = appended.log_start_offset;
   if (!appended.message.empty()) result.error_message = std::move(appended.message);
   for (auto& record_error : appended.record_errors) {
+    if (result.record_errors.size() == call.terms->max_record_errors) break;
     auto& entry = result.record_errors.emplace_back();
     entry.batch_index = record_error.batch_index;
     entry.batch_index_error_message = std::move(record_error.message);
@@ -179,6 +203,8 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   ProduceResponse response;
   response.responses.resize(request.topic_data.size());
   std::vector<ProduceCall> calls;
+  UnconfirmedBatches& unconfirmed = context.connection.unconfirmed_batches;
+  std::vector<std::pair<UnconfirmedBatches::Key, const ProduceResponse::PartitionProduceResponse*>> sequenced;
   for (size_t i = 0; i < request.topic_data.size(); ++i) {
     const auto& asked = request.topic_data[i];
     auto& answered = response.responses[i];
@@ -196,24 +222,35 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
       write.largest_batch_bytes = std::max(write.largest_batch_bytes, data.records.bytes.size());
       auto& answer = answered.partition_responses[j];
       answer.index = data.index;
+      bool follows_unconfirmed = false;
+      if (const auto batch = sequenced_batch(data.records)) {
+        sequenced.emplace_back(key_of(asked, data.index, *batch), &answer);
+        follows_unconfirmed = unconfirmed.arrive(sequenced.back().first, batch->base_sequence, context.received_us);
+      }
       const std::optional<ErrorCode> error = topic ? refusal_of(*topic, data.index, terms) : topic.error();
       if (error == ErrorCode::invalid_topic_exception)
         answer.error_message = fmt::format("clients may not write to the internal topic {}", topic->topic->name);
       if (error)
         answer_with(answer, *error);
       else
-        calls.push_back({.access = topic->access,
-                         .key = {topic->topic->id, data.index},
-                         .data = &data,
-                         .result = &answer,
-                         .terms = &terms});
+        calls.push_back(
+            {.access = topic->access,
+             .key = {topic->topic->id, data.index},
+             .data = &data,
+             .result = &answer,
+             .terms = &terms,
+             .needs_known_producer = follows_unconfirmed && !MOLDAU_MUTANT("second-batch-overtakes-first")});
     }
     if (calls.size() > calls_before && write.is_notable())
       context.shard.notable_writers.note(topic->topic->name, context.client_id, write,
                                          context.broker.replicas.wall_clock_ms());
   }
+  constexpr size_t max_record_errors = 10'000;
+  terms.max_record_errors = max_record_errors / std::max<size_t>(calls.size(), 1);
   if (context.payer != nullptr) response.throttle_time_ms = charge_bytes(context);
   co_await call_partitions(context.broker.replicas, std::move(calls), context.payer);
+  for (const auto& [key, answer] : sequenced)
+    if (answer->error_code == ErrorCode::none) unconfirmed.confirm(key);
   co_return request.acks == 0 ? no_reply(response) : make_reply(context, response);
 }
 
