@@ -155,6 +155,10 @@ Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAc
                                                         const RequestContext&) {
   Answer<protocol::DeleteAclsResponse> answer;
   std::set<Uuid> removed;
+  // Each filter is compared with every ACL, and its result lists all that match.
+  constexpr size_t max_comparisons = 10'000'000;
+  size_t comparisons = 0;
+  size_t matches = 0;
   for (const auto& asked : request.filters) {
     const metadata::AclFilter filter = metadata::filter_of(asked);
     auto& result = answer.response.filter_results.emplace_back();
@@ -163,8 +167,15 @@ Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAc
       result.error_code = ErrorCode::invalid_request;
       continue;
     }
+    if (comparisons > max_comparisons || matches > 2 * max_records_per_request) {
+      result.error_code = ErrorCode::invalid_request;
+      result.error_message = "The request has too many filters. Send this one in another request.";
+      continue;
+    }
+    comparisons += image()->acls.size();
     for (const auto& [id, acl] : image()->acls) {
       if (!filter.matches(acl)) continue;
+      ++matches;
       result.matching_acls.push_back(shown(acl));
       if (!removed.insert(id).second) continue;
       protocol::RemoveAccessControlEntryRecord record;

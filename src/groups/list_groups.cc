@@ -2,6 +2,7 @@
 // shards.
 
 #include <algorithm>
+#include <set>
 
 #include "base/letter_case.h"
 #include "groups/group_kinds.h"
@@ -19,8 +20,8 @@ std::string trimmed(std::string_view text) {
   return std::string(text);
 }
 
-bool names(const std::vector<std::string>& filter, std::string_view name) {
-  return filter.empty() || std::ranges::find(filter, lower_case(name)) != filter.end();
+bool names(const std::set<std::string>& filter, std::string_view name) {
+  return filter.empty() || filter.contains(lower_case(name));
 }
 
 ListGroupsResponse::ListedGroup listed(const Group& group) {
@@ -37,10 +38,10 @@ ListGroupsResponse::ListedGroup listed(const Group& group) {
 }  // namespace
 
 void list_groups(Turn& turn, const Call& call, const protocol::ListGroupsRequest& request) {
-  std::vector<std::string> states;
-  for (const std::string& state : request.states_filter) states.push_back(trimmed(lower_case(state)));
-  std::vector<std::string> types;
-  for (const std::string& type : request.types_filter) types.push_back(lower_case(type));
+  std::set<std::string> states;
+  for (const std::string& state : request.states_filter) states.insert(trimmed(lower_case(state)));
+  std::set<std::string> types;
+  for (const std::string& type : request.types_filter) types.insert(lower_case(type));
   ListGroupsResponse response;
   for (const auto& [id, group] : turn.shard.groups) {
     if (!is_visible(*group)) continue;

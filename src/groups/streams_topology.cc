@@ -4,7 +4,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <numeric>
 #include <set>
+
+#include "base/mutant.h"
 
 namespace moldau::groups {
 namespace {
@@ -40,6 +43,9 @@ std::vector<std::string> sources_of(const Subtopology& subtopology) {
 
 // All topics are looked at several times in the coordinator's turn.
 constexpr size_t max_topics = 10'000;
+constexpr size_t max_subtopologies = 2'000;
+// The assignor visits each task, and a subtopology of a few bytes has as many as its topics have partitions.
+constexpr int64_t max_tasks = 50'000;
 
 class Planner {
  public:
@@ -49,17 +55,24 @@ class Planner {
     TopologyPlan plan;
     if (topics_of(topology_).size() > max_topics)
       return fail(fmt::format("The topology names more than {} topics.", max_topics));
+    if (topology_.subtopologies.size() > max_subtopologies)
+      return fail(fmt::format("The topology has more than {} subtopologies.", max_subtopologies));
     if (find_missing_sources(plan)) return plan;
     MOLDAU_CHECK(count_repartition_topics());
+    const int32_t common = common_number();
     for (const Subtopology& one : topology_.subtopologies)
       for (const auto& group : one.copartition_groups) {
-        MOLDAU_TRY(plan.problem, make_equal(one, group));
+        MOLDAU_TRY(plan.problem, make_equal(one, group, common));
         if (plan.problem) return plan;
       }
+    int64_t tasks = 0;
     for (const Subtopology& one : topology_.subtopologies) {
       SubtopologyPlan planned{.is_stateful = !one.state_changelog_topics.empty(), .sources = sources_of(one)};
       for (const std::string& topic : planned.sources) planned.tasks = std::max(planned.tasks, partitions_of(topic));
       if (planned.tasks == 0) return fail("No source topics found for subtopology " + one.subtopology_id);
+      tasks += planned.tasks;
+      if (tasks > max_tasks && !MOLDAU_MUTANT("streams-tasks-unbounded"))
+        return fail(fmt::format("The topology has more than {} tasks.", max_tasks));
       for (const auto& topic : one.state_changelog_topics) decided_[topic.name] = planned.tasks;
       if (!plan.subtopologies.emplace(one.subtopology_id, std::move(planned)).second)
         return fail(fmt::format("Two subtopologies have the id {}.", one.subtopology_id));
@@ -95,22 +108,32 @@ class Planner {
           fixed_.insert(topic.name);
         }
     // What a subtopology writes depends on what it reads, which another one may write.
-    for (bool is_complete = false; !is_complete;) {
-      is_complete = true;
-      bool has_progress = false;
-      for (const Subtopology& one : topology_.subtopologies)
-        for (const std::string& sink : one.repartition_sink_topics) {
-          if (decided_.contains(sink)) continue;
-          const int32_t partitions = most_partitions_read(one);
-          if (partitions > 0) decided_[sink] = partitions;
-          has_progress |= partitions > 0;
-          is_complete &= partitions > 0;
-        }
-      if (!is_complete && !has_progress)
-        return fail(
-            std::string("Failed to compute number of partitions for all repartition topics. There may be loops in the "
-                        "topology that cannot be resolved."));
+    const std::vector<Subtopology>& all = topology_.subtopologies;
+    std::vector<int32_t> read(all.size());  // the most partitions among the known sources of each
+    std::multimap<std::string_view, size_t> readers;
+    for (size_t i = 0; i < all.size(); ++i) {
+      read[i] = most_partitions_read(all[i]);
+      for (const auto& topic : all[i].repartition_source_topics) readers.emplace(topic.name, i);
     }
+    std::vector<size_t> undecided(all.size());
+    std::iota(undecided.begin(), undecided.end(), size_t{0});
+    const auto decide_sinks = [&](size_t i) {
+      const int32_t partitions = read[i];
+      if (partitions <= 0) return false;
+      for (const std::string& sink : all[i].repartition_sink_topics)
+        if (decided_.emplace(sink, partitions).second)
+          for (auto [reader, end] = readers.equal_range(sink); reader != end; ++reader)
+            read[reader->second] = std::max(read[reader->second], partitions);
+      return true;
+    };
+    while (std::erase_if(undecided, decide_sinks) > 0) {
+    }
+    for (const size_t i : undecided)
+      for (const std::string& sink : all[i].repartition_sink_topics)
+        if (!decided_.contains(sink))
+          return fail(
+              std::string("Failed to compute number of partitions for all repartition topics. There may be loops in "
+                          "the topology that cannot be resolved."));
     for (const Subtopology& one : topology_.subtopologies)
       for (const auto& topic : one.repartition_source_topics)
         if (!decided_.contains(topic.name))
@@ -144,7 +167,7 @@ class Planner {
   // many as it says, or as the largest of them. If it says one number for topics that are not joined with these, Kafka
   // takes that, and would later refuse any other.
   result<std::optional<Problem>, std::string> make_equal(const Subtopology& one,
-                                                         const Topology::CopartitionGroup& group) {
+                                                         const Topology::CopartitionGroup& group, int32_t common) {
     const auto wrong = [](std::string detail) {
       return Problem{StreamsStatus::incorrectly_partitioned_topics, std::move(detail)};
     };
@@ -163,7 +186,7 @@ class Planner {
       repartition[topic] = partitions_of(topic);
       if (fixed_.contains(topic)) fixed[topic] = partitions_of(topic);
     }
-    int32_t partitions = common_number();
+    int32_t partitions = common;
     const Counts& leading = external.empty() ? fixed : external;
     if (!leading.empty()) {
       partitions = leading.begin()->second;

@@ -93,5 +93,12 @@ TEST_F(Planning, a_loop_of_repartition_topics_is_refused) {
   EXPECT_THAT(plan(topology).problem->detail, HasSubstr("There may be loops in the topology"));
 }
 
+TEST_F(Planning, a_topology_with_too_many_tasks_is_refused) {
+  world.put_topic("lines", 5);
+  StreamsRequest::Topology topology = word_count();
+  topology.subtopologies[1].repartition_source_topics[0].partitions = 1'000'000;
+  EXPECT_EQ(plan(topology).problem->detail, "The topology has more than 50000 tasks.");
+}
+
 }  // namespace
 }  // namespace moldau::groups

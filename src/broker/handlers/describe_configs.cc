@@ -2,11 +2,28 @@
 #include "metadata/config/describe_configs.h"
 
 #include "broker/api_handlers.h"
+#include "broker/api_shard.h"
 #include "broker/broker.h"
 #include "broker/config_access.h"
 #include "broker/reply.h"
 
 namespace moldau::broker {
+
+using protocol::DescribeConfigsResponse;
+
+// With INVALID_REQUEST and this reason; null: because access is denied.
+static DescribeConfigsResponse refuse_resources(const auto& resources, const char* reason) {
+  DescribeConfigsResponse response;
+  for (const auto& resource : resources) {
+    auto& result = response.results.emplace_back();
+    result.error_code =
+        reason != nullptr ? protocol::ErrorCode::invalid_request : config_denial(resource.resource_type);
+    result.error_message = reason != nullptr ? reason : protocol::error_message(result.error_code);
+    result.resource_type = resource.resource_type;
+    result.resource_name = resource.resource_name;
+  }
+  return response;
+}
 
 runtime::task<Reply> handle_describe_configs(RequestContext& context, Gate<ApiKey::describe_configs> gate) {
   MOLDAU_DECODE(DescribeConfigsRequest, request, context);
@@ -16,16 +33,42 @@ runtime::task<Reply> handle_describe_configs(RequestContext& context, Gate<ApiKe
   const metadata::ConfigContext config{.node_id = context.broker.config.node_id.value(),
                                        .fixed = &context.broker.replicas.given_config,
                                        .log_level = context.broker.logger_level.name()};
-  auto response = metadata::describe_configs(request, config, *context.image());
-  for (const auto& resource : sifted.denied) {
-    auto& result = response.results.emplace_back();
-    const protocol::ErrorCode error = config_denial(resource.resource_type);
-    result.error_code = error;
-    result.error_message = protocol::error_message(error);
-    result.resource_type = resource.resource_type;
-    result.resource_name = resource.resource_name;
+  // A resource of a few bytes has a result of up to 60 kB, and several times that before it is encoded. So results are
+  // made and encoded a few at a time.
+  constexpr size_t at_once = 16;
+  const bool is_flexible = context.version >= DescribeConfigsResponse::first_flexible_version;
+  protocol::Writer writer = begin_reply(context);
+  writer.int32(0);  // the throttle time
+  writer.array_count(request.resources.size() + sifted.denied.size(), is_flexible);
+  const auto write_results = [&](const DescribeConfigsResponse& part) {
+    Bytes encoded = protocol::encode_to_bytes(part, context.version);
+    if (encoded.empty())
+      encoded = protocol::encode_to_bytes(refuse_resources(part.results, unencodable_response), context.version);
+    protocol::Reader reader(encoded);
+    reader.int32();
+    (void)reader.array_count(is_flexible, false, 1);
+    writer.raw(reader.take(reader.remaining() - (is_flexible ? 1 : 0)));  // without the response's tagged fields
+  };
+  const metadata::MetadataImagePtr image = context.image();
+  const size_t max_bytes = context.shard.memory_plan.max_batch_bytes;
+  const auto resources = std::exchange(request.resources, {});
+  RequestMemory::Charge memory;
+  for (std::span rest = resources; !rest.empty(); rest = rest.subspan(request.resources.size())) {
+    request.resources.assign(rest.begin(), rest.begin() + static_cast<ptrdiff_t>(std::min(rest.size(), at_once)));
+    if (writer.size() > max_bytes || context.connection.watch->closed())
+      write_results(
+          refuse_resources(request.resources, "The response is too large. Describe fewer resources at once."));
+    else
+      write_results(metadata::describe_configs(request, config, *image));
+    if (!context.shard.shard.is_turn_long()) continue;
+    memory = {};
+    if (context.connection.memory != nullptr)
+      memory = RequestMemory::Charge(*context.connection.memory, 2 * writer.size());
+    co_await runtime::yield();
   }
-  co_return make_reply(context, response);
+  write_results(refuse_resources(sifted.denied, nullptr));
+  if (is_flexible) writer.unsigned_varint(0);
+  co_return end_reply(context, std::move(writer));
 }
 
 }  // namespace moldau::broker

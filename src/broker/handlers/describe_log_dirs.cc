@@ -1,5 +1,6 @@
 // DescribeLogDirs (KIP-113): what lies in each of log.dirs, and how much room there is.
 #include <map>
+#include <set>
 
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
@@ -29,15 +30,6 @@ struct Size {
   bool is_future = false;
 };
 
-bool is_asked(const DescribeLogDirsRequest& request, const Partition& partition) {
-  if (!request.topics) return true;
-  for (const auto& topic : *request.topics)
-    if (topic.topic == partition.topic() &&
-        std::ranges::find(topic.partitions, partition.index()) != topic.partitions.end())
-      return true;
-  return false;
-}
-
 Size size_of(const storage::Log& log) {
   return {.directory = log.log_dir(),
           .topic = log.topic(),
@@ -47,8 +39,12 @@ Size size_of(const storage::Log& log) {
 
 std::vector<Size> measure(const ReplicaShard& shard, const DescribeLogDirsRequest& request) {
   std::vector<Size> sizes;
+  std::set<std::pair<std::string_view, int32_t>> asked;
+  if (request.topics)
+    for (const auto& topic : *request.topics)
+      for (const int32_t index : topic.partitions) asked.emplace(topic.topic, index);
   for (const auto& [key, partition] : shard.partitions) {
-    if (!is_asked(request, *partition)) continue;
+    if (request.topics && !asked.contains({partition->topic(), partition->index()})) continue;
     sizes.push_back(size_of(partition->log()));
     const auto future = shard.futures.find(key);
     if (future == shard.futures.end()) continue;

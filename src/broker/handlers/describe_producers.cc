@@ -3,6 +3,7 @@
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
+#include "broker/repeats.h"
 #include "broker/reply.h"
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
@@ -54,6 +55,10 @@ static void describe(Partition& partition, ProducersResult& answer) {
 task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::describe_producers> gate) {
   MOLDAU_DECODE(DescribeProducersRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
+  Repeats<std::pair<std::string_view, int32_t>> repeats;
+  for (auto& topic : request.topics)
+    repeats.drop_from(topic.partition_indexes,
+                      [&topic](int32_t index) { return std::pair(std::string_view(topic.name), index); });
   DescribeProducersResponse response;
   response.topics.resize(request.topics.size());
   const std::string& group = request.share_group_id;

@@ -5,6 +5,7 @@
 
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
+#include "broker/repeats.h"
 #include "broker/reply.h"
 #include "protocol/messages/describe_transactions_request.h"
 #include "protocol/messages/describe_transactions_response.h"
@@ -23,6 +24,7 @@ using transactions::TransactionState;
 task<Reply> handle_describe_transactions(RequestContext& context, Gate<ApiKey::describe_transactions> gate) {
   MOLDAU_DECODE(DescribeTransactionsRequest, request, context);
   protocol::DescribeTransactionsResponse response;
+  Repeats<std::string>().drop_from(request.transactional_ids, std::identity());
   for (const std::string& id : request.transactional_ids) {
     auto& state = response.transaction_states.emplace_back();
     state.transactional_id = id;
@@ -70,10 +72,12 @@ task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_
   }
   for (const std::string& filter : request.state_filters)
     if (!known_state(filter)) response.unknown_state_filters.push_back(filter);
+  std::ranges::sort(request.state_filters);
+  std::ranges::sort(request.producer_id_filters);
   const int64_t now_ms = context.broker.replicas.environment.wall_clock_ms();
   const auto is_wanted = [&](const std::string& id, const Transaction& transaction) {
     const auto contains = [](const auto& filters, const auto& value) {
-      return filters.empty() || std::ranges::find(filters, value) != filters.end();
+      return filters.empty() || std::binary_search(filters.begin(), filters.end(), value);
     };
     return contains(request.state_filters, name_of(transaction.state)) &&
            contains(request.producer_id_filters, transaction.producer.id.value()) &&

@@ -1,5 +1,7 @@
 // ListPartitionReassignments (KIP-455): partitions on their way from broker to broker. Moves between the directories of
 // one broker are none; DescribeLogDirs shows them.
+#include <set>
+
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
 #include "broker/reply.h"
@@ -13,14 +15,6 @@ using protocol::ListPartitionReassignmentsRequest;
 using protocol::ListPartitionReassignmentsResponse;
 using runtime::task;
 
-static bool is_asked(const ListPartitionReassignmentsRequest& request, const std::string& topic, int32_t partition) {
-  if (!request.topics) return true;
-  return std::ranges::any_of(*request.topics, [&](const auto& asked) {
-    return asked.name == topic &&
-           std::ranges::find(asked.partition_indexes, partition) != asked.partition_indexes.end();
-  });
-}
-
 task<Reply> handle_list_partition_reassignments(RequestContext& context,
                                                 Gate<ApiKey::list_partition_reassignments> gate) {
   MOLDAU_DECODE(ListPartitionReassignmentsRequest, request, context);
@@ -31,12 +25,16 @@ task<Reply> handle_list_partition_reassignments(RequestContext& context,
     co_return make_reply(context, response);
   }
   const metadata::MetadataImagePtr image = context.image();
+  std::set<std::pair<std::string_view, int32_t>> asked;
+  if (request.topics)
+    for (const auto& topic : *request.topics)
+      for (const int32_t partition : topic.partition_indexes) asked.emplace(topic.name, partition);
   for (const auto& [id, topic] : image->topics_by_id) {
     ListPartitionReassignmentsResponse::OngoingTopicReassignment ongoing;
     ongoing.name = topic->name;
     for (const metadata::Partition& partition : topic->partitions) {
       if (partition.adding_replicas.empty() && partition.removing_replicas.empty()) continue;
-      if (!is_asked(request, topic->name, partition.index)) continue;
+      if (request.topics && !asked.contains({topic->name, partition.index})) continue;
       auto& entry = ongoing.partitions.emplace_back();
       entry.partition_index = partition.index;
       entry.replicas = partition.replicas;

@@ -1,6 +1,7 @@
 // OffsetDelete (KIP-496): forgets a group's offsets of topics that it does not subscribe to any more.
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
+#include "broker/merge_topics.h"
 #include "broker/reply.h"
 
 namespace moldau::broker {
@@ -48,14 +49,7 @@ runtime::task<Reply> handle_offset_delete(RequestContext& context, Gate<ApiKey::
   }
   response = std::move(std::get<OffsetDeleteResponse>(*answer));
   if (response.error_code == ErrorCode::none)
-    for (auto& topic : unknown.topics) {
-      const auto same =
-          std::ranges::find(response.topics, topic.name, &OffsetDeleteResponse::OffsetDeleteResponseTopic::name);
-      if (same == response.topics.end())
-        response.topics.push_back(std::move(topic));
-      else
-        same->partitions.insert(same->partitions.end(), topic.partitions.begin(), topic.partitions.end());
-    }
+    merge_topics(response.topics, std::move(unknown.topics), [](const auto& topic) { return topic.name; });
   co_return make_reply(context, response);
 }
 

@@ -8,6 +8,7 @@
 #include "broker/group_request.h"
 #include "broker/handlers/set_error.h"
 #include "broker/partition_requests.h"
+#include "broker/repeats.h"
 #include "protocol/messages/alter_share_group_offsets_request.h"
 #include "protocol/messages/alter_share_group_offsets_response.h"
 #include "protocol/messages/delete_share_group_offsets_request.h"
@@ -121,6 +122,7 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
   MOLDAU_DECODE(DescribeShareGroupOffsetsRequest, request, context);
   protocol::DescribeShareGroupOffsetsResponse response;
   const metadata::MetadataImagePtr image = context.image();
+  Repeats<std::string>().drop_from(request.groups, [](const auto& group) { return group.group_id; });
   for (const auto& asked : request.groups) {
     auto& group = response.groups.emplace_back();
     group.group_id = asked.group_id;
@@ -206,7 +208,10 @@ task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKe
     added.name = asked.topic_name;
     for (const auto& partition : asked.partitions)
       if (topic->has(partition.partition_index)) added.partitions.push_back(partition.partition_index);
+  }
+  for (auto& [id, added] : change.add) {
     std::ranges::sort(added.partitions);
+    added.partitions.erase(std::ranges::unique(added.partitions).begin(), added.partitions.end());
   }
   // This fails if the group has members.
   const auto changed = co_await ask_for_topics(context, *access, std::move(change));

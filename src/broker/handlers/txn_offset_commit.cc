@@ -2,6 +2,7 @@
 // not exist are answered here, the rest by the group's coordinator.
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
+#include "broker/merge_topics.h"
 #include "broker/reply.h"
 #include "protocol/topic_name.h"
 
@@ -45,16 +46,9 @@ static std::vector<TxnCommitTopic> take_known(std::vector<TxnCommitTopic>& asked
   return known;
 }
 
-// Kafka keeps the answers of a topic together.
 static void add(TxnOffsetCommitResponse& response, TxnOffsetCommitResponse more) {
-  for (auto& topic : more.topics) {
-    const auto same = std::ranges::find_if(
-        response.topics, [&](const auto& one) { return one.name == topic.name && one.topic_id == topic.topic_id; });
-    if (same == response.topics.end())
-      response.topics.push_back(std::move(topic));
-    else
-      std::ranges::move(topic.partitions, std::back_inserter(same->partitions));
-  }
+  merge_topics(response.topics, std::move(more.topics),
+               [](const auto& topic) { return std::pair(topic.name, topic.topic_id); });
 }
 
 runtime::task<Reply> handle_txn_offset_commit(RequestContext& context, Gate<ApiKey::txn_offset_commit> gate) {

@@ -79,10 +79,14 @@ result<std::string, ApiError> changed_list(ResourceType type, const Change& chan
     return fail(invalid_config(fmt::format("Can't {} to key {} because its type is not LIST.",
                                            operation_name(change.operation), change.name)));
   auto list = entries(current ? std::string_view(*current) : key->default_value.value_or(""));
-  for (auto& each : entries(change.value)) {
-    const auto found = std::ranges::find(list, each);
-    if (change.operation == Operation::append && found == list.end()) list.push_back(std::move(each));
-    if (change.operation == Operation::subtract && found != list.end()) list.erase(found);
+  const auto changed = entries(change.value);
+  if (change.operation == Operation::append) {
+    std::set<std::string> known(list.begin(), list.end());
+    for (const auto& each : changed)
+      if (known.insert(each).second) list.push_back(each);
+  } else {
+    std::multiset<std::string> removed(changed.begin(), changed.end());  // each removes the first that is equal
+    std::erase_if(list, [&removed](const std::string& each) { return !removed.extract(each).empty(); });
   }
   return fmt::format("{}", fmt::join(list, ","));
 }
