@@ -351,6 +351,12 @@ static bool is_meant(const raft::ReplicaKey& self, const auto& request) {
       {request.voter_id < 0 ? self.id : request.voter_id, request.topics[0].partitions[0].voter_directory_id});
 }
 
+// Whether a quorum can have this epoch. Epochs are int32 and never go back, so one near the end would stop all
+// elections.
+static bool is_plausible_epoch(int32_t epoch, LeaderEpoch own) {
+  return epoch <= std::max<int64_t>(INT32_MAX / 2, int64_t{own.value()} + 1000);
+}
+
 // The answer to what cannot be answered otherwise; every answer names the leader.
 template <class Response, class Request>
 Response Voter::begin_response(const Request& request, const std::string& listener_name) const {
@@ -373,7 +379,9 @@ task<VoteResponse> Voter::serve(VoteRequest request, std::string listener_name) 
   if (checked.error_code != ErrorCode::none) co_return checked;
   const auto& asked = request.topics[0].partitions[0];
   raft::Elections::Answer answer;
-  if (!is_meant(elections().self(), request)) {
+  if (!is_plausible_epoch(asked.replica_epoch, elections().epoch())) {
+    answer.error = ErrorCode::invalid_request;
+  } else if (!is_meant(elections().self(), request)) {
     answer.error = ErrorCode::invalid_voter_key;
   } else if (controller_.has_failed() || stopping_) {
     answer.error = ErrorCode::broker_not_available;
@@ -403,6 +411,8 @@ task<BeginQuorumEpochResponse> Voter::serve(BeginQuorumEpochRequest request, std
     error = ErrorCode::invalid_voter_key;
   else if (LeaderEpoch(asked.leader_epoch) < elections().epoch())
     error = ErrorCode::fenced_leader_epoch;
+  else if (!is_plausible_epoch(asked.leader_epoch, elections().epoch()))
+    error = ErrorCode::invalid_request;
   else if (!co_await learn(LeaderEpoch(asked.leader_epoch), asked.leader_id))
     error = ErrorCode::broker_not_available;  // any other error would end an Apache Kafka that leads
   response = begin_response<BeginQuorumEpochResponse>(request, listener_name);
@@ -419,6 +429,8 @@ task<EndQuorumEpochResponse> Voter::serve(EndQuorumEpochRequest request, std::st
   ErrorCode error = ErrorCode::none;
   if (LeaderEpoch(asked.leader_epoch) < elections().epoch()) {
     error = ErrorCode::fenced_leader_epoch;
+  } else if (!is_plausible_epoch(asked.leader_epoch, elections().epoch()) && !MOLDAU_MUTANT("last-epoch-taken")) {
+    error = ErrorCode::invalid_request;
   } else if (co_await learn(LeaderEpoch(asked.leader_epoch), asked.leader_id)) {
     const auto place = std::ranges::find(successors, quorum_.node_id()) - successors.begin();
     elections().leader_resigned(LeaderEpoch(asked.leader_epoch), static_cast<size_t>(place), now_ms());
