@@ -27,3 +27,11 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 moldau_test_program(simulate hot_test ${sources})
 target_link_libraries(simulate PRIVATE moldau_checker moldau_damage moldau_server moldau_client)
 moldau_link_hot_first(simulate simulated)
+
+# The fuzzer that sends a whole node extreme requests.
+file(GLOB sources CONFIGURE_DEPENDS fuzz/*.cc)
+moldau_test_program(fuzz_node hot_test ${sources})
+target_include_directories(fuzz_node PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(fuzz_node PRIVATE moldau_server moldau_protocol_json)
+moldau_link_hot_first(fuzz_node simulated)
+add_dependencies(fuzzers fuzz_node)

@@ -21,9 +21,21 @@ add_custom_command(OUTPUT seeds.stamp DEPENDS programs/fuzz_seeds vectors.stamp 
 add_custom_target(fuzz_seeds DEPENDS seeds.stamp)
 add_dependencies(fuzz_seeds vectors moldau_messages)
 
+if(MOLDAU_SANITIZE MATCHES address)
+  foreach(part 0 1)
+    add_test(NAME fuzz_node.part_${part} COMMAND fuzz_node --every 100 --part ${part})
+  endforeach()
+endif()
 if(MOLDAU_SANITIZE)
   return()
 endif()
+
+foreach(part RANGE 5)
+  add_test(NAME fuzz_node.part_${part} COMMAND fuzz_node --every 24 --part ${part})
+  if(part GREATER 0)
+    set_tests_properties(fuzz_node.part_${part} PROPERTIES LABELS faults)
+  endif()
+endforeach()
 
 function(moldau_check name)
   add_test(NAME check.${name} COMMAND ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -18,6 +18,8 @@ def run(test, **environment):
     command = [BUILD / "src" / f"{module}_test", f"--gtest_filter={name}"]
     if test == "vectors":
         command = [BUILD / "tests" / "programs" / "check_vectors" / "check_vectors", BUILD / "vectors"]
+    if module == "fuzz_node":
+        command = [BUILD / "sim" / "fuzz_node", "--only", f"^{name}$"]
     return subprocess.run(command, env={**os.environ, **environment}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, errors="replace")
 

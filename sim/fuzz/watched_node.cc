@@ -1,0 +1,241 @@
+#include "fuzz/watched_node.h"
+
+#include <fmt/format.h>
+#include <malloc.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <ctime>
+#include <set>
+
+#include "metadata/config/load_node_config.h"
+
+namespace {
+
+size_t heap_bytes = 0;
+size_t heap_peak_bytes = 0;
+
+[[noreturn]] void fail_round(std::string_view why) {
+  fmt::print("{}\n", why);
+  std::fflush(stdout);
+  _exit(1);
+}
+
+}  // namespace
+
+void* operator new(size_t size) {
+  constexpr size_t hopeless_bytes = size_t{3} << 29;  // do not wait for the turn's end
+  if (size > hopeless_bytes - heap_bytes) fail_round("the node takes more than 1.5 GiB of memory");
+  void* const memory = std::malloc(size);
+  heap_bytes += malloc_usable_size(memory);
+  heap_peak_bytes = std::max(heap_peak_bytes, heap_bytes);
+  return memory;
+}
+void* operator new[](size_t size) { return operator new(size); }
+void* operator new(size_t size, const std::nothrow_t&) noexcept { return operator new(size); }
+void operator delete(void* memory) noexcept {
+  heap_bytes -= malloc_usable_size(memory);
+  std::free(memory);
+}
+void operator delete[](void* memory) noexcept { operator delete(memory); }
+void operator delete(void* memory, size_t) noexcept { operator delete(memory); }
+void operator delete[](void* memory, size_t) noexcept { operator delete(memory); }
+
+namespace moldau::sim::fuzz {
+
+using runtime::task;
+
+// One client must not take more; the rest of the limit is for what the others make the node hold meanwhile.
+static constexpr size_t max_growth_bytes = WatchedNode::memory_limit_bytes / 3;
+
+static int64_t cpu_us() {
+  timespec now{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+  return now.tv_sec * 1'000'000 + now.tv_nsec / 1000;
+}
+
+// A turn may take several times as long as sorting the most elements that a request can have. Quadratic work on them
+// takes hundreds of times as long.
+static int64_t measure_max_turn_us() {
+  const size_t weight =
+      runtime::MemoryPlan::of(WatchedNode::memory_limit_bytes, WatchedNode::shards).max_request_weight_bytes;
+#ifdef __OPTIMIZE__
+  constexpr int64_t factor = 80;  // the node's cold sources are not optimized
+#else
+  constexpr int64_t factor = 15;
+#endif
+  const int64_t began_us = cpu_us();
+  std::set<std::string> sorted;
+  for (size_t i = 0; i < weight / protocol::min_element_weight_bytes; ++i)
+    sorted.insert(std::to_string(i * 7919 % 100'003));
+  return (cpu_us() - began_us) * factor;
+}
+
+static metadata::LoadedConfig fuzzed_config() {
+  auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = R"(
+process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
+controller.listener.names=CONTROLLER
+controller.quorum.bootstrap.servers=10.0.0.1:9093
+log.dirs=/data,/more
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users=User:ANONYMOUS
+delegation.token.secret.key=secret
+offsets.topic.replication.factor=1
+offsets.topic.num.partitions=2
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+transaction.state.log.num.partitions=2
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+share.coordinator.state.topic.num.partitions=2
+group.initial.rebalance.delay.ms=0
+group.streams.initial.rebalance.delay.ms=0
+log.cleaner.backoff.ms=5000
+)"});
+  MOLDAU_ASSERT(loaded.has_value());
+  return std::move(*loaded);
+}
+
+WatchedNode::WatchedNode()
+    : machine_(world_.add_node("10.0.0.1", shards)),
+      client_(world_.add_node("10.0.0.2")),
+      max_turn_us_(measure_max_turn_us()) {
+  machine_.memory_limit_bytes = memory_limit_bytes;
+  machine_.disk.preallocation_max_bytes = 4096;
+  machine_.disk_faults.slow = 0;
+  world_.turn_us = [this] { return cpu_us() - turn_began_us_; };
+  world_.off_shard = [this](runtime::Job& work) {
+    const int64_t began_us = cpu_us();
+    work();
+    turn_began_us_ += cpu_us() - began_us;
+  };
+  world_.boot(client_, [](runtime::Environment&) -> task<void> { co_await runtime::sleep_ms(INT32_MAX); });
+  baseline_bytes_ = heap_bytes;
+  boot();
+}
+
+void WatchedNode::boot() {
+  world_.boot(machine_, [this](runtime::Environment& environment) -> task<void> {
+    node_ = std::make_unique<server::Node>(environment, fuzzed_config());
+    node_->on_fatal = [](const std::string& why) { fail_round("the node stops: " + why); };
+    if (const auto started = co_await node_->start(); !started)
+      fail_round("the node does not start: " + started.error());
+    while (!should_stop_) co_await runtime::sleep_ms(500);
+    co_await node_->stop();
+    node_ = nullptr;
+  });
+  if (!run_until([this] { return node_ != nullptr && node_->is_ready(); }, 600'000))
+    fail_round("the node does not get ready");
+}
+
+void WatchedNode::restart() {
+  should_stop_ = true;
+  if (!run_until([this] { return !machine_.is_running(); }, 600'000)) fail_round("the node does not stop");
+  should_stop_ = false;
+  for (ConnectionPtr& connection : connections_) flooding_.push_back(std::move(connection));
+  boot();
+}
+
+bool WatchedNode::run_until(const std::function<bool()>& done, int64_t limit_ms) {
+  const int64_t end_us = world_.now_us() + limit_ms * 1000;
+  while (!done()) {
+    if (world_.now_us() > end_us) return false;
+    heap_peak_bytes = heap_bytes;
+    turn_began_us_ = cpu_us();
+    if (!world_.step()) return false;
+    const int64_t turn_us = cpu_us() - turn_began_us_;
+    longest_turn_us_ = std::max(longest_turn_us_, turn_us);
+    if (turn_us > max_turn_us_)
+      fail_round(
+          fmt::format("a turn takes {} ms of CPU time; the limit is {} ms", turn_us / 1000, max_turn_us_ / 1000));
+    const size_t others_bytes = baseline_bytes_ + client_bytes_ + flooded_frame_.size();
+    if (heap_peak_bytes <= others_bytes + peak_bytes_) continue;
+    peak_bytes_ = heap_peak_bytes - others_bytes;
+    if (peak_bytes_ <= max_growth_bytes) continue;
+    size_t disk_bytes = 0;
+    for (const auto& file : machine_.disk.every_file()) disk_bytes += file->seen.capacity() + file->kept.capacity();
+    if (peak_bytes_ > max_growth_bytes + disk_bytes)
+      fail_round(fmt::format("the node takes {} MiB of memory; the budget is {} MiB", (peak_bytes_ - disk_bytes) >> 20,
+                             max_growth_bytes >> 20));
+  }
+  return true;
+}
+
+void WatchedNode::run_for(int64_t duration_ms) {
+  run_until([] { return false; }, duration_ms);
+}
+
+int64_t WatchedNode::wall_clock_ms() const { return client_.environment()->wall_clock_ms(); }
+
+std::string WatchedNode::take_peaks() {
+  return fmt::format("{} MiB, a turn of {} % of the limit", std::exchange(peak_bytes_, 0) >> 20,
+                     std::exchange(longest_turn_us_, 0) * 100 / max_turn_us_);
+}
+
+void WatchedNode::on_client(std::function<task<void>()> work) {
+  client_.environment()->shards().front()->post(
+      [this, &kept = client_work_.emplace_back(std::move(work))] { client_tasks_.spawn(kept()); });
+}
+
+// Connects first if `connection` is null.
+task<void> WatchedNode::send(ConnectionPtr& connection, const Bytes& frame, bool is_for_controller) {
+  if (connection == nullptr) {
+    const runtime::Address address{machine_.host, static_cast<uint16_t>(is_for_controller ? 9093 : 9092)};
+    auto connected = co_await client_.environment()->network().connect(address, 1000);
+    if (!connected) fail_round("the node takes no connection");
+    connection = std::move(*connected);
+  }
+  const runtime::OutputPart part{.bytes = frame};
+  (void)co_await connection->write(std::span(&part, 1));
+}
+
+static task<bool> read_fully(runtime::Connection& connection, MutableByteView into) {
+  while (!into.empty()) {
+    const auto read = co_await connection.read(into);
+    if (!read || *read == 0) co_return false;
+    into = into.subspan(*read);
+  }
+  co_return true;
+}
+
+std::optional<Bytes> WatchedNode::exchange(const Bytes& frame, bool is_for_controller) {
+  ConnectionPtr& connection = connections_[is_for_controller ? 1 : 0];
+  Bytes response(sizeof(int32_t));
+  bool is_sent = false;
+  std::optional<bool> has_response;
+  client_bytes_ = frame.capacity();
+  on_client([&]() -> task<void> {
+    co_await send(connection, frame, is_for_controller);
+    is_sent = true;
+    const bool has_size = co_await read_fully(*connection, response);
+    if (has_size) {
+      const auto size = load_be<uint32_t>(response.data());
+      client_bytes_ += size;
+      response.resize(size);
+    }
+    has_response = has_size && co_await read_fully(*connection, response);
+  });
+  if (!run_until([&] { return is_sent; }, 600'000)) fail_round("the node does not read the request");
+  if (!run_until([&] { return has_response.has_value(); }, 15'000)) {
+    on_client([&connection]() -> task<void> { co_return connection->close(); });
+    run_until([&] { return has_response.has_value(); }, 1000);
+  }
+  client_bytes_ = 0;
+  if (has_response.value()) return response;
+  flooding_.push_back(std::move(connection));
+  return std::nullopt;
+}
+
+void WatchedNode::flood(Bytes frame, bool is_for_controller, int count) {
+  flooded_frame_ = std::move(frame);
+  for (int i = 0; i < count; ++i)
+    on_client([this, is_for_controller, &connection = flooding_.emplace_back()] {
+      return send(connection, flooded_frame_, is_for_controller);
+    });
+  run_for(2000);
+}
+
+}  // namespace moldau::sim::fuzz

@@ -1,0 +1,64 @@
+// WatchedNode: a whole node with a memory limit of 512 MiB in a simulated world, and connections to it.
+//
+// The process ends with exit code 1 as soon as the node stops by itself, takes more than its budget of memory, or keeps
+// a shard busy for too long. Memory is what operator new has handed out, less the simulated disk. A turn is measured in
+// CPU time, against a fixed piece of work, so that the limit suits any machine, load and sanitizer.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "runtime/simulated/simulated_environment.h"
+#include "server/node.h"
+
+namespace moldau::sim::fuzz {
+
+class WatchedNode {
+ public:
+  static constexpr size_t memory_limit_bytes = 512 << 20;
+  static constexpr int shards = 2;
+
+  WatchedNode();
+
+  void restart();
+  void run_for(int64_t duration_ms);
+  [[nodiscard]] int64_t wall_clock_ms() const;
+
+  // Returns the response without its size; null if none comes within a few seconds, or the connection closes.
+  [[nodiscard]] std::optional<Bytes> exchange(const Bytes& frame, bool is_for_controller);
+  // Sends the frame on each of `count` new connections, which stay open and read nothing.
+  void flood(Bytes frame, bool is_for_controller, int count);
+
+  [[nodiscard]] server::Node& node() { return *node_; }
+  // The largest figures since the last call, as text.
+  [[nodiscard]] std::string take_peaks();
+
+ private:
+  using ConnectionPtr = std::shared_ptr<runtime::Connection>;
+
+  void boot();
+  bool run_until(const std::function<bool()>& done, int64_t limit_ms);
+  void on_client(std::function<runtime::task<void>()> work);
+  runtime::task<void> send(ConnectionPtr& connection, const Bytes& frame, bool is_for_controller);
+
+  runtime::simulated::World world_{1};
+  runtime::simulated::Node& machine_;
+  runtime::simulated::Node& client_;
+  std::unique_ptr<server::Node> node_;
+  bool should_stop_ = false;
+  runtime::Scope client_tasks_;
+  std::deque<std::function<runtime::task<void>()>> client_work_;  // kept for the captures
+  ConnectionPtr connections_[2];                                  // to the broker, to the controller
+  std::deque<ConnectionPtr> flooding_;
+  Bytes flooded_frame_;
+  size_t client_bytes_ = 0;
+  size_t baseline_bytes_ = 0;
+  size_t peak_bytes_ = 0;
+  int64_t max_turn_us_ = 0;
+  int64_t turn_began_us_ = 0;
+  int64_t longest_turn_us_ = 0;
+};
+
+}  // namespace moldau::sim::fuzz
