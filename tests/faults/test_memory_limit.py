@@ -1,0 +1,73 @@
+"""A node with a memory limit of 512 MiB is pressed from all sides at once, stays within it, and serves an ordinary client."""
+import concurrent.futures
+import contextlib
+import gzip
+import pathlib
+import re
+import resource
+import struct
+
+from tests.harness import raw
+from tests.harness.checks import check, equal, eventually
+
+MiB = 1 << 20
+LIMIT = 512 * MiB
+MESSAGE_TOO_LARGE = 10
+
+
+def compressed(record):
+    return raw.batch(count=1, attributes=1, payload=gzip.compress(record))
+
+
+def fetch(topic, partitions, session_epoch):
+    """Waits for records that never come."""
+    wanted = b"".join(struct.pack(">iqqi", index, 0, 0, MiB) for index in partitions)
+    return raw.request(1, 7, struct.pack(">iiiibiii", -1, 3_600_000, 1 << 30, MiB, 0, 0, session_epoch, 1) + raw.string(topic) +
+                       struct.pack(">i", len(partitions)) + wanted + struct.pack(">i", 0))
+
+
+def describe_configs(count):
+    return raw.request(32, 3, struct.pack(">i", count) + (b"\4" + raw.string("1") + struct.pack(">i", -1)) * count + b"\1\1")
+
+
+def test_pressed_from_all_sides(world):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    world.shards = None
+    node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT, moldau_request_receive_timeout_ms=3_600_000)
+    holding = {"compacted": {"cleanup_policy": "compact"}, "recompressed": {"compression_type": "lz4"},
+               "delayed": {"moldau_delivery_delay_ms": 0}}
+    world.create("plain")
+    world.create("idle")
+    for topic, configs in holding.items():
+        world.create(topic, 8, **configs)
+    many_headers = compressed(raw.record(headers=raw.varint(7_000_000) + b"\0\1" * 7_000_000))
+    too_large = compressed(raw.record(bytes(100 * MiB)))
+    frames = [fetch("idle", [0] * 30_000, -1)] * 40 + [fetch("n" * 30_000, range(50_000), 0)] * 10
+    frames += [fetch("unknown", range(10_000), 0)] * 40 + [describe_configs(1000)] * 20
+    frames += [raw.produce_frame(topic, partition, batch) for topic in holding for partition in range(8)
+               for batch in (many_headers, too_large)]
+    frames += [struct.pack(">i", 50 * MiB) + bytes(49 * MiB)] * 20
+
+    with contextlib.ExitStack() as stack:
+        def send(frame):
+            """The connection stays open, and reads nothing."""
+            connection = stack.enter_context(raw.Connection(node.port))
+            connection.socket.settimeout(1)
+            with contextlib.suppress(OSError):  # the node may close it, or make it wait
+                connection.send(frame)
+
+        for _ in range(1500):
+            send(struct.pack(">i", 16_000) + bytes(15_000))
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            list(pool.map(send, frames))
+        equal(raw.produce(node.port, "plain", raw.batch()).error, 0, "the error for an ordinary record meanwhile")
+        eventually(lambda: node.metric("moldau_requests_total", api="Produce") >= 20, "the node works on the compressed batches")
+        check(node.metric("moldau_refused_total", reason="memory") > 0, "no connection was closed for its memory")
+
+    for topic in holding:
+        equal(raw.produce(node.port, topic, many_headers).error, 0, f"the error for 14 MB of headers in {topic}")
+        equal(raw.produce(node.port, topic, too_large).error, MESSAGE_TOO_LARGE, f"the error for 100 MiB in {topic}")
+    equal(raw.produce(node.port, "plain", too_large).error, 0, "the error for 100 MiB in a topic that only stores them")
+    peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) * 1024
+    print(f"    the node took {peak // MiB} MiB")
+    check(peak < LIMIT, f"the node took {peak // MiB} MiB")
