@@ -14,7 +14,7 @@ set(moldau_cold_sources
   "server/(controller_options|identity_providers|node|node_principals|node_quorum|node_security|run_server)")
 set(moldau_hot_exceptions
   broker/handlers/list_offsets groups/streams_assignor
-  "client/(connection|fetched_records|partitioner|producer)"
+  "client/(connection|fetched_records|partitioner|producer|record_stream)"
   "cli/(consume|produce|line_source|record_format|record_output)")
 
 # moldau_split_cold(SOURCES COLD): moves the cold sources from the list SOURCES to the list COLD.

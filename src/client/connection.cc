@@ -382,6 +382,12 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
       if (const std::string_view other = stranger(as_text(frame)); !other.empty())
         co_return fail(
             Error{.kind = Error::Kind::malformed, .message = fmt::format("{} is {}, no broker", address_, other)});
+      if (has_served_ && size > 0)
+        co_return fail(Error{.kind = Error::Kind::malformed,
+                             .code = ErrorCode::message_too_large,
+                             .message = fmt::format("{} sent a response of {} bytes, and this client's limit is {}",
+                                                    address_, size, options_.response_max_bytes),
+                             .advice = "If this is the console, use the command line, whose limit is higher"});
       co_return fail(Error{.kind = Error::Kind::malformed,
                            .message = fmt::format("{} sent a frame of {} bytes, allowed are 4 to {}", address_, size,
                                                   options_.response_max_bytes),
@@ -390,6 +396,7 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
     is_size_known = true;
     wanted = static_cast<size_t>(size);
     filled = 0;
+    if (has_served_) frame.reserve(wanted);  // growing would need it twice; pages are only taken as they are filled
     frame.resize(std::min(wanted, read_step_bytes));
   }
 }

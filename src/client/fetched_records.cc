@@ -1,21 +1,27 @@
-// The part of Fetcher that reads bytes: batches to records, without those of aborted transactions.
+#include "client/fetched_records.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <set>
 
-#include "client/fetcher.h"
+#include "base/readable.h"
+#include "client/record_stream.h"
 #include "protocol/legacy_batch.h"
 
 namespace moldau::client {
 
 namespace {
 
-constexpr size_t decompressed_max_bytes = 1U << 30;
 constexpr int16_t abort_marker = 0;
+// A compressed batch of magic 0 or 1 cannot be streamed. It may expand to this, or to the limit of one field.
+constexpr size_t legacy_batch_max_bytes = 4 << 20;
 
-std::optional<Bytes> copy_of(const std::optional<ByteView>& view) {
-  return view ? std::optional<Bytes>(to_bytes(*view)) : std::nullopt;
+// Returns the number of bytes that it has omitted.
+uint32_t copy_field(const std::optional<ByteView>& view, size_t max_bytes, std::optional<Bytes>& field) {
+  if (!view) return 0;
+  field = to_bytes(view->first(std::min(view->size(), max_bytes)));
+  return static_cast<uint32_t>(view->size() - field->size());
 }
 
 Error damage(const TopicPartition& partition, int64_t offset, const std::string& what) {
@@ -48,85 +54,164 @@ class AbortedProducers {
   std::set<int64_t> aborted_;
 };
 
-bool is_abort_marker(const protocol::Record& record) {
+bool is_abort_marker(const FetchedRecord& record) {
   return record.key && record.key->size() >= 4 && load_be<int16_t>(record.key->data() + 2) == abort_marker;
 }
 
 }  // namespace
 
+FetchOptions for_preview(FetchOptions options, size_t field_max_bytes) {
+  options.max_bytes = std::min(options.max_bytes, 4 << 20);
+  options.is_observer = true;
+  options.poll_max_bytes = 2 << 20;
+  options.field_max_bytes = field_max_bytes;
+  options.truncates = true;
+  options.saves_memory = true;
+  return options;
+}
+
+struct PartitionDecoder::State {
+  FetchOptions options;
+  FetchedPartition fetched;  // has records only during decode()
+  AbortedProducers aborted;
+  ByteView batches;                    // from the first one that is not finished
+  std::optional<RecordStream> stream;  // of that batch
+  size_t left_bytes = 0;               // in this call of decode()
+  bool is_done = false;
+
+  [[nodiscard]] bool wants_more() const { return !is_done && left_bytes > 0; }
+
+  void end_with(Error error) {
+    fetched.error = std::move(error);
+    is_done = true;
+  }
+
+  void decode_batch() {
+    const auto batch = protocol::BatchCursor(batches).next();
+    if (!batch) return end_with(damage(fetched.partition, fetched.next_offset, batch.error().what));
+    if (!*batch) {
+      is_done = true;
+      return;
+    }
+    const ByteView bytes = (*batch)->bytes;
+    if (!((*batch)->magic < 2 ? decode_legacy(bytes) : decode_v2(bytes))) return;
+    stream.reset();
+    batches = batches.subspan(bytes.size());
+    is_done = is_done || batches.empty();
+  }
+
+  // These two return whether they have finished the batch.
+  bool decode_legacy(ByteView bytes) {
+    const auto legacy = protocol::read_legacy_batch(bytes, std::max(legacy_batch_max_bytes, options.field_max_bytes));
+    if (!legacy || legacy->records_error || !legacy->is_crc_right) {
+      end_with(damage(fetched.partition, fetched.next_offset,
+                      !legacy                 ? legacy.error().what
+                      : legacy->records_error ? legacy->records_error->what
+                                              : "wrong CRC"));
+      return false;
+    }
+    for (const auto& old : legacy->records) {
+      if (old.offset.value() < fetched.next_offset) continue;
+      if (!wants_more()) return false;
+      FetchedRecord record{
+          .offset = old.offset.value(), .timestamp_ms = old.timestamp_ms, .timestamp_type = legacy->timestamp_type};
+      record.omitted_key_bytes = copy_field(old.key, options.field_max_bytes, record.key);
+      record.omitted_value_bytes = copy_field(old.value, options.field_max_bytes, record.value);
+      add(std::move(record), old.size_bytes);
+    }
+    return !fetched.error;
+  }
+
+  bool decode_v2(ByteView bytes) {
+    const protocol::RecordBatchHeader header = protocol::read_batch_header(bytes);
+    if (!stream) {
+      if (header.last_offset().value() < fetched.next_offset) return true;
+      if (!protocol::is_batch_crc_right(bytes)) {
+        end_with(damage(fetched.partition, header.base_offset.value(), "wrong CRC"));
+        return false;
+      }
+      aborted.advance_to(header.last_offset().value());
+      const bool is_void = options.isolation == Isolation::read_committed && header.is_transactional() &&
+                           aborted.contains(header.producer_id.value());
+      if (!is_void || header.is_control()) stream.emplace(bytes);
+    }
+    if (stream && !decode_stream()) return false;
+    fetched.next_offset = header.next_offset().value();
+    return true;
+  }
+
+  bool decode_stream() {
+    const protocol::RecordBatchHeader& header = stream->header();
+    while (stream->has_next()) {
+      if (!wants_more()) return false;
+      FetchedRecord record;
+      const size_t size_bytes = stream->next(record, fetched.next_offset, options.field_max_bytes);
+      if (stream->damage() || record.offset < fetched.next_offset) continue;
+      if (!header.is_control())
+        add(std::move(record), size_bytes);
+      else if (is_abort_marker(record))
+        aborted.end(header.producer_id.value());
+    }
+    if (stream->damage()) end_with(damage(fetched.partition, header.base_offset.value(), *stream->damage()));
+    return !fetched.error;
+  }
+
+  // Omitted bytes count too, because it took time to decompress them.
+  void add(FetchedRecord&& record, size_t size_bytes) {
+    const bool is_truncated =
+        record.omitted_key_bytes > 0 || record.omitted_value_bytes > 0 || record.omitted_headers > 0;
+    if (is_truncated && !options.truncates) return end_with(too_large(record));
+    const size_t cost = sizeof record + size_bytes + record.headers.capacity() * sizeof(record.headers.front());
+    left_bytes -= std::min(cost, left_bytes);
+    fetched.next_offset = protocol::wrapping_sum(record.offset, 1);
+    fetched.records.push_back(std::move(record));
+    is_done = options.first_record_only;
+  }
+
+  [[nodiscard]] Error too_large(const FetchedRecord& record) const {
+    return {.kind = Error::Kind::invalid,
+            .code = protocol::ErrorCode::message_too_large,
+            .message = fmt::format("{}-{}: the record at offset {} is too large: its key, value and headers may each "
+                                   "have {}, and there may be {} headers",
+                                   fetched.partition.topic, fetched.partition.partition, record.offset,
+                                   size_text(options.field_max_bytes), count_text(max_record_headers)),
+            .advice = "The command line takes larger records than the console, and reads on behind one with --offset"};
+  }
+};
+
+PartitionDecoder::PartitionDecoder(const protocol::FetchResponse::PartitionData& data, TopicPartition partition,
+                                   int64_t offset, const FetchOptions& options)
+    : state_(new State{.options = options,
+                       .fetched = {.partition = std::move(partition),
+                                   .next_offset = offset,
+                                   .high_watermark = data.high_watermark,
+                                   .last_stable_offset = data.last_stable_offset,
+                                   .log_start_offset = data.log_start_offset},
+                       .aborted = AbortedProducers(data),
+                       .batches = data.records.bytes}) {}
+PartitionDecoder::PartitionDecoder(PartitionDecoder&&) noexcept = default;
+PartitionDecoder::~PartitionDecoder() = default;
+
+bool PartitionDecoder::is_done() const { return state_->is_done; }
+const TopicPartition& PartitionDecoder::partition() const { return state_->fetched.partition; }
+int64_t PartitionDecoder::next_offset() const { return state_->fetched.next_offset; }
+
+FetchedPartition PartitionDecoder::decode(size_t& left_bytes) {
+  State& state = *state_;
+  state.left_bytes = left_bytes;
+  while (state.wants_more()) state.decode_batch();
+  left_bytes = state.left_bytes;
+  if (state.options.saves_memory) state.stream.reset();
+  std::vector<FetchedRecord> records = std::exchange(state.fetched.records, {});
+  FetchedPartition fetched = state.fetched;
+  fetched.records = std::move(records);
+  return fetched;
+}
+
 FetchedPartition read_fetched(const protocol::FetchResponse::PartitionData& data, TopicPartition partition,
                               int64_t offset, Isolation isolation) {
-  FetchedPartition fetched{.partition = std::move(partition),
-                           .next_offset = offset,
-                           .high_watermark = data.high_watermark,
-                           .last_stable_offset = data.last_stable_offset,
-                           .log_start_offset = data.log_start_offset};
-  if (data.records.is_null) return fetched;
-  const bool is_committed_only = isolation == Isolation::read_committed;
-  AbortedProducers aborted(data);
-  protocol::BatchCursor cursor(data.records.bytes);
-  while (true) {
-    const auto batch = cursor.next();
-    if (!batch) {
-      fetched.error = damage(fetched.partition, fetched.next_offset, batch.error().what);
-      return fetched;
-    }
-    if (!*batch) return fetched;
-    const ByteView bytes = (*batch)->bytes;
-    if ((*batch)->magic < 2) {
-      const auto legacy = protocol::read_legacy_batch(bytes, decompressed_max_bytes);
-      if (!legacy || legacy->records_error || !legacy->is_crc_right) {
-        fetched.error = damage(fetched.partition, fetched.next_offset,
-                               !legacy                 ? legacy.error().what
-                               : legacy->records_error ? legacy->records_error->what
-                                                       : "wrong CRC");
-        return fetched;
-      }
-      for (const auto& record : legacy->records) {
-        if (record.offset.value() < fetched.next_offset) continue;
-        fetched.records.push_back({.offset = record.offset.value(),
-                                   .timestamp_ms = record.timestamp_ms,
-                                   .timestamp_type = legacy->timestamp_type,
-                                   .key = copy_of(record.key),
-                                   .value = copy_of(record.value)});
-        fetched.next_offset = record.offset.value() + 1;
-      }
-      continue;
-    }
-    const protocol::RecordBatchHeader header = protocol::read_batch_header(bytes);
-    if (header.last_offset().value() < fetched.next_offset) continue;
-    if (!protocol::is_batch_crc_right(bytes)) {
-      fetched.error = damage(fetched.partition, header.base_offset.value(), "wrong CRC");
-      return fetched;
-    }
-    aborted.advance_to(header.last_offset().value());
-    const bool is_void = is_committed_only && header.is_transactional() && aborted.contains(header.producer_id.value());
-    if (!is_void || header.is_control()) {
-      protocol::RecordIterator records(bytes, decompressed_max_bytes);
-      while (true) {
-        const auto next = records.next();
-        if (!next) {
-          fetched.error = damage(fetched.partition, header.base_offset.value(), next.error().what);
-          return fetched;
-        }
-        const protocol::Record* record = *next;
-        if (record == nullptr) break;
-        if (header.is_control()) {
-          if (is_abort_marker(*record)) aborted.end(header.producer_id.value());
-          continue;
-        }
-        if (record->offset.value() < fetched.next_offset) continue;
-        FetchedRecord& copy = fetched.records.emplace_back(FetchedRecord{.offset = record->offset.value(),
-                                                                         .timestamp_ms = record->timestamp_ms,
-                                                                         .timestamp_type = header.timestamp_type(),
-                                                                         .key = copy_of(record->key),
-                                                                         .value = copy_of(record->value),
-                                                                         .has_producer_id = header.has_producer_id()});
-        for (const auto& one : record->headers) copy.headers.emplace_back(std::string(one.key), copy_of(one.value));
-      }
-    }
-    fetched.next_offset = header.next_offset().value();
-  }
+  size_t unlimited = SIZE_MAX;
+  return PartitionDecoder(data, std::move(partition), offset, {.isolation = isolation}).decode(unlimited);
 }
 
 }  // namespace moldau::client

@@ -28,6 +28,35 @@ protocol::FetchRequest request_for(const FetchOptions& options, int32_t max_wait
 }  // namespace
 
 task<client_result<std::vector<FetchedPartition>>> Fetcher::poll(int32_t max_wait_ms) {
+  if (!buffered_.empty()) co_await runtime::yield();  // nothing else suspends while records are buffered
+  std::erase_if(buffered_, [this](const Buffered& one) {
+    const auto position = positions_.find(one.decoder.partition());
+    return position == positions_.end() || position->second != one.decoder.next_offset();
+  });
+  left_bytes_ = options_.poll_max_bytes;
+  std::vector<FetchedPartition> fetched;
+  if (buffered_.empty()) {
+    MOLDAU_CO_TRY(fetched, co_await fetch(max_wait_ms));
+  } else {
+    decode(fetched);
+  }
+  for (const FetchedPartition& one : fetched) {
+    if (const auto position = positions_.find(one.partition); position != positions_.end())
+      position->second = one.next_offset;
+  }
+  co_return fetched;
+}
+
+void Fetcher::decode(std::vector<FetchedPartition>& into) {
+  while (!buffered_.empty() && left_bytes_ > 0) {
+    Buffered& first = buffered_.front();
+    into.push_back(first.decoder.decode(left_bytes_));
+    into.back().broker_id = first.broker_id;
+    if (first.decoder.is_done()) buffered_.pop_front();
+  }
+}
+
+task<client_result<std::vector<FetchedPartition>>> Fetcher::fetch(int32_t max_wait_ms) {
   std::vector<TopicPartition> order;
   for (const auto& [partition, offset] : positions_) order.push_back(partition);
   if (!order.empty()) std::ranges::rotate(order, order.begin() + static_cast<ptrdiff_t>(rotation_++ % order.size()));
@@ -61,17 +90,22 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::poll(int32_t max_wai
   }
   if (by_leader.empty() && !order.empty()) co_await runtime::sleep_ms(cluster_.options().retry_backoff_ms);
   runtime::Scope requests;
-  for (auto& [leader, partitions] : by_leader)
-    requests.spawn(fetch_from(leader, std::move(partitions), topics, max_wait_ms, fetched));
+  std::vector<int32_t> leaders;
+  for (const auto& [leader, partitions] : by_leader) leaders.push_back(leader);
+  // The poll may end before each leader was asked, so they take turns in being first.
+  if (options_.saves_memory && !leaders.empty())
+    std::ranges::rotate(leaders, leaders.begin() + static_cast<ptrdiff_t>(rotation_ % leaders.size()));
+  for (const int32_t leader : leaders) {
+    requests.spawn(fetch_from(leader, std::move(by_leader[leader]), topics, max_wait_ms, fetched));
+    if (!options_.saves_memory) continue;
+    co_await requests.join();
+    if (left_bytes_ == 0) break;
+  }
   co_await requests.join();
   const bool is_unreachable = !fetched.empty() && std::ranges::all_of(fetched, [](const FetchedPartition& one) {
     return one.error && one.error->kind == Error::Kind::cannot_connect;
   });
   if (is_unreachable) co_return fail(std::move(*fetched.front().error));
-  for (const FetchedPartition& one : fetched) {
-    if (const auto position = positions_.find(one.partition); position != positions_.end())
-      position->second = one.next_offset;
-  }
   co_return fetched;
 }
 
@@ -110,20 +144,27 @@ task<void> Fetcher::fetch_from(int32_t leader, std::vector<TopicPartition> parti
   if (!reply) co_return fail_all(reply.error());
   if (reply->message.error_code != protocol::ErrorCode::none)
     co_return fail_all(server_error(reply->message.error_code, fmt::format("reading from {}", (*broker)->address())));
+  const auto frame = std::make_shared<const Bytes>(std::move(reply->frame));  // its bytes stay where they are
   for (const auto& topic : reply->message.responses) {
     const std::string name = reply->version >= 13 ? names[topic.topic_id] : topic.topic;
     for (const auto& data : topic.partitions) {
       const TopicPartition partition{name, data.partition_index};
       const auto position = positions_.find(partition);
       if (position == positions_.end()) continue;
-      FetchedPartition one = read_fetched(data, partition, position->second, options_.isolation);
-      one.broker_id = leader;
-      if (data.error_code != protocol::ErrorCode::none) {
-        one.error = server_error(
-            data.error_code, fmt::format("{}-{} at offset {}", partition.topic, partition.partition, position->second));
-        if (needs_new_metadata(one.error->code)) cluster_.forget_topic(partition.topic);
+      if (data.error_code == protocol::ErrorCode::none) {
+        buffered_.push_back({frame, PartitionDecoder(data, partition, position->second, options_), leader});
+        decode(into);
+        continue;
       }
-      into.push_back(std::move(one));
+      if (needs_new_metadata(data.error_code)) cluster_.forget_topic(partition.topic);
+      into.push_back({.partition = partition,
+                      .next_offset = position->second,
+                      .high_watermark = data.high_watermark,
+                      .last_stable_offset = data.last_stable_offset,
+                      .log_start_offset = data.log_start_offset,
+                      .broker_id = leader,
+                      .error = server_error(data.error_code, fmt::format("{}-{} at offset {}", partition.topic,
+                                                                         partition.partition, position->second))});
     }
   }
 }

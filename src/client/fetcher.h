@@ -3,50 +3,22 @@
 //
 // Checks each batch's CRC, decompresses, leaves out control records and, when read_committed, what aborted
 // transactions wrote. A leader that moved is found again; an offset out of range is the caller's to decide.
+// Responses are decoded lazily: what exceeds FetchOptions::poll_max_bytes stays encoded until a later poll.
 // One shard.
 #pragma once
 
+#include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "client/cluster.h"
-#include "client/offsets.h"
-#include "protocol/messages/fetch_response.h"
-#include "protocol/record_batch.h"
+#include "client/fetched_records.h"
 
 namespace moldau::client {
-
-struct FetchOptions {
-  Isolation isolation = Isolation::read_uncommitted;
-  int32_t min_bytes = 1;
-  int32_t max_bytes = 50 << 20;           // of one answer
-  int32_t partition_max_bytes = 1 << 20;  // a larger first batch still comes whole
-  bool is_observer = false;  // it only looks: a topic with priorities does not deliver more records for its sake
-};
-
-struct FetchedRecord {
-  int64_t offset = -1;
-  int64_t timestamp_ms = -1;
-  protocol::TimestampType timestamp_type = protocol::TimestampType::create_time;
-  std::optional<Bytes> key;
-  std::optional<Bytes> value;
-  std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
-  bool has_producer_id = false;  // written by an idempotent or transactional producer
-};
-
-struct FetchedPartition {
-  TopicPartition partition;
-  std::vector<FetchedRecord> records;
-  int64_t next_offset = -1;  // where the next poll goes on
-  int64_t high_watermark = -1;
-  int64_t last_stable_offset = -1;
-  int64_t log_start_offset = -1;
-  int32_t broker_id = -1;      // that answered; -1: none did
-  std::optional<Error> error;  // what came before it was read; the position stays
-};
 
 class Fetcher {
  public:
@@ -59,10 +31,21 @@ class Fetcher {
 
   // One Fetch to each leader; waits up to `max_wait_ms` at the brokers for records. Gives what came,
   // partition by partition; those with nothing new may be missing. An error of its own only when no broker
-  // can be reached.
+  // can be reached. Sends nothing while earlier responses have records at the current positions.
   task<client_result<std::vector<FetchedPartition>>> poll(int32_t max_wait_ms);
+  // Whether the last poll has left records for the next one.
+  [[nodiscard]] bool has_buffered_records() const { return !buffered_.empty(); }
 
  private:
+  struct Buffered {
+    std::shared_ptr<const Bytes> frame;  // which `decoder` reads
+    PartitionDecoder decoder;
+    int32_t broker_id = -1;
+  };
+
+  task<client_result<std::vector<FetchedPartition>>> fetch(int32_t max_wait_ms);
+  // Decodes buffered records, as far as this poll may.
+  void decode(std::vector<FetchedPartition>& into);
   // Fetches partitions that `leader` leads according to `topics`.
   task<void> fetch_from(int32_t leader, std::vector<TopicPartition> partitions,
                         const std::map<std::string, client_result<TopicPtr>>& topics, int32_t max_wait_ms,
@@ -72,11 +55,8 @@ class Fetcher {
   FetchOptions options_;
   std::map<TopicPartition, int64_t> positions_;
   size_t rotation_ = 0;  // which partition stands first in the next request, so that each gets its turn
+  std::list<Buffered> buffered_;
+  size_t left_bytes_ = 0;  // of poll_max_bytes, in this poll
 };
-
-// The records of a Fetch answer's partition from `offset` on, as the isolation level allows; sets
-// `next_offset` and, where bytes are damaged, `error`.
-[[nodiscard]] FetchedPartition read_fetched(const protocol::FetchResponse::PartitionData& data,
-                                            TopicPartition partition, int64_t offset, Isolation isolation);
 
 }  // namespace moldau::client

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/scripted_broker_for_test.h"
 #include "protocol/batch_builder.h"
 
 namespace moldau::client {
@@ -52,6 +53,10 @@ struct Answer {
   FetchedPartition read(int64_t offset, Isolation isolation = Isolation::read_uncommitted) {
     data.records = protocol::Records(bytes);
     return read_fetched(data, partition, offset, isolation);
+  }
+  PartitionDecoder decoder(const FetchOptions& options) {
+    data.records = protocol::Records(bytes);
+    return PartitionDecoder(data, partition, 0, options);
   }
 };
 
@@ -119,6 +124,109 @@ TEST(FetchedRecords, a_cut_off_last_batch_is_left_for_the_next_fetch) {
   const auto fetched = answer.read(0);
   EXPECT_FALSE(fetched.error);
   EXPECT_EQ(fetched.next_offset, 1);
+}
+
+FetchedPartition decode_up_to(PartitionDecoder& decoder, size_t bytes) { return decoder.decode(bytes); }
+
+TEST(FetchedRecords, are_decoded_only_as_far_as_the_budget_reaches) {
+  const std::string large(100'000, 'x');
+  for (const bool saves_memory : {false, true}) {
+    Answer answer;
+    answer.add(batch({.codec = protocol::Codec::zstd}, {"a" + large, "b" + large, "c" + large}))
+        .add(batch(transactional(3, 7), {"void"}))
+        .add(batch({.base_offset = Offset(4)}, {"d" + large}))
+        .aborted(7, 3);
+    auto decoder = answer.decoder({.isolation = Isolation::read_committed, .saves_memory = saves_memory});
+    for (const char* first : {"a", "b", "c", "d"}) {
+      ASSERT_FALSE(decoder.is_done());
+      EXPECT_TRUE(values_of(decode_up_to(decoder, 1000)) == std::vector{first + large}) << first;
+    }
+    EXPECT_TRUE(decoder.is_done());
+    EXPECT_EQ(decoder.next_offset(), 5);
+  }
+}
+
+TEST(FetchedRecords, empty_ones_cost_their_structures) {
+  Answer answer;
+  auto decoder = answer.add(batch({}, std::vector<std::string>(1000))).decoder({});
+  EXPECT_LE(decode_up_to(decoder, 10 * sizeof(FetchedRecord)).records.size(), 10U);
+}
+
+TEST(FetchedRecords, beyond_the_limits_are_truncated_or_an_error) {
+  protocol::BatchBuilder builder({.codec = protocol::Codec::gzip});
+  const std::string large(50'000, 'x');
+  builder.append(1000, as_bytes(large), as_bytes(large), std::vector<protocol::RecordHeader>(5000, {"h", {}}));
+  builder.append(1000, std::nullopt, as_bytes(std::string_view("small")));
+  Answer answer;
+  answer.add(builder.finish());
+
+  auto truncating = answer.decoder(for_preview({}, 1000));
+  const FetchedPartition fetched = decode_up_to(truncating, SIZE_MAX);
+  ASSERT_THAT(values_of(fetched), ElementsAre(large.substr(0, 1000), "small"));
+  const FetchedRecord& record = fetched.records.front();
+  EXPECT_EQ(record.key->size(), 1000U);
+  EXPECT_EQ(record.key_bytes(), large.size());
+  EXPECT_EQ(record.value_bytes(), large.size());
+  EXPECT_LE(record.headers.size() * sizeof record.headers.front(), 1000U);
+  EXPECT_EQ(record.headers.size() + record.omitted_headers, 5000U);
+
+  auto exact = answer.decoder({.field_max_bytes = 1000});
+  const FetchedPartition refused = decode_up_to(exact, SIZE_MAX);
+  ASSERT_TRUE(refused.error);
+  EXPECT_EQ(refused.error->code, protocol::ErrorCode::message_too_large);
+  EXPECT_EQ(refused.next_offset, 0);
+}
+
+// protocol::RecordIterator is the reference. The CRC is made right, so that the records' own checks decide.
+TEST(FetchedRecords, are_damaged_where_the_protocols_reader_says_so) {
+  protocol::BatchBuilder builder({});
+  const protocol::RecordHeader headers[] = {{"name", as_bytes(std::string_view("value"))}, {"null", {}}};
+  builder.append(1000, as_bytes(std::string_view("key")), as_bytes(std::string_view("value")), headers);
+  builder.append(1001, std::nullopt, std::nullopt);
+  const Bytes intact = builder.finish();
+  for (size_t at = protocol::record_batch_header_bytes - 4; at < intact.size(); ++at)
+    for (int bit = 0; bit < 8; ++bit) {
+      Answer answer;
+      answer.add(intact).bytes[at] ^= static_cast<std::byte>(1 << bit);
+      protocol::RecordBatchHeader header = protocol::read_batch_header(answer.bytes);
+      header.crc = protocol::batch_crc(answer.bytes);
+      protocol::write_batch_header(answer.bytes, header);
+      protocol::RecordIterator reference(answer.bytes);
+      auto next = reference.next();
+      while (next && *next != nullptr) next = reference.next();
+      EXPECT_EQ(answer.read(INT64_MIN).error.has_value(), !next) << "byte " << at << ", bit " << bit;
+    }
+}
+
+task<void> poll_record_by_record(runtime::Environment& environment, const int& fetches) {
+  Cluster cluster(environment, {});
+  Fetcher fetcher(cluster, {.poll_max_bytes = 1});
+  // The last position is not the next one, so what is buffered must not be returned.
+  for (const auto& [offset, value, sent] : {std::tuple{0, "a", 1}, {1, "b", 1}, {2, "c", 1}, {1, "b", 2}}) {
+    fetcher.assign(partition, offset);
+    const auto fetched = co_await fetcher.poll(0);
+    EXPECT_TRUE(fetched && fetched->size() == 1 && values_of(fetched->front()) == std::vector<std::string>{value});
+    EXPECT_EQ(fetcher.positions().at(partition), offset + 1);
+    EXPECT_EQ(fetches, sent);
+  }
+  co_await cluster.close();
+}
+
+TEST(Fetcher, keeps_the_rest_of_a_response_for_later_polls) {
+  const Uuid id{1, 1};
+  const Bytes records = batch({.codec = protocol::Codec::lz4}, {"a", "b", "c", "d"});
+  int fetches = 0;
+  ScriptedEnvironment environment([&](ScriptedConnection& connection, const ScriptedRequest& request) {
+    if (request.key == protocol::ApiKey::api_versions) return connection.answer(request, all_api_versions());
+    if (request.key == protocol::ApiKey::metadata) return connection.answer(request, only_topic(id));
+    ++fetches;
+    protocol::FetchResponse response;
+    auto& topic = response.responses.emplace_back();
+    topic.topic_id = id;
+    topic.partitions.emplace_back().records = protocol::Records(records);
+    connection.answer(request, response);
+  });
+  environment.run([&] { return poll_record_by_record(environment, fetches); });
 }
 
 }  // namespace
