@@ -37,7 +37,7 @@ task<client_result<>> DeadLetterReader::begin(bool from_first) {
   co_return client_result<>{};
 }
 
-task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read() {
+task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read(int64_t deadline_ms) {
   std::vector<DeadLetter> letters;
   while (letters.empty() && !fetcher_.positions().empty()) {
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher_.poll(500));
@@ -55,6 +55,7 @@ task<client_result<std::vector<DeadLetter>>> DeadLetterReader::read() {
       positions_[one.partition] = std::min(one.next_offset, end);
       if (one.next_offset >= end) fetcher_.unassign(one.partition);
     }
+    if (cluster_.environment().uptime_ms() >= deadline_ms) break;
   }
   co_return letters;
 }

@@ -16,8 +16,8 @@ constexpr int fetch_rounds = 20;
 
 // Sets age_ms of each partition from the timestamp of the record at the committed offset.
 task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
-  client::Fetcher fetcher(
-      cluster, {.partition_max_bytes = 1, .is_observer = true});  // the broker returns one whole batch anyway
+  // The broker returns one whole batch anyway.
+  client::Fetcher fetcher(cluster, client::for_preview({.partition_max_bytes = 1, .first_record_only = true}, 0));
   std::map<client::TopicPartition, PartitionLag*> open;
   for (PartitionLag& lag : lags) {
     if (lag.records() == 0) lag.age_ms = 0;
@@ -26,7 +26,7 @@ task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionL
     fetcher.assign(lag.partition, std::max(lag.committed, lag.start));
   }
   const int64_t now_ms = cluster.environment().wall_clock_ms();
-  for (int round = 0; round < fetch_rounds && !open.empty(); ++round) {
+  for (int round = 0; round < fetch_rounds && !open.empty(); round += fetcher.has_buffered_records() ? 0 : 1) {
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(500));
     for (const auto& one : fetched) {
       const auto at = open.find(one.partition);

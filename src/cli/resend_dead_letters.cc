@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "cli/dead_letters.h"
 #include "client/configs.h"
 #include "client/transactional_producer.h"
@@ -21,10 +23,20 @@ using client::task;
 constexpr int record_fetch_rounds = 20;
 constexpr int64_t letters_per_transaction = 500;
 
+// A truncated record must not be written.
+client::FetchOptions for_whole_records(client::FetchOptions options, size_t field_max_bytes) {
+  options = client::for_preview(options, field_max_bytes);
+  options.truncates = false;
+  return options;
+}
+
 // Returns the record that a letter without a copy stands for; nothing if it has been deleted or has expired.
-task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& cluster, const DeadLetter& letter) {
+task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& cluster, const DeadLetter& letter,
+                                                               size_t field_max_bytes) {
   std::optional<OutgoingRecord> none;
-  client::Fetcher fetcher(cluster, {.partition_max_bytes = 1, .is_observer = true});  // one whole batch comes anyway
+  // One whole batch comes anyway.
+  client::Fetcher fetcher(cluster,
+                          for_whole_records({.partition_max_bytes = 1, .first_record_only = true}, field_max_bytes));
   fetcher.assign(letter.source, letter.source_offset);
   for (int round = 0; round < record_fetch_rounds; ++round) {
     MOLDAU_CO_TRY(auto fetched, co_await fetcher.poll(500));
@@ -87,7 +99,7 @@ class Resender {
         topic_(std::move(topic)),
         options_(std::move(options)),
         producer_(cluster, {.transactional_id = fmt::format("{}.{}", client::resending_group, topic_),
-                            .records = {.allow_auto_create = false}}) {}
+                            .records = {.buffer_max_bytes = 2 << 20, .allow_auto_create = false}}) {}
 
   task<Resent> run() {
     const auto done = co_await send_all();
@@ -100,15 +112,20 @@ class Resender {
  private:
   task<client_result<>> send_all() {
     const int64_t began_ms = cluster_.environment().uptime_ms();
+    const int64_t deadline_ms = began_ms + std::min(options_.time_limit_ms, INT64_MAX - began_ms);
     // First, so that a resending that still runs elsewhere has come to its end.
     MOLDAU_CO_CHECK(co_await producer_.init());
-    DeadLetterReader reader(cluster_, topic_);
+    DeadLetterReader reader(cluster_, topic_, for_whole_records({}, options_.field_max_bytes));
     MOLDAU_CO_CHECK(co_await reader.begin(false));
     while (true) {
-      MOLDAU_CO_TRY(auto letters, co_await reader.read());
-      if (letters.empty()) co_return co_await commit();
+      MOLDAU_CO_TRY(auto letters, co_await reader.read(deadline_ms));
+      if (letters.empty()) {
+        MOLDAU_CO_CHECK(co_await commit());
+        committed_.has_more = reader.unread() > 0;
+        co_return client_result<>{};
+      }
       for (DeadLetter& letter : letters) {
-        const bool is_late = cluster_.environment().uptime_ms() - began_ms >= options_.time_limit_ms;
+        const bool is_late = cluster_.environment().uptime_ms() >= deadline_ms;
         if (is_late || open_letters_ == letters_per_transaction) MOLDAU_CO_CHECK(co_await commit());
         committed_.has_more = is_late;
         if (is_late) co_return client_result<>{};
@@ -132,7 +149,7 @@ class Resender {
     if (letter.has_copy()) {
       record = std::move(letter.record);
     } else if (letter.source_topic_id.empty() || letter.source_topic_id == topic.metadata->id.to_string()) {
-      MOLDAU_CO_TRY(record, co_await find_record(cluster_, letter));
+      MOLDAU_CO_TRY(record, co_await find_record(cluster_, letter, options_.field_max_bytes));
     }
     if (!record) {
       ++counted_.deleted;

@@ -13,6 +13,8 @@ namespace moldau::cli {
 struct ResendOptions {
   // No further transaction begins after so long.
   int64_t time_limit_ms = std::numeric_limits<int64_t>::max();
+  // A letter or record with a larger key, value or headers is an error.
+  size_t field_max_bytes = client::FetchOptions{}.field_max_bytes;
   // Whether to go on behind a letter whose topic is gone or refuses the record. Otherwise that letter is the error.
   bool skips_undeliverable = false;
   // Called for each letter that counts as sent back although its record was not written, with the reason.

@@ -13,7 +13,7 @@ namespace moldau::doctor {
 struct ExaminationOptions {
   int64_t window_ms = 600'000;  // how far back it looks
   int64_t observation_ms = 3'000;
-  int64_t sample_max_bytes = 16 << 20;  // uncompressed
+  int64_t sample_max_bytes = 16 << 20;  // of batches to read, and of memory for the facts about them
   int64_t sample_max_ms = 10'000;
 };
 

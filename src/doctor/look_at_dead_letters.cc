@@ -57,15 +57,18 @@ task<void> look_at_settings_of_share_groups(Examination& examination) {
 
 task<void> look_at_dead_letters(Examination& examination) {
   co_await look_at_settings_of_share_groups(examination);
-  const auto note = [&examination](const TopicPartition& place, client::FetchedRecord& record) {
+  const auto note = [&examination](const TopicPartition& place, client::FetchedRecord& record) -> size_t {
     auto letter = client::read_dead_letter(place, record);
-    if (!letter) return;  // somebody else writes to the topic
-    letter->record.headers.clear();
-    if (letter->record.value && letter->record.value->size() > shown_value_bytes)
-      letter->record.value->resize(shown_value_bytes);
+    if (!letter) return 0;                                        // somebody else writes to the topic
+    letter->record.headers = decltype(letter->record.headers)();  // clear() would keep the memory
+    for (std::optional<Bytes>* field : {&letter->record.key, &letter->record.value})
+      if (*field && (*field)->size() > shown_value_bytes) *field = to_bytes(ByteView(**field).first(shown_value_bytes));
+    const size_t text_bytes = 2 * letter->source.topic.size() + letter->source_topic_id.size() + letter->group.size() +
+                              letter->deliveries.size() + letter->reason.size();
     examination.facts.dead_letters.push_back(std::move(*letter));
+    return sizeof(client::DeadLetter) + text_bytes + 2 * shown_value_bytes;
   };
-  co_await read_records(examination, places_of_letters(examination.facts), examination.options.sample_max_bytes / 4,
+  co_await read_records(examination, places_of_letters(examination.facts), examination.options.sample_max_bytes / 2,
                         note);
 }
 

@@ -39,11 +39,12 @@ class GroupHistory {
  public:
   explicit GroupHistory(Facts& facts) : facts_(facts) {}
 
-  void add(const client::FetchedRecord& record) {
-    if (!record.key) return;
+  // Returns the bytes of memory that it keeps for the record.
+  size_t add(const client::FetchedRecord& record) {
+    if (!record.key) return 0;
     const auto parsed =
         groups::parse_record(*record.key, record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
-    if (!parsed) return;  // of a later release
+    if (!parsed) return 0;  // of a later release, or truncated
     if (const auto* commit = std::get_if<groups::OffsetRecord>(&*parsed)) add(*commit);
     if (const auto* classic = std::get_if<groups::ClassicGroupRecord>(&*parsed)) add(*classic, record.timestamp_ms);
     if (const auto* consumer = std::get_if<groups::RecordOfConsumerGroup>(&*parsed))
@@ -52,6 +53,7 @@ class GroupHistory {
     if (const auto* streams = std::get_if<groups::RecordOfStreamsGroup>(&*parsed))
       add<protocol::StreamsGroupMemberMetadataValue, protocol::StreamsGroupMetadataValue>(*streams,
                                                                                           record.timestamp_ms);
+    return static_cast<size_t>(size_of(record)) + std::exchange(generation_bytes_, 0);
   }
 
  private:
@@ -92,7 +94,9 @@ class GroupHistory {
   }
 
   // Coordinators write some generations twice.
-  static void note_generation(GroupFacts& group, Generation generation) {
+  void note_generation(GroupFacts& group, Generation generation) {
+    for (const GenerationMember& member : generation.members)
+      generation_bytes_ += sizeof member + member.id.size() + member.client_id.size() + member.host.size();
     if (!group.generations.empty() && group.generations.back().number == generation.number)
       group.generations.back() = std::move(generation);
     else
@@ -101,6 +105,7 @@ class GroupHistory {
 
   Facts& facts_;
   std::map<std::string, std::map<std::string, GenerationMember>> members_;  // of newer groups, as far as seen
+  size_t generation_bytes_ = 0;  // since the last record: a small one may cause a copy of all members
 };
 
 constexpr int64_t offsets_record_bytes = 200;  // a guess for when the partition's size is unknown
@@ -132,8 +137,9 @@ task<void> look_at_group_history(Examination& examination) {
     }
     GroupHistory history(facts);
     facts.has_history = true;
-    co_await read_records(examination, std::move(starts), max_bytes,
-                          [&history](const TopicPartition&, client::FetchedRecord& record) { history.add(record); });
+    co_await read_records(
+        examination, std::move(starts), 2 * max_bytes,
+        [&history](const TopicPartition&, client::FetchedRecord& record) { return history.add(record); });
     const auto unreadable = facts.unseen.find(unreadable_topic);
     if (unreadable == facts.unseen.end() || !unreadable->second.contains("topic " + name)) co_return;
   }

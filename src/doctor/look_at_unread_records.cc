@@ -51,21 +51,22 @@ std::vector<Waiting> places_of_interest(Examination& examination) {
 }
 
 UnreadRecord described(const client::FetchedRecord& record) {
-  UnreadRecord unread{
-      .offset = record.offset, .timestamp_ms = record.timestamp_ms, .size_bytes = size_of(record), .key = record.key};
-  if (record.value)
-    unread.value_start = to_bytes(ByteView(*record.value).first(std::min(record.value->size(), shown_value_bytes)));
-  return unread;
+  return {.offset = record.offset,
+          .timestamp_ms = record.timestamp_ms,
+          .size_bytes = size_of(record),
+          .key = record.key,
+          .value_start = record.value.value_or(Bytes{})};
 }
 
 // Finds the first record at or after each place. `wanted` has each partition once.
 task<void> read_first_records(Examination& examination, std::map<TopicPartition, Waiting> wanted) {
-  client::Fetcher fetcher(examination.cluster, {.isolation = client::Isolation::read_committed,
-                                                .max_bytes = 4 << 20,
-                                                .partition_max_bytes = 64 << 10,
-                                                .is_observer = true});
+  client::Fetcher fetcher(examination.cluster, client::for_preview({.isolation = client::Isolation::read_committed,
+                                                                    .partition_max_bytes = 64 << 10,
+                                                                    .first_record_only = true},
+                                                                   shown_value_bytes));
   for (const auto& [partition, waiting] : wanted) fetcher.assign(partition, waiting.place.offset);
-  for (int round = 0; round < rounds_max && !fetcher.positions().empty(); ++round) {
+  for (int round = 0; round < rounds_max && !fetcher.positions().empty();
+       round += fetcher.has_buffered_records() ? 0 : 1) {
     const auto fetched = co_await fetcher.poll(100);
     if (!fetched) co_return;
     for (const client::FetchedPartition& one : *fetched) {

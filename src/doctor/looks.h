@@ -56,9 +56,10 @@ inline constexpr size_t shown_value_bytes = 200;  // what the facts keep of a va
 [[nodiscard]] int64_t size_of(const client::FetchedRecord& record);
 inline constexpr const char* unreadable_topic = "no permission to read its records (READ)";
 
-// Reads from `starts` to the current end of these partitions, up to `max_bytes` of records and the time limit for
-// samples. Returns the bytes read.
-using RecordVisitor = std::function<void(const TopicPartition&, client::FetchedRecord&)>;
+// Reads from `starts` to the current end of these partitions, until the facts have grown by `max_bytes` or the time
+// limit for samples is reached. The visitor gets truncated records (client::for_preview), and returns the bytes of
+// memory that it keeps for each. Returns the bytes read.
+using RecordVisitor = std::function<size_t(const TopicPartition&, client::FetchedRecord&)>;
 task<int64_t> read_records(Examination& examination, std::map<TopicPartition, int64_t> starts, int64_t max_bytes,
                            RecordVisitor visit);
 

@@ -11,6 +11,10 @@ namespace {
 constexpr size_t partitions_max = 200;
 constexpr int64_t records_max = 2'000;         // of a partition
 constexpr int64_t usual_record_bytes = 1'000;  // a guess for when a partition's size is unknown
+// The memory for a sampled record: its own, and that of the detectors' tables, which have two more copies of its key.
+constexpr size_t sampled_record_bytes = 256;
+constexpr size_t key_copies = 3;
+constexpr int64_t usual_kept_bytes = sampled_record_bytes + key_copies * 40;
 
 struct Candidate {
   const std::string* topic = nullptr;
@@ -56,22 +60,27 @@ task<void> sample_records(Examination& examination) {
     if (!wanted.empty() && wanted.size() + topic.partitions.size() > partitions_max) continue;
     for (size_t index = 0; index < topic.partitions.size(); ++index)
       if (const int64_t recent = topic.partitions[index].recent_records(); recent > 0)
-        wanted.push_back({.partition = {*candidate.topic, static_cast<int32_t>(index)},
-                          .end = topic.partitions[index].end,
-                          .records = std::min(recent, records_max),
-                          .record_bytes = topic.partitions[index].bytes_per_record(usual_record_bytes)});
+        wanted.push_back(
+            {.partition = {*candidate.topic, static_cast<int32_t>(index)},
+             .end = topic.partitions[index].end,
+             .records = std::min(recent, records_max),
+             .record_bytes = std::max(usual_kept_bytes, topic.partitions[index].bytes_per_record(usual_record_bytes))});
   }
   std::map<TopicPartition, int64_t> starts = divide(std::move(wanted), examination.options.sample_max_bytes);
   facts.sampled_bytes = co_await read_records(
       examination, std::move(starts), examination.options.sample_max_bytes,
-      [&facts](const TopicPartition& partition, client::FetchedRecord& record) {
+      [&facts](const TopicPartition& partition, client::FetchedRecord& record) -> size_t {
+        if (record.omitted_key_bytes > 0) return 0;  // its hash is unknown
         ++facts.sampled_records;
+        const int64_t size_bytes = size_of(record);
+        const size_t kept_bytes = sampled_record_bytes + key_copies * record.key_bytes();
         facts.topics[partition.topic].partitions[static_cast<size_t>(partition.partition)].sample.push_back(
             {.offset = record.offset,
              .timestamp_ms = record.timestamp_ms,
              .key = std::move(record.key),
-             .size_bytes = size_of(record),
+             .size_bytes = size_bytes,
              .is_idempotent = record.has_producer_id});
+        return kept_bytes;
       });
 }
 

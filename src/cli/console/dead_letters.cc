@@ -10,6 +10,8 @@
 
 namespace moldau::cli::console {
 
+static constexpr int64_t time_limit_ms = 3'000;
+
 static void shorten(std::optional<Bytes>& bytes) {
   constexpr size_t shown_bytes = 200;
   if (bytes && bytes->size() > shown_bytes) bytes->resize(shown_bytes);
@@ -17,12 +19,13 @@ static void shorten(std::optional<Bytes>& bytes) {
 
 task<Reply> list_dead_letters(client::Cluster& cluster, const Question& question) {
   constexpr size_t most_letters = 200;
-  DeadLetterReader reader(cluster, question.path[1]);
+  DeadLetterReader reader(cluster, question.path[1], client::for_preview({}));
   MOLDAU_CO_CHECK(co_await reader.begin(question.argument("all") == "1"));
   boost::json::array shown;
   int64_t count = 0;
+  const int64_t deadline_ms = cluster.environment().uptime_ms() + time_limit_ms;
   while (shown.size() < most_letters) {
-    MOLDAU_CO_TRY(auto letters, co_await reader.read());
+    MOLDAU_CO_TRY(auto letters, co_await reader.read(deadline_ms));
     if (letters.empty()) break;
     count += std::ssize(letters);
     for (client::DeadLetter& letter : letters) {
@@ -31,12 +34,14 @@ task<Reply> list_dead_letters(client::Cluster& cluster, const Question& question
       shorten(letter.record.value);
       shown.push_back(letter_json(letter));
     }
+    if (cluster.environment().uptime_ms() >= deadline_ms) break;
   }
   co_return boost::json::value(boost::json::object{{"count", count + reader.unread()}, {"letters", std::move(shown)}});
 }
 
 task<Reply> send_back_dead_letters(client::Cluster& cluster, const Question& question) {
-  const Resent resent = co_await resend_dead_letters(cluster, question.path[1], {.time_limit_ms = 3'000});
+  const Resent resent = co_await resend_dead_letters(
+      cluster, question.path[1], {.time_limit_ms = time_limit_ms, .field_max_bytes = client::preview_field_max_bytes});
   if (resent.error) {
     client::Error error = *resent.error;
     if (resent.records > 0) error.message += fmt::format(". Records sent back before: {}", resent.records);
