@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/object.hpp>
 #include <map>
+#include <utility>
 
 #include "client/share_groups.h"
 
@@ -42,6 +43,8 @@ task<client_result<std::vector<OffsetMove>>> partitions_to_move(client::Cluster&
       const TopicPartition partition{list.topic, index};
       const auto at = before.find(partition);
       moves.push_back({partition, at == before.end() ? -1 : at->second});
+      // A list may name a million partitions that do not exist. One is enough for the error.
+      if (std::cmp_greater_equal(index, topic->partitions.size())) break;
     }
   }
   co_return moves;
@@ -74,13 +77,14 @@ task<client_result<>> find_targets(client::Cluster& cluster, SeekTarget target, 
         move.after = target.number;
         break;
       case SeekTarget::Kind::shift:
-        move.after = (move.before < 0 ? start : move.before) + target.number;
+        if (__builtin_add_overflow(move.before < 0 ? start : move.before, target.number, &move.after))
+          move.after = target.number < 0 ? start : end;
         break;
       case SeekTarget::Kind::time:
         move.after = found[step * i + 2].offset < 0 ? end : found[step * i + 2].offset;
         break;
     }
-    move.after = std::clamp(move.after, start, end);
+    move.after = std::clamp(move.after, start, std::max(start, end));
   }
   co_return client_result<>{};
 }
