@@ -1,0 +1,36 @@
+#include "admin/shard_watch.h"
+
+#include <fmt/core.h>
+
+#include "base/log.h"
+
+namespace moldau::admin {
+
+static std::string hang_text(const std::string& name, int ticks) {
+  return fmt::format("{} has not responded for {} s: check the disks, and restart the node if it does not recover",
+                     name, (ticks * ShardWatch::tick_interval).count());
+}
+
+void ShardWatch::add(std::string name, std::function<void(std::function<void()>)> post) {
+  shards_.push_back({.name = std::move(name), .post = std::move(post)});
+}
+
+void ShardWatch::tick() {
+  for (Watched& shard : shards_) {
+    const int waited = shard.waited_ticks->fetch_add(1);
+    if (waited == 0) shard.post([ticks = shard.waited_ticks] { *ticks = 0; });
+    const bool hangs = waited >= hung_ticks;
+    if (hangs && !shard.is_reported) log_error("{}", hang_text(shard.name, waited));
+    if (!hangs && shard.is_reported) log_info("{} responds again", shard.name);
+    shard.is_reported = hangs;
+  }
+}
+
+std::vector<std::string> ShardWatch::hung_shards() const {
+  std::vector<std::string> hung;
+  for (const Watched& shard : shards_)
+    if (const int waited = *shard.waited_ticks - 1; waited >= hung_ticks) hung.push_back(hang_text(shard.name, waited));
+  return hung;
+}
+
+}  // namespace moldau::admin

@@ -1,0 +1,31 @@
+#include "admin/shard_watch.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <utility>
+
+namespace moldau::admin {
+namespace {
+
+TEST(ShardWatch, names_a_shard_that_hangs_and_not_one_that_is_slow) {
+  ShardWatch watch;
+  std::vector<std::function<void()>> queues[2];
+  for (int i = 0; i < 2; ++i)
+    watch.add("shard " + std::to_string(i), [&queues, i](auto job) { queues[i].push_back(std::move(job)); });
+  const auto turn = [&queues](int i) {
+    for (const auto& job : std::exchange(queues[i], {})) job();
+  };
+  for (int round = 0; round < 3; ++round) {
+    for (int tick = 0; tick < ShardWatch::hung_ticks; ++tick) watch.tick();
+    EXPECT_EQ(watch.hung_shards().size(), round == 0 ? 0U : 1U);
+    turn(0);
+  }
+  EXPECT_THAT(watch.hung_shards(), testing::ElementsAre(testing::StartsWith("shard 1 has not responded for 44 s")));
+  EXPECT_EQ(queues[1].size(), 1U) << "jobs pile up";
+  turn(1);
+  EXPECT_THAT(watch.hung_shards(), testing::IsEmpty());
+}
+
+}  // namespace
+}  // namespace moldau::admin
