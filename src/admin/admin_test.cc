@@ -20,6 +20,8 @@ struct FakeNode : MetricsSource {
     return registry.collect();
   }
   Readiness readiness() override { return state; }
+  std::vector<std::string> failed;
+  std::vector<std::string> failures() override { return failed; }
 };
 
 TEST(MetricsText, counters_and_gauges_carry_help_type_and_escaped_labels) {
@@ -73,6 +75,9 @@ TEST(HttpAnswers, health_readiness_and_metrics_have_their_own_paths) {
   EXPECT_THAT(answer_http("GET", "/metrics", node, "1").body, HasSubstr("moldau_x_total 1\n"));
   EXPECT_EQ(answer_http("GET", "/metricsx", node, "1").status, 404);
   EXPECT_EQ(answer_http("POST", "/metrics", node, "1").status, 405);
+  node.failed = {"shard 2 hangs"};
+  EXPECT_EQ(answer_http("GET", "/health", node, "1").status, 503);
+  EXPECT_EQ(answer_http("GET", "/health", node, "1").body, "failed: shard 2 hangs\n");
 }
 
 TEST(HttpAnswers, a_scrape_may_choose_how_finely_it_wants_partitions) {

@@ -11,7 +11,8 @@ bool is_for_programs(std::string_view target) {
   return path == "/health" || path == "/ready" || path == "/metrics";
 }
 
-static Detail detail_of(std::string_view target) {
+std::optional<Detail> scrape_detail(std::string_view method, std::string_view target) {
+  if ((method != "GET" && method != "HEAD") || target.substr(0, target.find('?')) != "/metrics") return std::nullopt;
   if (target.ends_with("?by=partition")) return Detail::partitions;
   if (target.ends_with("?by=topic")) return Detail::topics;
   return Detail::suitable;
@@ -22,7 +23,9 @@ HttpAnswer answer_http(std::string_view method, std::string_view target, Metrics
   if (method != "GET" && method != "HEAD") return {.status = 405, .body = "Only GET and HEAD are supported.\n"};
   const std::string_view path = target.substr(0, target.find('?'));
   if (path == "/health") {
-    HttpAnswer answer{.body = "ok\n"};
+    const std::vector<std::string> failures = source.failures();
+    HttpAnswer answer = failures.empty() ? HttpAnswer{.body = "ok\n"} : HttpAnswer{.status = 503};
+    for (const std::string& failure : failures) answer.body += "failed: " + failure + "\n";
     for (const std::string& problem : source.problems()) answer.body += "problem: " + problem + "\n";
     return answer;
   }
@@ -31,8 +34,8 @@ HttpAnswer answer_http(std::string_view method, std::string_view target, Metrics
     if (readiness.is_ready) return {.body = "ready\n"};
     return {.status = 503, .body = "not ready: " + readiness.reason + "\n"};
   }
-  if (path == "/metrics") {
-    std::vector<MetricFamily> families = source.collect(detail_of(target));
+  if (const auto detail = scrape_detail(method, target)) {
+    std::vector<MetricFamily> families = source.collect(*detail);
     merge_metrics(families, process_metrics(version));
     add_familiar_names(families);
     return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_text(families)};

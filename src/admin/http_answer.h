@@ -1,6 +1,7 @@
-// Answers HTTP requests for /health, /ready and /metrics. Does no I/O; runs on the HTTP server's thread.
+// Answers HTTP requests for /health, /ready and /metrics. Does no I/O; runs on the HTTP server's threads.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,11 +18,14 @@ struct HttpAnswer {
   std::vector<std::pair<std::string, std::string>> headers = {};
 };
 
-// /health returns 200 while the process runs, with a line for each problem that an operator should mend. /ready returns
-// 200 while the node serves clients, otherwise 503 and the reason. /metrics returns all metrics. Other paths return 404
-// with a list of these three, and methods other than GET and HEAD return 405. Ignores the query after `?`.
-// Whether one of these three is meant.
+// Whether the target is /health, /ready or /metrics.
 [[nodiscard]] bool is_for_programs(std::string_view target);
+// What a request for /metrics asks for; null for every other request.
+[[nodiscard]] std::optional<Detail> scrape_detail(std::string_view method, std::string_view target);
+
+// /health returns 200, or 503 with a line for each failure; then a line for each problem that an operator should mend.
+// /ready returns 200 while the node serves clients, otherwise 503 and the reason. /metrics returns all metrics, which
+// may take seconds. Other paths return 404 with a list of these three, and methods other than GET and HEAD return 405.
 [[nodiscard]] HttpAnswer answer_http(std::string_view method, std::string_view target, MetricsSource& source,
                                      std::string_view version);
 

@@ -2,16 +2,22 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/thread_pool.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <thread>
 #include <utility>
+#include <vector>
 
+#include "admin/connection_limits.h"
 #include "admin/http_answer.h"
+#include "base/letter_case.h"
 #include "base/log.h"
 
 namespace moldau::admin {
@@ -25,88 +31,175 @@ using tcp = asio::ip::tcp;
 
 constexpr uint32_t request_max_bytes = 8 * 1024;
 constexpr uint64_t body_max_bytes = 1024 * 1024;  // of a request to a page
-constexpr int connections_max = 64;
 constexpr std::chrono::seconds step_timeout{10};
 
+IpAddress address_of(const tcp::endpoint& endpoint) {
+  return parse_ip_address(endpoint.address().to_string()).value_or(IpAddress{}).unmapped();
+}
+
+bool is_loopback(const IpAddress& address) {
+  return address.size == 4 ? address.bytes[0] == std::byte{127} : address == parse_ip_address("::1");
+}
+
+// "Name:9644" -> "name", "[::1]:9644" -> "::1"
+std::string host_in(std::string_view header) {
+  if (header.starts_with('[')) return lower_case(header.substr(1, header.find(']') - 1));
+  return lower_case(header.substr(0, header.find(':')));
+}
+
+HttpRequest describe(http::request<http::string_body>& message, const IpAddress& peer, const IpAddress& local) {
+  const auto text = [&message](const char* name) { return std::string(message[name]); };
+  const auto has_any = [&message](std::initializer_list<const char*> names) {
+    return std::ranges::any_of(names, [&message](const char* name) { return message.count(name) > 0; });
+  };
+  return {.method = std::string(message.method_string()),
+          .target = std::string(message.target()),
+          .host = host_in(text("Host")),
+          .cookie = text("Cookie"),
+          .body = std::move(message.body()),
+          .has_page_header = has_any({"X-Moldau"}),
+          .is_from_browser = has_any({"Accept-Language", "Origin", "Referer", "Sec-Fetch-Site"}) ||
+                             text("User-Agent").starts_with("Mozilla/"),
+          .fetch_site = text("Sec-Fetch-Site"),
+          .fetch_destination = text("Sec-Fetch-Dest"),
+          .local_address = local,
+          // The sidecar of a service mesh passes remote requests from a loopback address to the pod's own.
+          .is_loopback = is_loopback(peer) && is_loopback(local),
+          .is_forwarded = has_any({"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP", "Via"})};
+}
+
+class Session;
+
+// What the sessions of a server share. Used on its I/O thread.
 struct Shared {
   MetricsSource& source;
   std::string version;
   Pages* pages = nullptr;
-  int connections = 0;
+  HostNames names;
+  std::function<void()> on_scrape;
+  std::vector<Session*> sessions;  // the open ones, the oldest first
+
+  // Closes connections other than `kept` until the rest are within the limits.
+  void enforce_limits(const Session& kept);
+  [[nodiscard]] bool has_room_for_page_request(size_t body_bytes) const;
 };
 
-// One connection. Its pending operation owns it.
+// One connection. Its pending operation owns it, or whoever prepares its response.
 class Session : public std::enable_shared_from_this<Session> {
  public:
-  Session(tcp::socket socket, Shared& shared) : stream_(std::move(socket)), shared_(shared) { ++shared_.connections; }
-  ~Session() { --shared_.connections; }
+  Session(tcp::socket socket, Shared& shared) : stream_(std::move(socket)), shared_(shared) {
+    beast::error_code ignored;
+    load.peer = address_of(stream_.socket().remote_endpoint(ignored));
+    shared_.sessions.push_back(this);
+  }
+  ~Session() { std::erase(shared_.sessions, this); }
+
+  ConnectionLoad load;  // protected while the pages have the request
+  struct Scrape {
+    Detail detail;
+    std::string target;
+    std::shared_ptr<Session> self;
+    bool is_collecting = false;  // the collection that runs began after this request
+  };
+  std::optional<Scrape> scrape;  // while it waits for metrics
 
   void start() {
+    shared_.enforce_limits(*this);
     parser_.header_limit(request_max_bytes);
     parser_.body_limit(shared_.pages == nullptr ? request_max_bytes : body_max_bytes);
     stream_.expires_after(step_timeout);
-    http::async_read(stream_, buffer_, parser_,
-                     [self = shared_from_this()](beast::error_code error, size_t) { self->answer(error); });
+    http::async_read_header(stream_, buffer_, parser_,
+                            [self = shared_from_this()](beast::error_code error, size_t) { self->read_body(error); });
   }
 
- private:
-  void answer(beast::error_code error) {
-    if (error) {
-      const bool is_too_large = error == http::error::header_limit || error == http::error::body_limit ||
-                                error == http::error::buffer_overflow;
-      const bool is_from_parser = error.category() == make_error_code(http::error::bad_method).category();
-      if (!is_from_parser || error == http::error::end_of_stream) return;  // the client disconnected or timed out
-      return write(is_too_large ? HttpAnswer{.status = 431, .body = "Request too large.\n"}
-                                : HttpAnswer{.status = 400, .body = "Malformed HTTP request.\n"});
-    }
-    const auto& request = parser_.get();
-    const std::string method(request.method_string());
-    const std::string target(request.target());
-    is_head_ = request.method() == http::verb::head;
-    if (shared_.pages == nullptr || is_for_programs(target))
-      return write(answer_http(method, target, shared_.source, shared_.version));
-    stream_.expires_never();  // the answer may take its time
-    shared_.pages->answer(page_request(method, target), [self = shared_from_this()](HttpAnswer answer) mutable {
-      // The session goes along: its counter and its socket belong to the server's thread.
-      const auto executor = self->stream_.get_executor();
-      asio::post(executor,
-                 [self = std::move(self), answer = std::move(answer)]() mutable { self->write(std::move(answer)); });
+  void close() {
+    const auto self = shared_from_this();
+    std::erase(shared_.sessions, this);
+    scrape.reset();
+    stream_.close();
+  }
+
+  // `answer` is shared by all scrapes of one collection.
+  void write(std::shared_ptr<const HttpAnswer> answer) {
+    if (!is_open()) return;
+    answer_ = std::move(answer);
+    load = {.peer = load.peer, .body_bytes = answer_->body.size(), .shared_body = answer_.get()};
+    shared_.enforce_limits(*this);
+    response_.result(static_cast<http::status>(answer_->status));
+    response_.version(11);
+    response_.set(http::field::content_type, answer_->content_type);
+    response_.set(http::field::cache_control, "no-store");
+    response_.set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'; base-uri 'none'");
+    response_.set("Cross-Origin-Resource-Policy", "same-origin");
+    response_.set("X-Content-Type-Options", "nosniff");
+    response_.set("Referrer-Policy", "no-referrer");
+    for (const auto& [name, value] : answer_->headers) response_.set(name, value);
+    if (answer_->status == 405) response_.set(http::field::allow, "GET, HEAD");
+    response_.keep_alive(false);
+    response_.content_length(answer_->body.size());
+    if (!is_head_) response_.body() = {answer_->body.data(), answer_->body.size()};
+    stream_.expires_after(step_timeout);
+    http::async_write(stream_, response_, [self = shared_from_this()](beast::error_code, size_t) {
+      beast::error_code ignored;
+      self->stream_.socket().shutdown(tcp::socket::shutdown_send, ignored);
+      self->close();
     });
   }
 
-  HttpRequest page_request(std::string method, std::string target) {
-    const auto& request = parser_.get();
-    beast::error_code error;
-    const asio::ip::address peer = stream_.socket().remote_endpoint(error).address();
-    const bool is_mapped = peer.is_v6() && peer.to_v6().is_v4_mapped();
-    return {.method = std::move(method),
-            .target = std::move(target),
-            .host = std::string(request[http::field::host]),
-            .cookie = std::string(request[http::field::cookie]),
-            .body = request.body(),
-            .is_from_page = request.count("X-Moldau") > 0,
-            .is_from_this_machine =
-                !error && (is_mapped ? asio::ip::make_address_v4(asio::ip::v4_mapped, peer.to_v6()).is_loopback()
-                                     : peer.is_loopback())};
+ private:
+  // A handler may have been queued before the session was evicted.
+  [[nodiscard]] bool is_open() { return stream_.socket().is_open(); }
+  void write(HttpAnswer answer) { write(std::make_shared<const HttpAnswer>(std::move(answer))); }
+
+  void read_body(beast::error_code error) {
+    if (error || !is_open() || parser_.is_done()) return respond(error);
+    load.body_bytes = parser_.content_length().value_or(body_max_bytes);
+    shared_.enforce_limits(*this);
+    http::async_read(stream_, buffer_, parser_,
+                     [self = shared_from_this()](beast::error_code failed, size_t) { self->respond(failed); });
   }
 
-  void write(HttpAnswer answer) {
-    response_.result(static_cast<http::status>(answer.status));
-    response_.version(11);
-    response_.set(http::field::content_type, answer.content_type);
-    response_.set(http::field::cache_control, "no-store");
-    for (const auto& [name, value] : answer.headers) response_.set(name, value);
-    if (answer.status == 405) response_.set(http::field::allow, "GET, HEAD");
-    response_.keep_alive(false);
-    response_.content_length(answer.body.size());
-    if (!is_head_) response_.body() = std::move(answer.body);
-    serializer_.emplace(response_);
-    stream_.expires_after(step_timeout);
-    const auto done = [self = shared_from_this()](beast::error_code, size_t) {
-      beast::error_code ignored;
-      self->stream_.socket().shutdown(tcp::socket::shutdown_send, ignored);
-    };
-    http::async_write(stream_, *serializer_, done);
+  void respond(beast::error_code error) {
+    if (!is_open()) return;
+    if (error) return reject(error);
+    is_head_ = parser_.get().method() == http::verb::head;
+    beast::error_code ignored;
+    HttpRequest request = describe(parser_.get(), load.peer, address_of(stream_.socket().local_endpoint(ignored)));
+    if (auto rejection = reject_foreign_page(request, shared_.names)) return write(std::move(*rejection));
+    if (const auto detail = scrape_detail(request.method, request.target)) {
+      scrape = Scrape{.detail = *detail, .target = request.target, .self = shared_from_this()};
+      return shared_.on_scrape();
+    }
+    if (shared_.pages == nullptr || is_for_programs(request.target))
+      return write(answer_http(request.method, request.target, shared_.source, shared_.version));
+    if (!shared_.has_room_for_page_request(request.body.size()))
+      return write(error_response(request, 503, "the console has too many requests", "Try again in a moment"));
+    ask_pages(std::move(request));
+  }
+
+  void reject(beast::error_code error) {
+    const bool is_from_parser = error.category() == make_error_code(http::error::bad_method).category();
+    if (!is_from_parser || error == http::error::end_of_stream) return;  // the client disconnected or timed out
+    if (error == http::error::body_limit) return write({.status = 413, .body = "Request body too large.\n"});
+    if (error == http::error::header_limit || error == http::error::buffer_overflow)
+      return write({.status = 431, .body = "Request too large.\n"});
+    write({.status = 400, .body = "Malformed HTTP request.\n"});
+  }
+
+  void ask_pages(HttpRequest request) {
+    load = {.peer = load.peer, .body_bytes = request.body.size(), .is_protected = true};
+    request.cancelled = cancellation_.get_token();
+    stream_.socket().async_read_some(asio::buffer(&unexpected_, 1),
+                                     [self = shared_from_this()](beast::error_code error, size_t) {
+                                       if (error) self->cancellation_.request_stop();
+                                     });
+    shared_.pages->answer(std::move(request),
+                          [self = shared_from_this(), executor = stream_.get_executor()](HttpAnswer answer) mutable {
+                            // The session goes along: it belongs to the server's thread.
+                            asio::post(executor, [self = std::move(self), answer = std::move(answer)]() mutable {
+                              self->write(std::move(answer));
+                            });
+                          });
   }
 
   beast::tcp_stream stream_;
@@ -114,20 +207,51 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_head_ = false;
   beast::flat_buffer buffer_{2 * request_max_bytes};
   http::request_parser<http::string_body> parser_;
-  http::response<http::string_body> response_;
-  std::optional<http::response_serializer<http::string_body>> serializer_;
+  std::stop_source cancellation_;
+  char unexpected_ = 0;  // a client sends nothing after its request, so the read for this ends when it disconnects
+  std::shared_ptr<const HttpAnswer> answer_;
+  http::response<http::span_body<const char>> response_;
 };
+
+void Shared::enforce_limits(const Session& kept) {
+  while (true) {
+    std::vector<ConnectionLoad> loads;
+    for (const Session* session : sessions) loads.emplace_back(session->load).is_protected |= session == &kept;
+    const auto evicted = choose_eviction(loads);
+    if (!evicted) return;
+    sessions[*evicted]->close();
+  }
+}
+
+bool Shared::has_room_for_page_request(size_t body_bytes) const {
+  size_t requests = 1;
+  for (const Session* session : sessions) {
+    if (!session->load.is_protected) continue;
+    ++requests;
+    body_bytes += session->load.body_bytes;
+  }
+  return requests <= max_page_requests && body_bytes <= max_page_request_bytes;
+}
 
 class BeastServer final : public HttpServer {
  public:
-  BeastServer(MetricsSource& source, std::string version, Pages* pages)
-      : shared_{.source = source, .version = std::move(version), .pages = pages}, acceptor_(context_) {}
+  BeastServer(MetricsSource& source, std::string version, Pages* pages, HostNames names)
+      : shared_{.source = source,
+                .version = std::move(version),
+                .pages = pages,
+                .names = std::move(names),
+                .on_scrape = [this] { collect(); }},
+        acceptor_(context_) {}
 
-  ~BeastServer() override { BeastServer::stop(); }
+  ~BeastServer() override {
+    BeastServer::stop();
+    while (!shared_.sessions.empty()) shared_.sessions.back()->close();
+  }
 
   void stop() override {
     context_.stop();
     if (thread_.joinable()) thread_.join();
+    collector_.join();
   }
 
   std::optional<std::string> listen(const std::string& host, uint16_t port) {
@@ -164,9 +288,34 @@ class BeastServer final : public HttpServer {
         });
         return;
       }
-      if (shared_.connections < connections_max) std::make_shared<Session>(std::move(socket), shared_)->start();
+      std::make_shared<Session>(std::move(socket), shared_)->start();
       accept();
     });
+  }
+
+  // Collects metrics for the oldest scrape that waits, and for all others that ask for the same.
+  void collect() {
+    const auto oldest =
+        std::ranges::find_if(shared_.sessions, [](const Session* one) { return one->scrape.has_value(); });
+    if (is_collecting_ || oldest == shared_.sessions.end()) return;
+    is_collecting_ = true;
+    const Session::Scrape& first = *(*oldest)->scrape;
+    for (Session* session : shared_.sessions)
+      if (session->scrape) session->scrape->is_collecting = session->scrape->detail == first.detail;
+    asio::post(collector_, [this, target = first.target] {
+      auto answer = std::make_shared<const HttpAnswer>(answer_http("GET", target, shared_.source, shared_.version));
+      asio::post(context_, [this, answer = std::move(answer)] { send_metrics(answer); });
+    });
+  }
+
+  void send_metrics(const std::shared_ptr<const HttpAnswer>& answer) {
+    std::vector<std::shared_ptr<Session>> served;
+    for (Session* session : shared_.sessions)
+      if (session->scrape && session->scrape->is_collecting)
+        served.push_back(std::exchange(session->scrape, std::nullopt)->self);
+    for (const auto& session : served) session->write(answer);
+    is_collecting_ = false;
+    collect();
   }
 
   Shared shared_;  // declared before context_, which owns the sessions that use it
@@ -175,14 +324,16 @@ class BeastServer final : public HttpServer {
   asio::steady_timer retry_{context_};
   uint16_t port_ = 0;
   std::thread thread_;
+  asio::thread_pool collector_{1};
+  bool is_collecting_ = false;
 };
 
 }  // namespace
 
 result<std::unique_ptr<HttpServer>, std::string> HttpServer::start(const std::string& host, uint16_t port,
                                                                    MetricsSource& source, std::string version,
-                                                                   Pages* pages) {
-  auto server = std::make_unique<BeastServer>(source, std::move(version), pages);
+                                                                   Pages* pages, HostNames names) {
+  auto server = std::make_unique<BeastServer>(source, std::move(version), pages, std::move(names));
   if (auto error = server->listen(host, port)) return fail(std::move(*error));
   log_info("serving {}/health, /ready and /metrics on http://{}:{}", pages == nullptr ? "" : "the console, ", host,
            server->port());

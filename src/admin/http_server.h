@@ -1,15 +1,16 @@
-// HttpServer: serves health checks and metrics over HTTP (moldau.http.listener), in its own thread.
+// HttpServer: serves health checks, metrics and pages over HTTP (moldau.http.listener). One thread does all I/O and
+// responds to probes; a second one collects metrics, once for all scrapes that wait.
 //
-// It answers one request per connection, then closes it. A request may have 8 KiB, and 1 MiB more as its body if there
-// are pages. Receiving it and sending the
-// response may take ten seconds each. Beyond 64 connections, it closes new ones at once. http_answer.h creates the
-// responses.
+// It serves one request per connection, then closes it. A request may have 8 KiB, and 1 MiB more as its body if there
+// are pages. Receiving it and sending the response may take ten seconds each. connection_limits.h bounds all
+// connections together, foreign_pages.h says who is rejected, and http_answer.h creates the responses.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <string>
 
+#include "admin/foreign_pages.h"
 #include "admin/metrics_source.h"
 #include "admin/pages.h"
 #include "base/result.h"
@@ -24,7 +25,8 @@ class HttpServer {
   [[nodiscard]] static result<std::unique_ptr<HttpServer>, std::string> start(const std::string& host, uint16_t port,
                                                                               MetricsSource& source,
                                                                               std::string version,
-                                                                              Pages* pages = nullptr);
+                                                                              Pages* pages = nullptr,
+                                                                              HostNames names = {});
   virtual ~HttpServer() = default;  // stops, and closes all connections
 
   // Serves nothing from now on.

@@ -6,7 +6,13 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/read.hpp>
 #include <boost/asio/write.hpp>
+#include <condition_variable>
+#include <future>
+#include <list>
+#include <mutex>
 #include <string>
+
+#include "admin/connection_limits.h"
 
 namespace moldau::admin {
 namespace {
@@ -64,6 +70,153 @@ TEST_F(HttpServerTest, the_error_for_a_used_port_names_the_setting) {
   const auto second = HttpServer::start("127.0.0.1", server->port(), node, "1");
   ASSERT_FALSE(second);
   EXPECT_THAT(second.error(), HasSubstr("moldau.http.listener"));
+}
+
+// Connections that send something, and read only when they are told to.
+struct Clients {
+  boost::asio::io_context context;
+  std::list<boost::asio::ip::tcp::socket> sockets;
+
+  void open(uint16_t port, size_t count, const std::string& sent) {
+    for (size_t i = 0; i < count; ++i) {
+      sockets.emplace_back(context).connect({boost::asio::ip::make_address("127.0.0.1"), port});
+      boost::system::error_code ignored;
+      boost::asio::write(sockets.back(), boost::asio::buffer(sent), ignored);
+    }
+  }
+  std::string read_last() {
+    std::string response;
+    boost::system::error_code ignored;
+    boost::asio::read(sockets.back(), boost::asio::dynamic_buffer(response), ignored);
+    return response;
+  }
+};
+
+std::string get_text(const std::string& path, const std::string& headers = "Host: 127.0.0.1\r\n") {
+  return "GET " + path + " HTTP/1.1\r\n" + headers + "\r\n";
+}
+
+TEST_F(HttpServerTest, idle_and_half_sent_requests_do_not_lock_out_probes) {
+  for (const char* sent : {"", "GET /hea", "POST /health HTTP/1.1\r\nContent-Length: 1000\r\n\r\nsome"}) {
+    Clients clients;
+    clients.open(server->port(), 2 * max_http_connections, sent);
+    EXPECT_THAT(talk(server->port(), get_text("/health")), StartsWith("HTTP/1.1 200 ")) << sent;
+  }
+}
+
+TEST(HttpServer, slow_scrapes_do_not_delay_probes_and_share_a_collection) {
+  struct SlowMetrics : FakeMetrics {
+    std::promise<void> release;
+    std::shared_future<void> released = release.get_future();
+    std::atomic<size_t> collections = 0;
+    std::vector<MetricFamily> collect(Detail detail) override {
+      ++collections;
+      released.wait();
+      return FakeMetrics::collect(detail);
+    }
+  } node;
+  const auto server = *HttpServer::start("127.0.0.1", 0, node, "1");
+  Clients clients;
+  clients.open(server->port(), 2 * max_http_connections, get_text("/metrics"));
+  EXPECT_THAT(talk(server->port(), get_text("/health")), StartsWith("HTTP/1.1 200 "));
+  node.release.set_value();
+  EXPECT_THAT(clients.read_last(), HasSubstr("moldau_x_total 4\n"));
+  EXPECT_LT(node.collections, max_http_connections / 2);
+}
+
+// Responds only to /api/now.
+struct SlowPages : Pages {
+  std::mutex mutex;
+  std::condition_variable_any changed;
+  std::vector<std::pair<HttpRequest, Tell>> waiting;
+
+  void answer(HttpRequest request, Tell tell) override {
+    if (request.target == "/api/now") return tell({.body = request.is_local() ? "local" : "remote"});
+    const std::lock_guard lock(mutex);
+    waiting.emplace_back(std::move(request), std::move(tell));
+    changed.notify_all();
+  }
+  void wait_for(size_t count) {
+    std::unique_lock lock(mutex);
+    changed.wait(lock, [&] { return waiting.size() >= count; });
+  }
+};
+
+class HttpPagesTest : public ::testing::Test {
+ protected:
+  ~HttpPagesTest() override {
+    server->stop();
+    pages.waiting.clear();
+  }
+  std::string status_of(const std::string& path, const std::string& headers) {
+    return talk(server->port(), get_text(path, headers)).substr(9, 3);
+  }
+
+  FakeMetrics node;
+  SlowPages pages;
+  std::unique_ptr<HttpServer> server = *HttpServer::start("127.0.0.1", 0, node, "1", &pages, {"own.example"});
+};
+
+TEST_F(HttpPagesTest, slow_requests_get_only_their_share_of_the_connections) {
+  Clients clients;
+  clients.open(server->port(), max_page_requests, get_text("/api/slow"));
+  pages.wait_for(max_page_requests);
+  EXPECT_THAT(talk(server->port(), get_text("/api/slow")), StartsWith("HTTP/1.1 503 "));
+  clients.open(server->port(), max_http_connections, "");
+  EXPECT_THAT(talk(server->port(), get_text("/health")), StartsWith("HTTP/1.1 200 "));
+}
+
+TEST_F(HttpPagesTest, bodies_are_limited_each_and_together) {
+  const auto post = [](size_t bytes) {
+    return "POST /api/slow HTTP/1.1\r\nHost: own.example\r\nX-Moldau: 1\r\nContent-Length: " + std::to_string(bytes) +
+           "\r\n\r\n";
+  };
+  constexpr size_t most = 1 << 20;
+  EXPECT_THAT(talk(server->port(), post(most + 1)), StartsWith("HTTP/1.1 413 "));
+  Clients clients;
+  clients.open(server->port(), max_page_request_bytes / most, post(most) + std::string(most, 'x'));
+  pages.wait_for(max_page_request_bytes / most);
+  EXPECT_THAT(talk(server->port(), post(1) + "x"), StartsWith("HTTP/1.1 503 "));
+}
+
+TEST_F(HttpPagesTest, a_request_is_cancelled_when_its_client_disconnects) {
+  Clients clients;
+  clients.open(server->port(), 1, get_text("/api/slow"));
+  pages.wait_for(1);
+  std::unique_lock lock(pages.mutex);
+  const std::stop_token cancelled = pages.waiting.front().first.cancelled;
+  EXPECT_FALSE(cancelled.stop_requested());
+  clients.sockets.clear();
+  pages.changed.wait(lock, cancelled, [] { return false; });
+}
+
+TEST_F(HttpPagesTest, a_proxy_on_this_machine_does_not_make_a_request_local) {
+  EXPECT_THAT(talk(server->port(), get_text("/api/now")), testing::EndsWith("local"));
+  EXPECT_THAT(talk(server->port(), get_text("/api/now", "Host: [::1]:1\r\nX-Forwarded-For: 192.0.2.7\r\n")),
+              testing::EndsWith("remote"));
+}
+
+TEST_F(HttpPagesTest, only_programs_may_use_any_host_name) {
+  for (const char* path : {"/health", "/ready", "/metrics"}) {
+    EXPECT_EQ(status_of(path, "Host: pod.example\r\nUser-Agent: kube-probe/1.33\r\n"), "200");
+    EXPECT_EQ(status_of(path, "Host: Own.Example:1\r\nUser-Agent: Mozilla/5.0\r\n"), "200");
+  }
+  for (const char* path : {"/health", "/ready", "/metrics", "/", "/api/now"})
+    for (const std::string browser : {"User-Agent: Mozilla/5.0", "User-Agent: curl\r\nAccept-Language:"})
+      EXPECT_EQ(status_of(path, "Host: foreign.example\r\n" + browser + "\r\n"), "421") << path << browser;
+  EXPECT_EQ(status_of("/api/now", "Host: foreign.example\r\n"), "421");
+}
+
+TEST_F(HttpPagesTest, other_sites_may_link_and_nothing_else) {
+  const std::string browser = "Host: 10.0.0.1\r\nUser-Agent: Mozilla/5.0\r\n";
+  const std::string link = browser + "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: document\r\n";
+  EXPECT_EQ(status_of("/metrics", link), "200");
+  EXPECT_EQ(status_of("/api/now", link), "403");
+  EXPECT_EQ(status_of("/metrics", browser + "Sec-Fetch-Site: same-site\r\nSec-Fetch-Dest: image\r\n"), "403");
+  EXPECT_EQ(status_of("/api/now", browser), "403") << "without TLS, browsers do not say where a request comes from";
+  EXPECT_EQ(status_of("/api/now", browser + "X-Moldau: 1\r\n"), "200");
+  EXPECT_EQ(status_of("/api/now", browser + "Sec-Fetch-Site: none\r\n"), "200");
+  EXPECT_THAT(talk(server->port(), get_text("/metrics")), HasSubstr("frame-ancestors 'none'"));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
-// MetricsSource: the interface through which the HTTP server gets a node's metrics and readiness. It is called on the
-// HTTP server's thread. An implementation may read the shards' registries directly, which are thread-safe; it must ask
-// the shards for everything else, and limit how long it waits.
+// MetricsSource: the interface through which the HTTP server gets a node's metrics and readiness. collect() runs on
+// a thread of its own. It may read the shards' registries directly, which are thread-safe; it must ask the shards for
+// everything else, and limit how long it waits. The other functions run meanwhile on the server's thread, and never
+// wait.
 #pragma once
 
 #include <string>
@@ -29,6 +30,8 @@ class MetricsSource {
 
   // What an operator should mend although the node runs, a sentence each.
   [[nodiscard]] virtual std::vector<std::string> problems() { return {}; }
+  // Why the node should be restarted, a sentence each.
+  [[nodiscard]] virtual std::vector<std::string> failures() { return {}; }
 };
 
 }  // namespace moldau::admin

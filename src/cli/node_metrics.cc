@@ -1,10 +1,18 @@
 #include "cli/node_metrics.h"
 
+#include <fmt/core.h>
+#include <unistd.h>
+
 #include <chrono>
+#include <condition_variable>
 #include <future>
+#include <mutex>
+#include <thread>
 
 #include "admin/http_server.h"
+#include "admin/shard_watch.h"
 #include "admin/sum_partitions.h"
+#include "base/letter_case.h"
 #include "base/log.h"
 #include "base/version.h"
 #include "broker/broker_metrics.h"
@@ -19,11 +27,24 @@ constexpr ptrdiff_t most_partitions_in_detail = 10'000;
 
 class NodeMetrics final : public admin::MetricsSource {
  public:
-  explicit NodeMetrics(server::Node& node) : node_(node) {}
+  explicit NodeMetrics(server::Node& node) : node_(node) {
+    const auto watch = [this](std::string name, runtime::Shard& shard) {
+      watch_.add(std::move(name), [&shard](std::function<void()> job) { shard.post(std::move(job)); });
+    };
+    runtime::Environment& environment = node.broker().replicas.environment;
+    for (runtime::Shard* shard : environment.shards()) watch(fmt::format("shard {}", shard->index()), *shard);
+    watch("the shard of the metadata quorum", environment.quorum_shard());
+    ticker_ = std::jthread([this](const std::stop_token& stop) { tick_until(stop); });
+  }
 
   std::vector<MetricFamily> collect(admin::Detail detail) override {
     std::vector<MetricFamily> all = node_.counted();
-    std::optional<server::Node::Measured> measured = ask_shards();
+    const size_t hung = watch_.hung_shards().size();
+    all.push_back({"moldau_hung_shards",
+                   "Shards that have ceased to respond.",
+                   MetricKind::gauge,
+                   {MetricSample{.value = static_cast<double>(hung)}}});
+    std::optional<server::Node::Measured> measured = hung == 0 ? ask_shards() : std::nullopt;
     const auto partitions = measured ? std::ranges::distance(broker::all_logs(measured->broker)) : 0;
     if (detail == admin::Detail::suitable)
       detail = partitions > most_partitions_in_detail ? admin::Detail::topics : admin::Detail::partitions;
@@ -38,13 +59,25 @@ class NodeMetrics final : public admin::MetricsSource {
   }
 
   Readiness readiness() override {
+    if (auto hung = watch_.hung_shards(); !hung.empty()) return {.reason = std::move(hung.front())};
     if (node_.is_ready()) return {.is_ready = true};
     return {.reason = node_.obstacle()};
   }
 
   std::vector<std::string> problems() override { return node_.problems(); }
+  std::vector<std::string> failures() override { return watch_.hung_shards(); }
 
  private:
+  void tick_until(const std::stop_token& stop) {
+    std::mutex mutex;
+    std::condition_variable_any never;
+    std::unique_lock lock(mutex);
+    while (!stop.stop_requested()) {
+      watch_.tick();
+      never.wait_for(lock, stop, admin::ShardWatch::tick_interval, [] { return false; });
+    }
+  }
+
   // Returns null if the shards do not answer in time.
   std::optional<server::Node::Measured> ask_shards() {
     using Measured = std::optional<server::Node::Measured>;
@@ -57,7 +90,19 @@ class NodeMetrics final : public admin::MetricsSource {
   }
 
   server::Node& node_;
+  admin::ShardWatch watch_;
+  std::jthread ticker_;
 };
+
+admin::HostNames host_names(const metadata::LoadedConfig& config) {
+  char machine[256] = "";
+  (void)gethostname(machine, sizeof machine - 1);
+  admin::HostNames names{"localhost", lower_case(machine), lower_case(config.node.own.http_host)};
+  for (const auto& listener : config.node.network.advertised_listeners) names.insert(lower_case(listener.host));
+  for (const std::string& name : metadata::node_list(config.given, "moldau.http.allowed.hosts"))
+    names.insert(lower_case(name));
+  return names;
+}
 
 struct Http {
   std::unique_ptr<NodeMetrics> source;
@@ -77,7 +122,7 @@ std::shared_ptr<void> start_http(server::Node& node, const metadata::LoadedConfi
   http->source = std::make_unique<NodeMetrics>(node);
   http->console = console::make_console(node, config);
   auto server = admin::HttpServer::start(own.http_host, *own.http_port, *http->source, std::string(program_version),
-                                         http->console.get());
+                                         http->console.get(), host_names(config));
   if (!server) {
     log_warning("cannot start the HTTP server (moldau.http.listener): {}", server.error());
     return nullptr;

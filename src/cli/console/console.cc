@@ -1,21 +1,18 @@
 #include "cli/console/console.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <set>
 #include <thread>
 
-#include "base/letter_case.h"
 #include "base/version.h"
-#include "cli/console/door.h"
+#include "cli/console/access.h"
 #include "cli/console/handlers.h"
 #include "cli/console/page_files.h"
+#include "cli/console/request_budget.h"
 #include "cli/console/sessions.h"
-#include "cli/units.h"
-#include "runtime/address_bytes.h"
 #include "runtime/real/environment.h"
 #include "tls/context.h"
 
@@ -28,6 +25,9 @@ using client::Error;
 namespace {
 
 constexpr int64_t patience_ms = 8'000;
+constexpr size_t login_max_bytes = 16 << 10;
+constexpr size_t json_expansion =
+    32;  // parsed, the two bytes of `0,` take 24 on the parser's stack and 24 in their array
 
 HttpAnswer json_answer(int status, const boost::json::value& body) {
   return {.status = status, .content_type = "application/json", .body = boost::json::serialize(body)};
@@ -54,26 +54,26 @@ HttpAnswer page_answer(std::string_view path) {
   if (file == nullptr) return {.status = 404, .body = "There is no such page.\n"};
   return {.content_type = std::string(file->content_type),
           .body = std::string(file->gzipped),
-          .headers = {{"Content-Encoding", "gzip"},
-                      {"Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'; base-uri 'none'"},
-                      {"X-Content-Type-Options", "nosniff"},
-                      {"Referrer-Policy", "no-referrer"}}};
+          .headers = {{"Content-Encoding", "gzip"}}};
+}
+
+client_result<> parse_body(std::string_view text, Question& question) {
+  if (text.empty()) return {};
+  boost::system::error_code error;
+  boost::json::value body = boost::json::parse(text, error);
+  if (error || !body.is_object()) return fail(invalid_question("the body is not a JSON object"));
+  question.body = std::move(body.get_object());
+  return {};
 }
 
 // Where commands reach the node from the machine that shows the page.
-std::string bootstrap_for(const HttpRequest& request, const Door& door) {
-  if (request.is_from_this_machine) return door.address.to_string();
-  return runtime::Address{parse_host_port(request.host).value_or(HostPort{}).host, door.address.port}.to_string();
+std::string bootstrap_for(const HttpRequest& request, const Access& access) {
+  return (request.is_local() ? access.address : runtime::Address{request.host, access.address.port}).to_string();
 }
 
 class Console final : public admin::Pages {
  public:
-  Console(server::Node& node, const metadata::LoadedConfig& config) : node_(node), config_(config) {
-    char name[256] = "";
-    (void)gethostname(name, sizeof name - 1);
-    own_names_ = {"localhost", lower_case(name)};
-    for (const auto& listener : config_.node.network.advertised_listeners) own_names_.insert(lower_case(listener.host));
-  }
+  Console(server::Node& node, const metadata::LoadedConfig& config) : node_(node), config_(config) {}
 
   ~Console() override {
     if (!thread_.joinable()) return;
@@ -86,33 +86,19 @@ class Console final : public admin::Pages {
   }
 
   void answer(HttpRequest request, Tell tell) override {
-    const std::string path = request.target.substr(0, request.target.find('?'));
-    if (!path.starts_with("/api/")) {
-      const bool reads = request.method == "GET" || request.method == "HEAD";
-      return tell(reads ? page_answer(path) : HttpAnswer{.status = 405, .body = "Pages can only be read.\n"});
-    }
-    const std::string host = parse_host_port(request.host).value_or(HostPort{}).host;
-    // Otherwise a foreign page could point a name of its own at this address, and read the answers.
-    if (!own_names_.contains(lower_case(host)) && runtime::address_bytes(host).empty())
-      return tell(error_answer(421, fmt::format("this node is not called {}", host),
-                               "Open the page by the node's address, or let the proxy send one of its names as Host"));
-    if (request.method != "GET" && !request.is_from_page)
-      return tell(error_answer(403, "the header X-Moldau is missing", "Send X-Moldau: 1 with each change"));
-    auto question = read_question(request.method, request.target);
-    if (!request.body.empty()) {
-      boost::system::error_code error;
-      const boost::json::value body = boost::json::parse(request.body, error);
-      if (error || !body.is_object()) return tell(error_answer(400, "the body is not a JSON object"));
-      question->body = body.get_object();
-    }
+    if (!request.is_for_api())
+      return tell(request.only_reads() ? page_answer(request.path())
+                                       : HttpAnswer{.status = 405, .body = "Pages can only be read.\n"});
+    if (!node_.is_ready()) return tell(error_answer(503, "the node is not ready: " + node_.obstacle()));
+    auto access = decide_access(config_.node, config_.given, node_.addresses(), request);
+    if (!access) return tell(error_answer(403, access.error().message, access.error().advice));
     if (!thread_.joinable()) {
       environment_ = runtime::make_real_environment({.io_threads = 2});
       thread_ = std::thread([this] { environment_->run([this] { return live(); }); });
     }
-    shard().post(
-        [this, request = std::move(request), question = *std::move(question), tell = std::move(tell)]() mutable {
-          questions_.spawn(serve(std::move(request), std::move(question), std::move(tell)));
-        });
+    shard().post([this, request = std::move(request), access = *std::move(access), tell = std::move(tell)]() mutable {
+      questions_.spawn(serve(std::move(request), std::move(access), std::move(tell)));
+    });
   }
 
  private:
@@ -125,28 +111,22 @@ class Console final : public admin::Pages {
     co_await questions_.join();
   }
 
-  task<void> serve(HttpRequest request, Question question, Tell tell) {
+  task<void> serve(HttpRequest request, Access access, Tell tell) {
     if (is_stopping_) co_return;
-    tell(co_await answer_question(request, question));
+    tell(co_await respond(request, access));
   }
 
-  task<HttpAnswer> answer_question(const HttpRequest& request, const Question& question) {
-    if (!node_.is_ready()) co_return error_answer(503, "the node is not ready: " + node_.obstacle());
-    const auto door = choose_door(config_.node, config_.given, node_.addresses());
-    if (!door)
-      co_return error_answer(
-          403, "no listener of this node takes a name and a password",
-          "Each one needs a certificate or a ticket. Add a listener with SCRAM, on 127.0.0.1 perhaps");
-    const bool needs_login = !door->mechanisms.empty();
+  task<HttpAnswer> respond(const HttpRequest& request, const Access& access) {
+    Question question = *read_question(request.method, request.target);
+    question.cancelled = request.cancelled;
+    const bool needs_login = !access.mechanisms.empty();
     const std::string what = question.path.empty() ? "" : question.path.front();
-    if (!request.is_from_this_machine && (needs_login || !door->is_open_to_all))
-      co_return error_answer(403, "the console serves only this machine",
-                             needs_login ? "Passwords would cross the network in plain text. Use a tunnel (ssh -L "
-                                           "9644:127.0.0.1:9644), or a proxy on this machine that encrypts"
-                                         : "Its listener serves only this machine too. Use a tunnel: ssh -L "
-                                           "9644:127.0.0.1:9644");
     const int64_t now_ms = environment_->uptime_ms();
-    if (what == "login" && question.method == "POST") co_return co_await log_in(*door, question, now_ms);
+    if (what == "login" && question.method == "POST") {
+      if (request.body.size() > login_max_bytes) co_return error_answer(413, "the name or the password is too long");
+      if (const auto parsed = parse_body(request.body, question); !parsed) co_return error_answer(parsed.error());
+      co_return co_await log_in(access, question, now_ms);
+    }
     if (what == "login" && question.method == "DELETE") {
       sessions_.end(request.cookie);
       co_return json_answer(200, boost::json::object{});
@@ -155,39 +135,66 @@ class Console final : public admin::Pages {
     if (what == "session")
       co_return json_answer(200, boost::json::object{{"version", program_version},
                                                      {"needs_login", needs_login},
-                                                     {"bootstrap", bootstrap_for(request, *door)},
+                                                     {"read_only", access.is_read_only},
+                                                     {"bootstrap", bootstrap_for(request, access)},
                                                      {"user", session == nullptr ? boost::json::value(nullptr)
                                                                                  : boost::json::value(session->user)}});
     if (needs_login && session == nullptr) co_return error_answer(401, "log in first");
+    if (access.is_read_only && !request.only_reads())
+      co_return error_answer(403, "the console is read-only",
+                             "Use the command line, or see moldau.console.access and moldau.console.remote.access");
     const std::shared_ptr<client::Credentials> credentials = session == nullptr ? nullptr : session->credentials;
-    const Reply reply = co_await ask(*door, credentials, question);
-    co_return reply ? json_answer(200, *reply) : error_answer(reply.error());
+    auto answer = co_await ask(access, credentials, question, request.body, usual_response_max_bytes);
+    // A very large batch needs the whole budget.
+    if (!answer && answer.error().code == protocol::ErrorCode::message_too_large && request.only_reads())
+      answer =
+          co_await ask(access, credentials, question, request.body, RequestBudget::total_bytes - decoded_records_bytes);
+    co_return answer ? *std::move(answer) : error_answer(answer.error());
   }
 
-  task<Reply> ask(const Door& door, std::shared_ptr<client::Credentials> credentials, const Question& question) {
-    client::Security security{.tls = door.has_tls ? tls::Context::of_own_process() : nullptr,
+  task<client_result<HttpAnswer>> ask(const Access& access, std::shared_ptr<client::Credentials> credentials,
+                                      Question question, std::string_view body, size_t response_max_bytes) {
+    client::Security security{.tls = access.has_tls ? tls::Context::of_own_process() : nullptr,
                               .credentials = std::move(credentials)};
     client::Cluster cluster(*environment_,
-                            {.bootstrap = {door.address},
+                            {.bootstrap = {access.address},
                              .connection = {.client_id = "moldau-console",
                                             .connect_timeout_ms = patience_ms,
                                             .request_timeout_ms = patience_ms,
+                                            .response_max_bytes = static_cast<uint32_t>(response_max_bytes),
                                             .security = std::make_shared<const client::Security>(std::move(security))},
                              .retry_timeout_ms = patience_ms});
+    if (is_stopping_) cluster.give_up();
     asked_.insert(&cluster);
-    Reply reply = co_await console::answer(cluster, question);
+    auto answer = co_await run_handler(cluster, std::move(question), body);
     asked_.erase(&cluster);
     co_await cluster.close();
-    co_return reply;
+    co_return answer;
+  }
+
+  task<client_result<HttpAnswer>> run_handler(client::Cluster& cluster, Question question, std::string_view body) {
+    const Route* route = find_route(question);
+    if (route == nullptr) co_return fail(invalid_question("the API has no such path"));
+    if (route->wait != nullptr) co_await route->wait(cluster, question);
+    const size_t extra_bytes =
+        cluster.options().connection.response_max_bytes - usual_response_max_bytes + json_expansion * body.size();
+    const auto reservation =
+        co_await budget_.reserve(std::min(route->memory_bytes + extra_bytes, RequestBudget::total_bytes));
+    // A change is made even so: its sender may only have closed its own half of the connection.
+    if (question.method == "GET" && question.cancelled.stop_requested())
+      co_return fail(invalid_question("the client has closed the connection"));
+    MOLDAU_CO_CHECK(parse_body(body, question));
+    MOLDAU_CO_TRY(const auto reply, co_await route->handler(cluster, question));
+    co_return json_answer(200, reply);
   }
 
   // A user may have a password for some mechanisms only.
-  task<HttpAnswer> log_in(const Door& door, const Question& question, int64_t now_ms) {
+  task<HttpAnswer> log_in(const Access& access, const Question& question, int64_t now_ms) {
     const std::string user = question.text("user").value_or("");
     const std::string password = question.text("password").value_or("");
     Error refused = invalid_question("this node asks for no password");
     const Question first{.method = "GET", .path = {"cluster"}};  // everybody may ask it
-    for (const std::string& mechanism : door.mechanisms) {
+    for (const std::string& mechanism : access.mechanisms) {
       const std::string module = mechanism == "PLAIN" ? "PlainLoginModule" : "ScramLoginModule";
       auto credentials = client::make_credentials(
           mechanism, {.name = module, .options = {{"username", user}, {"password", password}}});
@@ -196,7 +203,7 @@ class Console final : public admin::Pages {
         continue;
       }
       const auto shared = std::make_shared<client::Credentials>(*std::move(credentials));
-      const Reply reply = co_await ask(door, shared, first);
+      const auto reply = co_await ask(access, shared, first, {}, usual_response_max_bytes);
       if (reply) {
         const std::string secret = sessions_.begin({.user = user, .credentials = shared, .used_ms = now_ms});
         HttpAnswer answer = json_answer(200, boost::json::object{{"user", user}});
@@ -212,7 +219,6 @@ class Console final : public admin::Pages {
 
   server::Node& node_;
   metadata::LoadedConfig config_;
-  std::set<std::string, std::less<>> own_names_;
   std::unique_ptr<runtime::RealEnvironment> environment_;
   std::thread thread_;
   // On its thread:
@@ -221,6 +227,7 @@ class Console final : public admin::Pages {
   runtime::Scope questions_;
   std::set<client::Cluster*> asked_;
   Sessions sessions_;
+  RequestBudget budget_;
 };
 
 }  // namespace

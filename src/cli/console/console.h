@@ -1,8 +1,7 @@
 // Console: the web page of a node, and its API. It is a Kafka client of the node, on a thread of its own, and sees and
 // changes only what the listener lets its user.
 //
-// Guards against other web pages in the same browser: what changes something needs a header that only the page's own
-// scripts can set, and the server must have been called by an address or by this machine's name.
+// access.h says who may use it, and request_budget.h bounds its memory. The HTTP server keeps foreign pages out.
 #pragma once
 
 #include <memory>

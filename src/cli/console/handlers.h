@@ -6,8 +6,22 @@
 
 namespace moldau::cli::console {
 
-// Calls the handler for the question's path and method. An error with `invalid` if there is none.
-[[nodiscard]] task<Reply> answer(client::Cluster& cluster, const Question& question);
+// Of one response of a broker, within a route's memory. It has room for a batch of 10 MiB, a common max.message.bytes.
+inline constexpr size_t usual_response_max_bytes = 12 << 20;
+// One poll's records (client::for_preview), and those of the reply.
+inline constexpr size_t decoded_records_bytes = 8 << 20;
+
+struct Route {
+  std::string_view method;
+  std::vector<std::string_view> path;  // "*" stands for a name
+  task<Reply> (*handler)(client::Cluster&, const Question&);
+  size_t memory_bytes;  // to reserve for the handler and its response
+  // Runs first, without a reservation, because it may take long.
+  task<void> (*wait)(client::Cluster&, const Question&) = nullptr;
+};
+
+// Null if the API has no such path and method.
+[[nodiscard]] const Route* find_route(const Question& question);
 
 [[nodiscard]] task<Reply> show_cluster(client::Cluster& cluster, const Question& question);
 [[nodiscard]] task<Reply> show_broker_settings(client::Cluster& cluster, const Question& question);
@@ -19,6 +33,7 @@ namespace moldau::cli::console {
 [[nodiscard]] task<Reply> change_topic(client::Cluster& cluster, const Question& question);
 [[nodiscard]] task<Reply> delete_topic(client::Cluster& cluster, const Question& question);
 
+[[nodiscard]] task<void> wait_for_records(client::Cluster& cluster, const Question& question);
 [[nodiscard]] task<Reply> read_records(client::Cluster& cluster, const Question& question);
 [[nodiscard]] task<Reply> write_record(client::Cluster& cluster, const Question& question);
 

@@ -6,6 +6,7 @@
 #include <boost/json/value.hpp>
 #include <map>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,7 +22,8 @@ struct Question {
   std::string method;             // GET, POST, ...
   std::vector<std::string> path;  // below /api/, decoded
   std::map<std::string, std::string, std::less<>> query;
-  boost::json::object body;  // empty: none
+  boost::json::object body;   // empty: none
+  std::stop_token cancelled;  // once nobody waits for the response
 
   // An argument of the query; empty if it is missing.
   [[nodiscard]] std::string_view argument(std::string_view name) const;

@@ -8,6 +8,7 @@
 #include <charconv>
 #include <map>
 #include <tuple>
+#include <utility>
 
 #include "base/base64.h"
 #include "base/readable.h"
@@ -26,7 +27,10 @@ using client::FetchedRecord;
 using client::TopicPartition;
 
 constexpr int64_t longest_reading_us = 3'000'000;
-constexpr int64_t most_bytes = 32 << 20;    // of keys and values
+constexpr int64_t most_bytes = 32 << 20;     // of keys and values that are searched at once
+constexpr size_t reply_max_bytes = 2 << 20;  // of the records' memory; one record is always returned
+constexpr size_t preview_headers = 100;      // ten times as many if the page asks for all of the record
+constexpr int64_t follow_interval_ms = 200;
 constexpr size_t preview_bytes = 8 * 1024;  // of a key or value, unless the page asks for all of it
 constexpr int64_t longest_step = 20'000;    // records of a partition that are read at once when going back
 
@@ -80,30 +84,42 @@ struct Filter {
 };
 
 // The beginning of a long text, without half a character at its end.
-Bytes beginning_of(const Bytes& bytes) {
-  Bytes beginning(bytes.begin(), bytes.begin() + preview_bytes);
-  for (int i = 0; i < 3 && !is_utf8(as_text(beginning)); ++i) beginning.pop_back();
-  return is_utf8(as_text(beginning)) ? beginning : Bytes(bytes.begin(), bytes.begin() + preview_bytes);
+Bytes beginning_of(ByteView bytes, size_t size) {
+  for (size_t less = 0; less <= std::min<size_t>(3, size); ++less)
+    if (is_utf8(as_text(bytes.first(size - less)))) return to_bytes(bytes.first(size - less));
+  return to_bytes(bytes.first(size));
 }
 
-void put_part(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes, bool is_whole) {
-  const bool is_cut = bytes && !is_whole && bytes->size() > preview_bytes;
-  put_bytes(json, name, is_cut ? std::optional(beginning_of(*bytes)) : bytes);
-  json[fmt::format("{}_size", name)] = bytes ? boost::json::value(bytes->size()) : nullptr;
+// Returns the bytes that it has put in.
+size_t put_part(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes,
+                size_t omitted_bytes, bool is_whole) {
+  const size_t max_bytes = is_whole ? SIZE_MAX : preview_bytes;
+  const size_t shown = bytes ? std::min(bytes->size(), max_bytes) : 0;
+  if (bytes && shown < bytes->size() + omitted_bytes)
+    put_bytes(json, name, beginning_of(*bytes, shown));
+  else
+    put_bytes(json, name, bytes);
+  json[fmt::format("{}_size", name)] = bytes ? boost::json::value(bytes->size() + omitted_bytes) : nullptr;
+  return shown;
 }
 
-boost::json::object record_json(int32_t partition, const FetchedRecord& record, bool is_whole) {
+// Adds the memory that it takes to `memory_bytes`.
+boost::json::object record_json(int32_t partition, const FetchedRecord& record, bool is_whole, size_t& memory_bytes) {
+  constexpr size_t object_bytes = 512;
   boost::json::object json{
       {"partition", partition}, {"offset", record.offset}, {"timestamp", known(record.timestamp_ms)}};
-  put_part(json, "key", record.key, is_whole);
-  put_part(json, "value", record.value, is_whole);
+  memory_bytes += object_bytes + put_part(json, "key", record.key, record.omitted_key_bytes, is_whole);
+  memory_bytes += put_part(json, "value", record.value, record.omitted_value_bytes, is_whole);
   boost::json::array headers;
   for (const auto& [name, value] : record.headers) {
-    boost::json::object header{{"name", name}};
-    put_part(header, "value", value, is_whole);
+    if (headers.size() == preview_headers * (is_whole ? 10 : 1)) break;
+    const std::string shown = printable(std::string_view(name).substr(0, preview_bytes));
+    boost::json::object header{{"name", shown}};
+    memory_bytes += object_bytes + shown.size() + put_part(header, "value", value, 0, is_whole);
     headers.push_back(std::move(header));
   }
   json["headers"] = std::move(headers);
+  json["header_count"] = record.headers.size() + record.omitted_headers;
   return json;
 }
 
@@ -113,6 +129,8 @@ struct Range {
   int64_t scanned = 0;   // records
   size_t found = 0;      // of them, those that the filter admits
   int64_t time_ms = -1;  // of the latest of them
+  // Set once records were dropped from the reply: where the next request must go on for their sake.
+  std::optional<int64_t> resume;
 };
 using Ranges = std::map<int32_t, Range>;
 
@@ -121,13 +139,17 @@ struct Found {
   int64_t offset = -1;
   int64_t time_ms = -1;        // never less than that of the record before it in its partition
   int64_t scanned_before = 0;  // records of its partition
+  size_t memory_bytes = 0;
   boost::json::object json;
+
+  [[nodiscard]] auto order() const { return std::tuple(time_ms, partition, offset); }
 };
 
 class Reading {
  public:
   Reading(client::Cluster& cluster, const Question& question)
       : cluster_(cluster),
+        cancelled_(question.cancelled),
         topic_(question.path[1]),
         filter_{.key = question.argument("key"),
                 .value = question.argument("value"),
@@ -138,127 +160,154 @@ class Reading {
         limit_(static_cast<size_t>(question.number("limit", 50, 1, 1000))),
         deadline_us_(runtime::Shard::current().now_us() + longest_reading_us) {}
 
-  task<Reply> forward(Positions from, int64_t wait_ms);
+  task<Reply> forward(Positions from);
   task<Reply> back(Positions before);
   task<client_result<Positions>> find(int64_t timestamp, const std::string& partitions);
 
  private:
-  // Reads until each range has given `most_of_each` records or is at its end, or, unless it `must_finish`, until the
-  // answer is large or late. Returns whether it has read all that.
-  task<client_result<bool>> read(Ranges& ranges, size_t most_of_each, bool must_finish);
-  // Puts the records in the order of their times, and gives those beyond the limit back to their ranges.
-  void merge(Ranges& ranges);
+  // Reads into `found_` until each range has nothing more for the reply, or, unless it `must_finish`, until much was
+  // searched or time is up. Returns whether it has read all that.
+  task<client_result<bool>> read(Ranges& ranges, bool must_finish);
+  // Returns whether the range may have more for the reply.
+  bool visit(Ranges& ranges, int32_t partition, const FetchedRecord& record);
+  // Sorts `found_` in the direction of reading, and gives what the reply has no room for back to its ranges.
+  void trim(Ranges& ranges);
+  // Moves `found_` to the reply.
+  void accept(Ranges& ranges);
   [[nodiscard]] bool is_out_of_time() const { return runtime::Shard::current().read_clock_us() >= deadline_us_; }
-  [[nodiscard]] boost::json::object json() const;
+  [[nodiscard]] boost::json::object take_json();
 
   client::Cluster& cluster_;
+  std::stop_token cancelled_;
   std::string topic_;
   Filter filter_;
   client::Isolation isolation_;
   bool is_whole_;
   size_t limit_;
   int64_t deadline_us_;
-  std::vector<Found> records_;
+  bool is_forward_ = true;
+  std::vector<Found> found_;  // by the current read()
+  size_t found_bytes_ = 0;
+  std::optional<Found> first_dropped_;  // without its JSON; nothing behind it belongs into the reply
+  boost::json::array records_;          // of the reply
+  size_t reply_bytes_ = 0;
   int64_t scanned_ = 0;
   int64_t bytes_ = 0;
 };
 
-boost::json::object Reading::json() const {
-  boost::json::array records;
-  for (const Found& one : records_) records.push_back(one.json);
-  return {{"records", std::move(records)}, {"scanned", scanned_}};
+boost::json::object Reading::take_json() {
+  boost::json::object json{{"scanned", scanned_}};
+  json["records"] = std::move(records_);
+  return json;
 }
 
-task<client_result<bool>> Reading::read(Ranges& ranges, size_t most_of_each, bool must_finish) {
-  constexpr int32_t answer_bytes = 8 << 20;
-  const auto share = answer_bytes / static_cast<int32_t>(std::max<size_t>(1, ranges.size()));
-  client::Fetcher fetcher(cluster_, {.isolation = isolation_,
-                                     .max_bytes = answer_bytes,
-                                     .partition_max_bytes = std::clamp(share, 16 << 10, 1 << 20),
-                                     .is_observer = true});
+task<client_result<bool>> Reading::read(Ranges& ranges, bool must_finish) {
+  const auto share = (4 << 20) / static_cast<int32_t>(std::max<size_t>(1, ranges.size()));
+  client::Fetcher fetcher(cluster_, client::for_preview({.isolation = isolation_,
+                                                         .partition_max_bytes = std::clamp(share, 16 << 10, 1 << 20)}));
   for (const auto& [partition, range] : ranges)
     if (range.next < range.end) fetcher.assign({topic_, partition}, range.next);
-  while (!fetcher.positions().empty()) {
-    if (!must_finish && (bytes_ >= most_bytes || is_out_of_time())) co_return false;
+  bytes_ = 0;
+  // The first poll is made in any case, so that each request gets on.
+  for (bool is_first = true; !fetcher.positions().empty(); is_first = false) {
+    if (cancelled_.stop_requested()) co_return fail(invalid_question("the client has closed the connection"));
+    if (!must_finish && !is_first && (bytes_ >= most_bytes || is_out_of_time())) co_return false;
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(100));
     for (const client::FetchedPartition& one : fetched) {
       Range& range = ranges.at(one.partition.partition);
       // Deleted since the range was chosen.
       const bool is_gone = one.error && one.error->code == protocol::ErrorCode::offset_out_of_range;
       if (one.error && !is_gone) co_return fail(client::Error(*one.error));
-      int64_t next = is_gone ? range.end : one.next_offset;
-      for (const FetchedRecord& record : one.records) {
-        if (record.offset >= range.end) break;
-        if (range.found >= most_of_each) {
-          next = record.offset;
-          break;
-        }
-        bytes_ +=
-            static_cast<int64_t>((record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0));
-        if (filter_.admits(record)) {
-          range.time_ms = std::max(range.time_ms, record.timestamp_ms);
-          records_.push_back({.partition = one.partition.partition,
-                              .offset = record.offset,
-                              .time_ms = range.time_ms,
-                              .scanned_before = range.scanned,
-                              .json = record_json(one.partition.partition, record, is_whole_)});
-          ++range.found;
-        }
-        ++range.scanned;
-      }
-      range.next = std::min(next, range.end);
-      fetcher.unassign(one.partition);
-      if (range.next < range.end && range.found < most_of_each) fetcher.assign(one.partition, range.next);
+      const auto unread = std::ranges::find_if(
+          one.records, [&](const FetchedRecord& record) { return !visit(ranges, one.partition.partition, record); });
+      const bool has_enough = unread != one.records.end();
+      range.next = is_gone ? range.end : std::min(has_enough ? unread->offset : one.next_offset, range.end);
+      if (has_enough || range.next == range.end || (is_forward_ && range.found >= limit_))
+        fetcher.unassign(one.partition);
     }
   }
   co_return true;
 }
 
-void Reading::merge(Ranges& ranges) {
-  std::ranges::sort(records_, {}, [](const Found& one) { return std::tuple(one.time_ms, one.partition, one.offset); });
-  for (; records_.size() > limit_; records_.pop_back()) {
-    const Found& last = records_.back();
+bool Reading::visit(Ranges& ranges, int32_t partition, const FetchedRecord& record) {
+  Range& range = ranges.at(partition);
+  if (record.offset >= range.end || (is_forward_ && (range.resume || range.found >= limit_))) return false;
+  bytes_ += static_cast<int64_t>(record.key_bytes() + record.value_bytes());
+  if (filter_.admits(record)) {
+    range.time_ms = std::max(range.time_ms, record.timestamp_ms);
+    Found one{
+        .partition = partition, .offset = record.offset, .time_ms = range.time_ms, .scanned_before = range.scanned};
+    one.json = record_json(partition, record, is_whole_, one.memory_bytes);
+    found_bytes_ += one.memory_bytes;
+    found_.push_back(std::move(one));
+    ++range.found;
+  }
+  ++range.scanned;
+  if (found_bytes_ > 2 * reply_max_bytes) trim(ranges);
+  return true;
+}
+
+void Reading::trim(Ranges& ranges) {
+  const auto precedes = [this](const Found& a, const Found& b) {
+    return is_forward_ ? a.order() < b.order() : a.order() > b.order();
+  };
+  std::ranges::sort(found_, precedes);
+  while (found_.size() > 1) {
+    Found& last = found_.back();
+    const bool fits = reply_bytes_ + found_bytes_ <= reply_max_bytes && (!is_forward_ || found_.size() <= limit_);
+    if (fits && (!first_dropped_ || precedes(last, *first_dropped_))) return;
     Range& range = ranges.at(last.partition);
-    range.next = last.offset;
-    range.scanned = last.scanned_before;
+    if (!is_forward_) {
+      range.resume = std::max(range.resume.value_or(0), last.offset + 1);
+    } else if (!range.resume || last.offset < *range.resume) {
+      range.resume = last.offset;
+      range.scanned = last.scanned_before;
+    }
+    found_bytes_ -= last.memory_bytes;
+    if (!first_dropped_ || precedes(last, *first_dropped_))
+      first_dropped_ = Found{.partition = last.partition, .offset = last.offset, .time_ms = last.time_ms};
+    found_.pop_back();
   }
 }
 
-task<Reply> Reading::forward(Positions from, int64_t wait_ms) {
+void Reading::accept(Ranges& ranges) {
+  trim(ranges);
+  if (!is_forward_) std::ranges::reverse(found_);
+  for (Found& one : std::exchange(found_, {})) records_.push_back(std::move(one.json));
+  reply_bytes_ += std::exchange(found_bytes_, 0);
+  for (const auto& [partition, range] : ranges) scanned_ += range.scanned;
+}
+
+task<Reply> Reading::forward(Positions from) {
   MOLDAU_CO_TRY(const auto ends, co_await find(client::latest_offset, ""));
   Ranges ranges;
-  bool has_new = false;
-  for (const auto& [partition, offset] : from) {
-    const auto end = ends.find(partition);
-    if (end == ends.end()) continue;
-    ranges[partition] = {offset, std::max(offset, end->second)};
-    has_new = has_new || offset < end->second;
-  }
-  if (!has_new && wait_ms > 0) {
-    // Whatever comes ends the wait; the page asks again at once.
-    client::Fetcher fetcher(cluster_, {.isolation = isolation_, .max_bytes = 1, .is_observer = true});
-    for (const auto& [partition, range] : ranges) fetcher.assign({topic_, partition}, range.next);
-    if (!ranges.empty()) MOLDAU_CO_CHECK(co_await fetcher.poll(static_cast<int32_t>(wait_ms)));
-  }
-  MOLDAU_CO_CHECK(co_await read(ranges, limit_, false));
-  merge(ranges);
+  for (const auto& [partition, offset] : from)
+    if (const auto end = ends.find(partition); end != ends.end())
+      ranges[partition] = {offset, std::max(offset, end->second)};
+  MOLDAU_CO_CHECK(co_await read(ranges, false));
+  accept(ranges);
   bool is_at_end = true;
   for (const auto& [partition, range] : ranges) {
-    from[partition] = range.next;
-    scanned_ += range.scanned;
-    is_at_end = is_at_end && range.next >= range.end;
+    from[partition] = range.resume.value_or(range.next);
+    is_at_end = is_at_end && from[partition] >= range.end;
   }
-  boost::json::object answer = json();
+  boost::json::object answer = take_json();
   answer["next"] = positions_text(from);
   answer["at_end"] = is_at_end;
   co_return boost::json::value(std::move(answer));
 }
 
 task<Reply> Reading::back(Positions before) {
+  is_forward_ = false;
   MOLDAU_CO_TRY(const auto starts, co_await find(client::earliest_offset, ""));
+  MOLDAU_CO_TRY(const auto ends, co_await find(client::latest_offset, ""));
+  for (auto& [partition, offset] : before)
+    if (const auto end = ends.find(partition); end != ends.end()) offset = std::min(offset, end->second);
   int64_t step = std::max<int64_t>(1, static_cast<int64_t>(limit_ / std::max<size_t>(1, before.size())));
   bool is_at_start = false;
-  while (records_.size() < limit_ && !is_out_of_time()) {
+  bool has_moved = false;
+  while (!has_moved ||
+         (records_.size() < limit_ && reply_bytes_ < reply_max_bytes && !first_dropped_ && !is_out_of_time())) {
     Ranges ranges;
     Positions reached = before;
     for (auto& [partition, offset] : reached) {
@@ -269,21 +318,23 @@ task<Reply> Reading::back(Positions before) {
     }
     is_at_start = ranges.empty();
     if (is_at_start) break;
-    const size_t had = records_.size();
-    bytes_ = 0;
-    MOLDAU_CO_TRY(const bool is_done, co_await read(ranges, SIZE_MAX, step == 1));
+    MOLDAU_CO_TRY(const bool is_done, co_await read(ranges, step == 1));
     if (!is_done) {
       // Large records: what was read is the older part of the step, and the newer one must come first.
-      records_.erase(records_.begin() + static_cast<ptrdiff_t>(had), records_.end());
+      found_.clear();
+      found_bytes_ = 0;
+      first_dropped_.reset();
       step = std::max<int64_t>(1, step / 8);
-      deadline_us_ = runtime::Shard::current().now_us() + longest_reading_us;
       continue;
     }
-    for (const auto& [partition, range] : ranges) scanned_ += range.scanned;
+    accept(ranges);
+    for (const auto& [partition, range] : ranges)
+      if (range.resume) reached[partition] = *range.resume;
     before = std::move(reached);
+    has_moved = true;
     step = std::min(step * 4, longest_step);
   }
-  boost::json::object answer = json();
+  boost::json::object answer = take_json();
   answer["before"] = positions_text(before);
   answer["at_start"] = is_at_start;
   co_return boost::json::value(std::move(answer));
@@ -319,6 +370,23 @@ std::optional<Bytes> bytes_in(const boost::json::object& json, const std::string
 
 }  // namespace
 
+// Waits up to `wait_ms` for a record at the positions `next`. It asks for offsets, because the response to a waiting
+// fetch would need memory.
+task<void> wait_for_records(client::Cluster& cluster, const Question& question) {
+  const auto positions = parse_positions(question.argument("next"));
+  if (!positions || positions->empty()) co_return;
+  Reading reading(cluster, question);
+  runtime::Shard& shard = runtime::Shard::current();
+  const int64_t deadline_ms = shard.now_ms() + question.number("wait_ms", 0, 0, 20'000);
+  while (shard.now_ms() < deadline_ms && !question.cancelled.stop_requested()) {
+    const auto ends = co_await reading.find(client::latest_offset, "");
+    if (!ends) co_return;  // read_records() meets the error too
+    for (const auto& [partition, offset] : *positions)
+      if (const auto end = ends->find(partition); end != ends->end() && offset < end->second) co_return;
+    co_await runtime::sleep_ms(follow_interval_ms);
+  }
+}
+
 // `next`: on from these positions; `before`: back from them; `from`: on from "start", or from the first record of that
 // time (ms since 1970) or offset ("@17"). Otherwise back from the end.
 task<Reply> read_records(client::Cluster& cluster, const Question& question) {
@@ -329,8 +397,7 @@ task<Reply> read_records(client::Cluster& cluster, const Question& question) {
     if (text.empty()) continue;
     const auto positions = parse_positions(text);
     if (!positions) co_return fail(invalid_question(fmt::format("{} is not written as 0:120,1:7", way)));
-    co_return co_await (way == "next" ? reading.forward(*positions, question.number("wait_ms", 0, 0, 20'000))
-                                      : reading.back(*positions));
+    co_return co_await (way == "next" ? reading.forward(*positions) : reading.back(*positions));
   }
   const std::string_view from = question.argument("from");
   if (from.empty()) {
@@ -360,14 +427,14 @@ task<Reply> read_records(client::Cluster& cluster, const Question& question) {
       offset = std::clamp(wanted, offset, std::max(offset, end->second));
     }
   }
-  co_return co_await reading.forward(std::move(starts), 0);
+  co_return co_await reading.forward(std::move(starts));
 }
 
 task<Reply> write_record(client::Cluster& cluster, const Question& question) {
   client::OutgoingRecord record{
       .topic = question.path[1], .key = bytes_in(question.body, "key"), .value = bytes_in(question.body, "value")};
   if (const auto* partition = question.body.if_contains("partition"); partition != nullptr && partition->is_int64())
-    record.partition = static_cast<int32_t>(partition->get_int64());
+    record.partition = static_cast<int32_t>(std::clamp<int64_t>(partition->get_int64(), INT32_MIN, INT32_MAX));
   if (const auto* headers = question.body.if_contains("headers"); headers != nullptr && headers->is_array())
     for (const auto& header : headers->get_array()) {
       const auto* name = header.is_object() ? header.get_object().if_contains("name") : nullptr;

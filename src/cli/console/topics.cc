@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json/array.hpp>
+#include <limits>
 #include <map>
 
 #include "cli/console/handlers.h"
@@ -85,9 +87,13 @@ boost::json::object topic_json(const TopicMetadata& topic, const Sizes& sizes) {
           {"partitions", std::move(partitions)}};
 }
 
-int64_t whole_number(const Question& question, std::string_view name, int64_t otherwise) {
+// -1 if the body has none. A number beyond the type's range must not wrap around to one that a broker accepts.
+template <class Number>
+Number whole_number(const Question& question, std::string_view name) {
   const auto* found = question.body.if_contains(name);
-  return found != nullptr && found->is_int64() ? found->get_int64() : otherwise;
+  if (found == nullptr || !found->is_int64()) return -1;
+  using Limits = std::numeric_limits<Number>;
+  return static_cast<Number>(std::clamp<int64_t>(found->get_int64(), Limits::min(), Limits::max()));
 }
 
 }  // namespace
@@ -126,8 +132,8 @@ task<Reply> create_topic(client::Cluster& cluster, const Question& question) {
   const auto name = question.text("topic");
   if (!name || name->empty()) co_return fail(invalid_question("the topic has no name"));
   client::NewTopic topic{.name = *name,
-                         .partitions = static_cast<int32_t>(whole_number(question, "partitions", -1)),
-                         .replication_factor = static_cast<int16_t>(whole_number(question, "replication_factor", -1))};
+                         .partitions = whole_number<int32_t>(question, "partitions"),
+                         .replication_factor = whole_number<int16_t>(question, "replication_factor")};
   MOLDAU_CO_TRY(const auto changes, changes_in(question));
   for (const client::ConfigChange& change : changes)
     if (change.value) topic.configs.emplace_back(change.name, *change.value);
@@ -139,8 +145,8 @@ task<Reply> change_topic(client::Cluster& cluster, const Question& question) {
   const std::string name = question.path[1];
   MOLDAU_CO_TRY(auto changes, changes_in(question));
   if (!changes.empty()) MOLDAU_CO_CHECK(co_await client::alter_topic_configs(cluster, name, std::move(changes), false));
-  if (const int64_t total = whole_number(question, "partitions", -1); total >= 0)
-    MOLDAU_CO_CHECK(co_await client::set_partition_count(cluster, name, static_cast<int32_t>(total), false));
+  if (const auto total = whole_number<int32_t>(question, "partitions"); total >= 0)
+    MOLDAU_CO_CHECK(co_await client::set_partition_count(cluster, name, total, false));
   co_return boost::json::value(boost::json::object{{"topic", name}});
 }
 

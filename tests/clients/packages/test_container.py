@@ -11,6 +11,7 @@ import re
 import signal
 import subprocess
 import tarfile
+import urllib.error
 import urllib.request
 
 import pytest
@@ -188,6 +189,25 @@ def test_testcontainers(world, name):
         use(f"{container.host}:{variant.port}")
 
 
+def at_published_port(container, path):
+    """Returns what a browser gets when the HTTP port is published on its machine, also if that is an error."""
+    request = urllib.request.Request(f"http://{container.host}:9644{path}", headers={"Host": "localhost:9644"})
+    try:
+        return urllib.request.urlopen(request, timeout=TIMEOUT).read()
+    except urllib.error.HTTPError as error:
+        return error.read()
+
+
+def test_console(world):
+    """The variable of the manual opens the console at the published port."""
+    environment = {"KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS": "read-write"}
+    with contextlib.closing(Container(world, environment=environment, files={"/etc/hosts": "127.0.0.1 localhost\n"})) as container:
+        container.wait_for_line("RUNNING")
+        container.execute("moldau", "topic", "create", "inside")
+        page = at_published_port(container, "/api/topics")
+        check(b'"inside"' in page, f"the topics from outside: {page[:500]}")
+
+
 def test_plain(world):
     """It works without any setting, and tells its health; SIGTERM ends it in an orderly way."""
     files = {"/etc/hosts": "127.0.0.1 localhost\n"}
@@ -195,10 +215,8 @@ def test_plain(world):
         container.wait_for_line("RUNNING")
         container.execute("wget", "-q", "-O", "/dev/null", "http://127.0.0.1:9644/ready")
         container.execute("moldau", "topic", "create", "inside")
-        for path, content in {"/ready": b"ready", "/": b"", "/api/topics": b"inside"}.items():
-            # What a browser asks when the port is published on its machine.
-            question = urllib.request.Request(f"http://{container.host}:9644{path}", headers={"Host": "localhost:9644"})
-            page = urllib.request.urlopen(question, timeout=TIMEOUT).read()
+        for path, content in {"/ready": b"ready", "/metrics": b"inside", "/api/topics": b"KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS=read-write"}.items():
+            page = at_published_port(container, path)
             check(content in page, f"{path} from outside: {page[:500]}")
         os.kill(container.first_process(), signal.SIGTERM)
         eventually(lambda: container.process.poll() is not None, "the container has ended")

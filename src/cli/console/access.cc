@@ -1,0 +1,117 @@
+#include "cli/console/access.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "base/letter_case.h"
+#include "security/make_sasl_listener.h"
+#include "tls/settings.h"
+
+namespace moldau::cli::console {
+
+namespace {
+
+// A listener on all addresses is reached at the loopback one.
+runtime::Address reachable(runtime::Address address) {
+  if (address.host.empty() || address.host == "0.0.0.0") address.host = "127.0.0.1";
+  if (address.host == "::") address.host = "::1";
+  return address;
+}
+
+bool needs_certificate(const metadata::ListenerEndpoint& listener, const metadata::ConfigMap& given) {
+  if (!uses_tls(listener.protocol)) return false;
+  const std::string prefix = fmt::format("listener.name.{}.", lower_case(listener.name));
+  metadata::ConfigMap settings = given;
+  if (uses_sasl(listener.protocol)) settings.erase("ssl.client.auth");
+  const std::string* client_auth = tls::Settings(settings, prefix).find("ssl.client.auth");
+  return client_auth != nullptr && *client_auth == "required";
+}
+
+// Those with a name and a password, the safest first.
+std::vector<std::string> mechanisms_of(const metadata::ListenerEndpoint& listener, const metadata::ConfigMap& given) {
+  std::vector<std::string> mechanisms;
+  for (const char* mechanism : {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}) {
+    const metadata::ConfigMap settings = security::sasl_settings(given, listener.name, mechanism);
+    const std::vector<std::string> enabled = metadata::node_list(settings, "sasl.enabled.mechanisms");
+    if (std::ranges::find(enabled, mechanism) != enabled.end()) mechanisms.emplace_back(mechanism);
+  }
+  return mechanisms;
+}
+
+struct Listener {
+  Access access;
+  runtime::Address bound;
+};
+
+// Those that a page can use: they need neither a certificate nor a login other than a password.
+std::vector<Listener> usable_listeners(const metadata::NodeConfig& node, const metadata::ConfigMap& given,
+                                       const std::vector<runtime::Address>& bound) {
+  std::vector<Listener> usable;
+  for (size_t i = 0; i < std::min(node.network.listeners.size(), bound.size()); ++i) {
+    const metadata::ListenerEndpoint& listener = node.network.listeners[i];
+    if (needs_certificate(listener, given)) continue;
+    Access access{.address = reachable(bound[i]), .has_tls = uses_tls(listener.protocol)};
+    if (uses_sasl(listener.protocol)) access.mechanisms = mechanisms_of(listener, given);
+    if (!uses_sasl(listener.protocol) || !access.mechanisms.empty()) usable.push_back({std::move(access), bound[i]});
+  }
+  return usable;
+}
+
+bool needs_login(const Listener& listener) { return !listener.access.mechanisms.empty(); }
+
+bool listens_at(const Listener& listener, const IpAddress& address) {
+  const std::string& host = listener.bound.host;
+  if (host.empty() || host == "::" || (host == "0.0.0.0" && address.size == 4)) return true;
+  const auto own = parse_ip_address(host == "localhost" ? "127.0.0.1" : host);
+  return own && own->unmapped() == address;
+}
+
+result<Access, Denial> for_this_machine(const metadata::NodeConfig& node, const std::vector<Listener>& usable) {
+  if (usable.empty())
+    return fail(Denial{"no listener of this node takes a name and a password",
+                       "Each one needs a certificate or a ticket. Add a listener with SCRAM, on 127.0.0.1 perhaps"});
+  // With ACLs, somebody without a name may do little.
+  const auto preferred = std::ranges::find(usable, node.authorizer.has_value(), needs_login);
+  return (preferred == usable.end() ? usable.front() : *preferred).access;
+}
+
+result<Access, Denial> for_other_machines(const metadata::NodeConfig& node, const std::vector<Listener>& usable,
+                                          const admin::HttpRequest& request) {
+  constexpr const char* tunnel =
+      "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or a proxy on the node's machine that "
+      "encrypts, and a listener with passwords";
+  // A firewall may hide a plain listener beside a secure one, and ACLs may tell apart the machines for which the
+  // console would stand.
+  const bool is_secured = node.authorizer || std::ranges::any_of(node.network.listeners, [](const auto& listener) {
+                            return listener.protocol != metadata::SecurityProtocol::plaintext;
+                          });
+  if (is_secured) {
+    const auto with_login = std::ranges::find_if(usable, needs_login);
+    if (request.is_loopback && with_login != usable.end()) return with_login->access;
+    return fail(Denial{"this node has TLS, logins or ACLs, and its HTTP port is not encrypted", tunnel});
+  }
+  for (const Listener& listener : usable)
+    if (request.is_loopback || listens_at(listener, request.local_address)) return listener.access;
+  return fail(Denial{"no listener of this node serves clients at this address", tunnel});
+}
+
+}  // namespace
+
+result<Access, Denial> decide_access(const metadata::NodeConfig& node, const metadata::ConfigMap& given,
+                                     const std::vector<runtime::Address>& bound, const admin::HttpRequest& request) {
+  const std::string general = metadata::node_text(given, "moldau.console.access");
+  const std::string own = request.is_local() ? general : metadata::node_text(given, "moldau.console.remote.access");
+  if (general == "none") return fail(Denial{"the console is turned off", "See moldau.console.access"});
+  if (own == "none")
+    return fail(Denial{"the console serves only the node's own machine",
+                       "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or set moldau.console.remote.access to read-only or "
+                       "read-write. For a container, that is -e KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS=read-write"});
+  const std::vector<Listener> usable = usable_listeners(node, given, bound);
+  auto access = request.is_local() ? for_this_machine(node, usable) : for_other_machines(node, usable, request);
+  if (access) access->is_read_only = general != "read-write" || own != "read-write";
+  return access;
+}
+
+}  // namespace moldau::cli::console

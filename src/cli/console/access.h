@@ -1,0 +1,35 @@
+// Who may use the console, for what, and through which listener it reaches its own node for them. No I/O.
+//
+// The console gives nobody more than a listener that they could reach themselves. If that asks for a password, so does
+// the console.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "admin/http_request.h"
+#include "base/result.h"
+#include "metadata/config/load_node_config.h"
+#include "runtime/network.h"
+
+namespace moldau::cli::console {
+
+struct Access {
+  runtime::Address address;  // of the listener
+  bool has_tls = false;
+  std::vector<std::string> mechanisms;  // with which one logs in; empty: without a login
+  bool is_read_only = false;
+};
+
+struct Denial {
+  std::string message;
+  std::string advice;
+};
+
+// Decides by the listeners, moldau.console.access and moldau.console.remote.access, and by where the request comes
+// from. `bound` are the addresses of the broker's listeners, in their order.
+[[nodiscard]] result<Access, Denial> decide_access(const metadata::NodeConfig& node, const metadata::ConfigMap& given,
+                                                   const std::vector<runtime::Address>& bound,
+                                                   const admin::HttpRequest& request);
+
+}  // namespace moldau::cli::console
