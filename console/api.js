@@ -9,7 +9,7 @@ export class Failure extends Error {
   }
 }
 
-/** Who has logged in, and where commands reach the node. */
+/** Who has logged in, whether they may only read, and where commands reach the node. */
 export const session = {};
 
 export async function ask(path, { method = "GET", body, signal } = {}) {

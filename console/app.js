@@ -79,6 +79,7 @@ function Page() {
       <a class="brand" href="#/"><img src="icon.svg" alt="" width="24" height="24" /> Moldau</a>
       ${link("", "Overview")}${link("topics", "Topics")}${link("groups", "Groups")}${link("brokers", "Brokers")}
       <span class="rest" />
+      ${session.read_only && html`<span class="tag" title="This console changes nothing">Read-only</span>`}
       ${session.user && html`<span class="quiet">${session.user}</span><button class="plain" onClick=${logOut}>Log out</button>`}
       <button class="plain" onClick=${changeTheme}>${otherTheme}</button>
     </nav></header>

@@ -1,7 +1,7 @@
 import { useState } from "./vendor/hooks.js";
 import { ask, session, useLive } from "./api.js";
 import { Findings } from "./findings.js";
-import { Command, Dialog, Field, Figure, Search, Settings, Tabs, Trouble, Waiting, command, html, to, toRecord } from "./parts.js";
+import { Command, Dialog, Field, Figure, Search, Settings, Tabs, Trouble, Waiting, Writes, command, html, to, toRecord } from "./parts.js";
 import { brief, count, duration, plural, state, time } from "./words.js";
 
 const causes = {
@@ -167,7 +167,7 @@ export function Group({ name, tab = "partitions" }) {
     await ask(path, { method: "PATCH", body: { settings: { [setting]: value } } });
     settings.refresh();
   };
-  return html`${head}<div class="bar"><h1>${name} <small>${data.type} group</small></h1><span class="rest" /><button onClick=${() => setMoving(true)} disabled=${data.members.length > 0}>Move offsets</button></div>
+  return html`${head}<div class="bar"><h1>${name} <small>${data.type} group</small></h1><span class="rest" /><${Writes}><button onClick=${() => setMoving(true)} disabled=${data.members.length > 0}>Move offsets</button><//></div>
     <${Trouble} error=${error} />
     ${data.members.length > 0 && html`<p class="quiet">Offsets can be moved while the group has no members.</p>`}
     <dl class="figures">

@@ -1,7 +1,7 @@
 // The dead letters of a topic: what share groups gave up, and why.
 import { useState } from "./vendor/hooks.js";
 import { ask, useLive } from "./api.js";
-import { Command, Dialog, Trouble, Waiting, html, to, toRecord } from "./parts.js";
+import { Command, Dialog, Trouble, Waiting, Writes, html, to, toRecord } from "./parts.js";
 import { count, plural, time } from "./words.js";
 
 /** A user who may not see the settings goes by the usual prefix. */
@@ -21,7 +21,7 @@ export function DeadLetters({ topic }) {
   const sendBack = async () => setOutcome(await ask(path, { method: "POST" }));
   return html`<div class="bar">
       <label><input type="checkbox" checked=${showsAll} onInput=${(e) => setShowsAll(e.target.checked)} /> also those that were sent back</label><span class="rest" />
-      <button onClick=${() => (setOutcome(), setAsking(true))} disabled=${showsAll || !data?.letters.length}>Send back</button></div>
+      <${Writes}><button onClick=${() => (setOutcome(), setAsking(true))} disabled=${showsAll || !data?.letters.length}>Send back</button><//></div>
     ${outcome && html`<p class=${outcome.deleted > 0 || outcome.has_more ? "warning" : "good"} role="status">${outcomeText(outcome)}</p>`}
     ${data ? html`<${Trouble} error=${error} />` : html`<${Waiting} error=${error} />`}
     ${data?.letters.length === 0 && html`<p class="quiet">${showsAll ? "There are no dead letters." : "No dead letter is waiting."}</p>`}

@@ -2,7 +2,7 @@ import { useState } from "./vendor/hooks.js";
 import { ask, useLive } from "./api.js";
 import { Findings, NotExamined } from "./findings.js";
 import { LagTime, noGroup } from "./groups.js";
-import { Command, Field, Figure, Spark, Trouble, Waiting, command, html, to } from "./parts.js";
+import { Command, Field, Figure, Spark, Trouble, Waiting, Writes, command, html, to } from "./parts.js";
 import { historyOf, historyOfAll, note, rateOf } from "./rates.js";
 import { brief, bytes, count, measured, plural } from "./words.js";
 
@@ -74,7 +74,7 @@ export function Overview() {
       <${Figure} name="Brokers" value=${count(cluster.data?.brokers.length)} />
       <${Figure} name="On disk" value=${bytes(size)} />
     </dl>
-    ${own.length === 0 && html`<${FirstMessage} />`}
+    ${own.length === 0 && html`<${Writes}><${FirstMessage} /><//>`}
     <section class="card"><h2>What the doctor says</h2><${Doctor} doctor=${doctor} /></section>
     <div class="halves">
       <section class="card"><h2>Busiest topics</h2>

@@ -114,13 +114,17 @@ export function Command({ text }) {
   return html`<p class="command"><code ref=${code}>${command(text)}</code> <button type="button" class="plain small" onClick=${copy}>${outcome ?? "Copy"}</button></p>`;
 }
 
+/** Its children change the cluster, so a read-only console leaves them out. */
+export const Writes = ({ children }) => (session.read_only ? null : children);
+
 const unlisted = {
   topic: ["moldau.delivery.delay.ms", "moldau.delivery.priorities", "moldau.durable.acks"],
   group: ["moldau.share.order", "moldau.share.retry.backoff.ms", "moldau.share.retry.backoff.max.ms"],
 };
 
 /** Settings with their source; defaults are pale. `onChange(name, value)` edits one; null goes back to the default. */
-export function Settings({ settings, own, onChange }) {
+export function Settings({ settings, own, onChange: change }) {
+  const onChange = session.read_only ? undefined : change;
   const [search, setSearch] = useState("");
   const [isBrief, setBrief] = useState(false);
   const [edited, setEdited] = useState();

@@ -44,7 +44,8 @@ function Details({ topic, record, format }) {
   const [whole, setWhole] = useState();
   const [error, setError] = useState();
   const shown = whole ?? record;
-  const isCut = !whole && (record.value_size > 8192 || record.key_size > 8192);
+  const mostBytes = whole ? 1 << 20 : 8192;
+  const isCut = shown.value_size > mostBytes || shown.key_size > mostBytes || shown.header_count > shown.headers.length;
   const load = async () => {
     try {
       const query = new URLSearchParams({ next: id(record), limit: 1, whole: 1 });
@@ -54,7 +55,7 @@ function Details({ topic, record, format }) {
     }
   };
   return html`<${Part} label="Key" holder=${shown} part="key" format=${format} /><${Part} label="Value" holder=${shown} part="value" format=${format} />
-    ${isCut && html`<p>Only the beginning is shown. <button class="plain small" onClick=${load}>Load all of it</button></p>`}<${Trouble} error=${error} />
+    ${isCut && html`<p>Only the beginning is shown. ${whole ? "The command below prints all of it." : html`<button class="plain small" onClick=${load}>Load all of it</button>`}</p>`}<${Trouble} error=${error} />
     ${shown.headers.length > 0 && html`<h3>Headers</h3><dl class="headers">${shown.headers.map((h) => html`<dt>${h.name}</dt><dd>${show(h, "value", format) ?? "null"}</dd>`)}</dl>`}
     <${Command} text=${`moldau consume ${topic}:${record.partition} -o ${record.offset} -n 1 -f json`} />`;
 }

@@ -2,7 +2,7 @@ import { useState } from "./vendor/hooks.js";
 import { ask, useLive } from "./api.js";
 import { Readers } from "./groups.js";
 import { DeadLetters, takesLetters } from "./letters.js";
-import { Dialog, Field, Figure, Settings, Spread, Tabs, Trouble, Waiting, html, to } from "./parts.js";
+import { Dialog, Field, Figure, Settings, Spread, Tabs, Trouble, Waiting, Writes, html, to } from "./parts.js";
 import { note, rateOf, ratesOf } from "./rates.js";
 import { Records } from "./records.js";
 import { recordsIn, spreadOf, total } from "./topics.js";
@@ -68,7 +68,7 @@ export function Topic({ name, tab: chosen, query }) {
   const records = data.partitions.reduce((sum, p) => sum + (recordsIn(p) ?? 0), 0);
   return html`<p><a href=${to("topics")}>Topics</a></p>
     <div class="bar"><h1>${name}</h1><span class="rest" />
-      <button class=${takesLetters(data) ? "plain" : ""} onClick=${() => setDialog("write")}>Write a record</button><button class="plain" onClick=${() => setDialog("delete")}>Delete</button></div>
+      <${Writes}><button class=${takesLetters(data) ? "plain" : ""} onClick=${() => setDialog("write")}>Write a record</button><button class="plain" onClick=${() => setDialog("delete")}>Delete</button><//></div>
     <${Trouble} error=${error} />
     <dl class="figures">
       <${Figure} name="Records" value=${brief(records)} />

@@ -1,6 +1,6 @@
 import { useState } from "./vendor/hooks.js";
 import { ask, useLive } from "./api.js";
-import { Dialog, Field, Search, Spark, Spread, Trouble, Waiting, html, to } from "./parts.js";
+import { Dialog, Field, Search, Spark, Spread, Trouble, Waiting, Writes, html, to } from "./parts.js";
 import { historyOf, hotPartition, note, rateOf, ratesOf } from "./rates.js";
 import { brief, bytes, count, measured, plural } from "./words.js";
 
@@ -49,7 +49,7 @@ export function Topics() {
   return html`<h1>Topics</h1><${Trouble} error=${error} />
     <div class="bar"><${Search} value=${search} onInput=${setSearch} label="Find a topic" />
       <label><input type="checkbox" checked=${withInternal} onInput=${(e) => setInternal(e.target.checked)} /> with internal topics</label>
-      <span class="rest" /><button onClick=${() => setCreating(true)}>Create a topic</button></div>
+      <span class="rest" /><${Writes}><button onClick=${() => setCreating(true)}>Create a topic</button><//></div>
     <div class="wide"><table>
       <thead><tr>${Object.keys(columns).map((name) => html`<th scope="col" class=${name === "Topic" ? "" : `number ${extra.includes(name) ? "extra" : ""}`}
           aria-sort=${sorting.by === name ? (sorting.sign > 0 ? "ascending" : "descending") : null}><button class="sort" onClick=${() => sort(name)}>${name}</button></th>`)}

@@ -227,6 +227,28 @@ def test_restart(world):
     browser.problems.clear()  # the browser notes requests without an answer
 
 
+def test_read_only(world):
+    """A read-only console says so, and offers no change."""
+    world.node = world.start_node(moldau_console_access="read-only")
+    Librdkafka().produce(world.node.bootstrap, "orders", [Record(b"key", b"value")])
+    Librdkafka().consume(world.node.bootstrap, "orders", 1, group="billing")
+    for view in ("topics", "topics/orders/settings", "groups/billing/settings"):
+        world.open(view)
+        world.browser.wait("document.querySelector('tbody tr') && document.querySelector('nav').innerText.includes('Read-only')", f"the view {view}")
+        buttons = world.browser.run("return [...document.querySelectorAll('main button:not(.sort)')].map(b => b.textContent)")
+        equal(set(buttons) - {"Copy"}, set(), f"the buttons of {view}")
+
+
+def test_foreign_name(world):
+    """A page whose own name points at the node reads nothing, even if its script disguises the browser."""
+    world.browser.go(f"http://foreign.localhost:{world.node.port + 2}/health")  # Chromium resolves such names itself
+    world.browser.wait("document.body?.innerText.includes('moldau.http.allowed.hosts')", "the refusal")
+    disguised = "{referrerPolicy: 'no-referrer', headers: {'User-Agent': 'Prometheus', 'Accept-Language': '', 'X-Moldau': '1'}}"
+    for path in ("/metrics", "/api/topics"):
+        equal(world.browser.run(f"return (await fetch('{path}', {disguised})).status"), 421, path)
+    world.browser.problems.clear()  # the browser notes the refusals
+
+
 def test_accessible(world):
     """Every view passes an accessibility check, in light and dark."""
     expect_accessible(world, "", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/groups", "topics/orders/settings",
