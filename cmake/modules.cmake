@@ -42,14 +42,14 @@ function(moldau_library name libraries hot)
   endforeach()
 endfunction()
 
-# moldau_module(NAME [LONG_TESTS] [NOT_SANITIZED] [LIBRARIES ...] [TEST_LIBRARIES ...] [SOURCES ...] [EXCLUDE REGEX]):
+# moldau_module(NAME [LONG_TESTS] [NO_SANITIZED_TESTS] [LIBRARIES ...] [TEST_LIBRARIES ...] [SOURCES ...] [EXCLUDE REGEX]):
 #   moldau_NAME  the library of SOURCES and of all sources below src/NAME, but those that EXCLUDE matches
-#   NAME_test    of the *_test.cc. They are optimized only if they are LONG_TESTS, which run for seconds. A module that is
-#                NOT_SANITIZED has no tests in the builds with a sanitizer
+#   NAME_test    of the *_test.cc. They are optimized only if they are LONG_TESTS, which run for seconds. With
+#                NO_SANITIZED_TESTS it is left out of the builds with a sanitizer
 #   X_fuzz       of each X_fuzz.cc, and the test corpus.X_fuzz, which runs it on its corpus
 #   NAME_bench   of the *_bench.cc, which is built when it is named
 function(moldau_module name)
-  cmake_parse_arguments(arg "LONG_TESTS;NOT_SANITIZED" "EXCLUDE" "LIBRARIES;TEST_LIBRARIES;SOURCES" ${ARGN})
+  cmake_parse_arguments(arg "LONG_TESTS;NO_SANITIZED_TESTS" "EXCLUDE" "LIBRARIES;TEST_LIBRARIES;SOURCES" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cc)
   foreach(kind test fuzz bench)
     set(${kind}_sources ${sources})
@@ -62,7 +62,7 @@ function(moldau_module name)
   list(APPEND sources ${arg_SOURCES})
   moldau_library(${name} "${arg_LIBRARIES}" "${sources}")
 
-  if(test_sources AND NOT (arg_NOT_SANITIZED AND MOLDAU_SANITIZE))
+  if(test_sources AND NOT (arg_NO_SANITIZED_TESTS AND MOLDAU_SANITIZE))
     if(arg_LONG_TESTS)
       moldau_test_program(${name}_test hot_test ${test_sources})
     else()

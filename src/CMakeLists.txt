@@ -42,13 +42,12 @@ foreach(module quorum replicas coordinators broker server)
   moldau_link_hot_first(${module}_test simulated)
 endforeach()
 moldau_module(admin LIBRARIES moldau_broker prometheus-cpp::core)
-# A sanitizer's build has no use for the command line's clients, which are many sources and read what the layers below checked.
-moldau_module(doctor NOT_SANITIZED LIBRARIES moldau_client moldau_groups moldau_re2)
+# Sanitizers see the doctor and the console inside a node (tests/programs/moldau_node), and not the other commands, which are many sources.
+moldau_module(doctor NO_SANITIZED_TESTS LIBRARIES moldau_client moldau_groups moldau_re2)
 include(page)
-moldau_module(cli NOT_SANITIZED
+moldau_module(cli NO_SANITIZED_TESTS
                   LIBRARIES moldau_server moldau_admin moldau_client moldau_doctor moldau_record_json CLI11::CLI11
-                            Boost::json
-                  SOURCES ${page_generated})
+                            Boost::json moldau_page)
 
 add_executable(moldau cli/main.cc)
 moldau_link_hot_first(moldau cli)

@@ -1,4 +1,5 @@
 """The console: its API does what the page shows, as a client of its own node."""
+import concurrent.futures
 import time
 import urllib.parse
 
@@ -72,3 +73,41 @@ def test_bad_questions(world):
         check(answer[0] == status and answer[1]["error"], f"{method} {path}: {answer}")
     equal(ask(world, "topics", "POST", {"topic": "forged"}, headers={})[0], 403, "a change without the page's header")
     equal(ask(world, "topics", headers={"Host": "other.example"})[0], 421, "a question under a foreign name")
+    equal(ask(world, "topics", headers={"X-Forwarded-For": "192.0.2.7"})[0], 403, "a request of another machine")
+
+
+def test_follow(world):
+    """A request for records that do not exist yet waits for the first."""
+    world.create("followed")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(ask, world, "topics/followed/records?next=0:0&wait_ms=20000")
+        time.sleep(0.5)
+        check(not waiting.done(), "it did not wait")
+        ok(ask(world, "topics/followed/records", "POST", {"value": "new"}))
+        records = ok(waiting.result())["records"] or ok(ask(world, "topics/followed/records"))["records"]  # the wait may have ended first
+    equal([record["value"] for record in records], ["new"], "the records")
+
+
+def test_looking_delivers_nothing(world):
+    """A topic with priorities keeps its backlog while the console reads it."""
+    world.create("urgent", moldau_delivery_delay_ms=0, moldau_delivery_priorities=3, errors_deadletterqueue_group_enable="true")
+    for _ in range(3):
+        ok(ask(world, "topics/urgent/records", "POST", {"value": "waits"}))
+    before = ok(ask(world, "topics/urgent"))["partitions"][0]["end_offset"]
+    for path in ("records", "dead-letters"):
+        ok(ask(world, f"topics/urgent/{path}"))
+    time.sleep(1)
+    equal(ok(ask(world, "topics/urgent"))["partitions"][0]["end_offset"], before, "the end offset")
+
+
+def test_read_only(world):
+    """Other machines get what moldau.console.remote.access says, here through a proxy that has its own name."""
+    world.node = world.start_node(moldau_console_remote_access="read-only", moldau_http_allowed_hosts="console.example")
+    proxy = {"X-Moldau": "1", "X-Forwarded-For": "192.0.2.7", "Host": "console.example"}
+    ok(ask(world, "topics", "POST", {"topic": "kept"}))
+    equal([ok(ask(world, "session", headers=headers))["read_only"] for headers in (None, proxy)], [False, True], "who may only read")
+    for method, path in (("POST", "topics"), ("PATCH", "topics/kept"), ("DELETE", "topics/kept"), ("POST", "topics/kept/records"),
+                         ("POST", "topics/kept/dead-letters"), ("POST", "groups/g"), ("PATCH", "groups/g"), ("DELETE", "groups/g")):
+        status, refusal = ask(world, path, method, {"topic": "other"}, proxy)
+        equal((status, refusal["error"]), (403, "the console is read-only"), f"{method} {path}")
+    equal([topic["topic"] for topic in ok(ask(world, "topics", headers=proxy))], ["kept"], "the topics")

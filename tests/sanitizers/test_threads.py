@@ -15,6 +15,7 @@ from tests.clients.interop.test_topics import test_auto_created, test_recreated_
 from tests.default import test_wire
 from tests.default.test_bad_input import test_hostile_frames  # noqa: F401
 from tests.default.test_connections import test_creation_rate, test_listeners, test_max_connections, test_per_address  # noqa: F401
+from tests.default.test_console_limits import test_large_replies  # noqa: F401
 from tests.default.test_http import test_metrics, test_waiting_fetch  # noqa: F401
 from tests.faults.test_compaction import check_kills_while_cleaning, test_group_offsets  # noqa: F401
 from tests.faults.test_crash import check_kills

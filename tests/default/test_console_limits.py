@@ -1,0 +1,145 @@
+"""No request to the console and no record ends its node, or takes much of its memory. The sanitizers' suite runs some of these too."""
+import concurrent.futures
+import http.client
+import json
+import pathlib
+import re
+import subprocess
+import urllib.parse
+
+import pytest
+
+from tests.harness import raw
+from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.console import ask, ok
+from tests.harness.node import moldau_binary
+
+pytestmark = pytest.mark.moldau_only("Apache Kafka has no HTTP port")
+
+MIB = 1 << 20
+GZIP = 1
+INT64_MAX = 2**63 - 1
+NUMBERS = (-2**63, -2, 2**31 - 1, 2**32 + 1, INT64_MAX, 2**64)
+
+
+def headers_of(*pairs):
+    return raw.varint(len(pairs)) + b"".join(raw.varint(len(part)) + part for pair in pairs for part in pair)
+
+
+def empty_headers(count):
+    return raw.varint(count) + b"\0\1" * count
+
+
+LETTER = headers_of((b"__dlq.errors.topic", b"odd"), (b"__dlq.errors.partition", b"0"), (b"__dlq.errors.offset", b"%d" % INT64_MAX))
+
+
+def write(world, topic, records, partition=0, times=1, **more):
+    batch = raw.batch(records, attributes=GZIP, payload=raw.gzipped(records), **more)
+    for _ in range(times):
+        equal(raw.produce(world.node.port, topic, batch, partition).error, 0, f"the error of writing to {topic}")
+
+
+def status_of(world, method, path, body=None):
+    """Sends the path and the body as they are. The response must be JSON, and an error must say why."""
+    connection = http.client.HTTPConnection("127.0.0.1", world.node.port + 2, timeout=TIMEOUT)
+    connection.request(method, f"/api/{path}", body if body is None or isinstance(body, bytes) else json.dumps(body), {"X-Moldau": "1"})
+    response = connection.getresponse()
+    text = response.read().decode(errors="replace")
+    parsed = json.loads(text)
+    check(response.status == 200 or parsed["error"], f"{method} {path[:100]}: {text[:200]}")
+    return response.status
+
+
+def test_hostile_requests(world):
+    """Extreme paths, queries, bodies and records get a response, and the node stops cleanly afterwards."""
+    world.create("odd", 2, errors_deadletterqueue_group_enable="true", message_timestamp_after_max_ms=INT64_MAX, retention_ms=-1)
+    write(world, "odd", [raw.record(None, None), raw.record(b"\xff" * 9000, "€".encode() * 3000, 1), raw.record(bytes(2 * MIB), bytes(2 * MIB), 2),
+                         raw.record(offset_delta=3, headers=empty_headers(200_000)), raw.record(offset_delta=4, headers=headers_of((b"\xff" * 9000, b"\xff")))],
+          timestamp=0)
+    write(world, "odd", [raw.record(None, None, headers=LETTER), raw.record(offset_delta=1, headers=LETTER)], partition=1, timestamp=INT64_MAX)
+    ok(ask(world, "groups/odd", "POST", {"to": "earliest", "topic": "odd"}))
+    for path in ("topics", "topics/odd", "groups", "groups/odd", "groups/odd/settings", "cluster", "brokers/1", "session", "doctor", "topics/odd/dead-letters",
+                 "topics/odd/records", "topics/odd/records?whole=1", "topics/odd/records?from=start&whole=1&header=%ff&key=%00&committed=1"):
+        equal(status_of(world, "GET", path), 200, path)
+    for name in ("", "%", "%0", "%ff%00", "..%2f..", "x" * 7000, "-1", "99999999999"):
+        for path in ("{}", "brokers/{}", "topics/{}", "topics/{}/records", "topics/{}/dead-letters", "groups/{}", "groups/{}/settings"):
+            status_of(world, "GET", path.format(name))
+        for method in ("POST", "PATCH", "DELETE"):
+            status_of(world, method, f"groups/{name}", {"to": "latest", "settings": {name: name}})
+    for number in NUMBERS:
+        for query in ("limit={}", "from={}", "from=@{}", "next=0:{}&wait_ms=1", "next={}:0", "before=0:{}&limit=1000", "partitions={}"):
+            status_of(world, "GET", "topics/odd/records?" + query.format(number))
+        for to in ("offset", "time", "by"):
+            status_of(world, "POST", "groups/odd", {"to": to, "value": number})
+        check(status_of(world, "POST", "topics", {"topic": "wrapped", "partitions": number if number != 2**64 else 0}) != 200, f"{number} partitions")
+        status_of(world, "POST", "topics/odd/records", {"partition": number})
+    for query in ("next=:", "next=,,", "before=0:0", "from=@", "partitions=0-999999", "&&=&%", "header=="):
+        status_of(world, "GET", f"topics/odd/records?{query}")
+    long = "x" * 40_000
+    for body in (b"[", b"[]", b"\xff", b'{"a":' * 10_000, b'{"a":[%s0]}' % (b"0," * 50_000), {"settings": 1, "headers": [1], "topic": 1, "to": 1},
+                 {"topic": long, "settings": {long: long}, "key_base64": "=", "headers": [{"name": long}], "user": long, "to": "latest"},
+                 {"topic": "odd:0-999999", "to": "latest", "headers": [{"name": ""}] * 5000}):
+        for method, path in (("POST", "topics"), ("PATCH", "topics/odd"), ("POST", "topics/odd/records"), ("POST", "groups/odd"), ("POST", "login")):
+            status_of(world, method, path, body)
+    status_of(world, "POST", "topics/odd/dead-letters")
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda path: equal(status_of(world, "GET", path), 200, path), ["topics/odd/records", "groups/odd", "topics"] * 4))
+    world.node.stop()
+
+
+def read_all(world, topic, first, way, last):
+    """Returns the places of the records of all replies, as the page asks for them."""
+    places, where = [], first
+    while True:
+        reply = ok(ask(world, f"topics/{topic}/records?" + urllib.parse.urlencode({"limit": 1000, **where})))
+        places.append([(record["partition"], record["offset"]) for record in reply["records"]])
+        if reply[last]:
+            return places
+        where = {way: reply[way]}
+
+
+def test_large_replies(world):
+    """Records that do not fit into one reply come in the next ones, each once, in both directions."""
+    world.create("wide", 3, retention_ms=-1)
+    for partition in range(3):
+        records = [raw.record(bytes(8000), offset_delta=n, timestamp_delta=n) for n in range(300)]
+        write(world, "wide", records, partition, max_timestamp=1_700_000_000_299)
+    every = [(partition, offset) for offset in range(300) for partition in range(3)]
+    forward, back = read_all(world, "wide", {"from": "start"}, "next", "at_end"), read_all(world, "wide", {}, "before", "at_start")
+    equal((sorted(sum(forward, [])), sorted(sum(back, []))), (sorted(every), sorted(every)), "the records, forward and back")
+    check(max(map(len, forward + back)) * 8000 <= 2 * MIB, f"records in each reply: {list(map(len, forward + back))}")
+
+
+def test_memory(world):
+    """Well-compressed records and millions of headers take little memory, however many requests read them."""
+    def peak_mib():
+        return int(re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1]) // 1024
+
+    world.create("dense", 2, errors_deadletterqueue_group_enable="true", retention_ms=-1)
+    write(world, "dense", [raw.record(bytes(16 * MIB), headers=LETTER)], times=8)
+    write(world, "dense", [raw.record(headers=empty_headers(5_000_000))], partition=1)
+    ok(ask(world, "groups/slow", "POST", {"to": "earliest", "topic": "dense"}))
+    process = pathlib.Path(f"/proc/{world.node.process.pid}")
+    (process / "clear_refs").write_text("5")  # resets the peak
+    before = peak_mib()
+    paths = ["topics/dense/records?from=start&limit=1", "topics/dense/records?whole=1&limit=2", "groups/slow"] * 4 + ["topics/dense/dead-letters", "doctor"]
+    with concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
+        list(pool.map(lambda path: ok(ask(world, path)), paths))
+    check(peak_mib() - before < 100, f"the node grew from {before} to {peak_mib()} MiB")
+    large, many = (ok(ask(world, f"topics/dense/records?next={partition}:0&limit=1&whole=1"))["records"][0] for partition in (0, 1))
+    equal((len(large["value"]), large["value_size"], len(large["headers"])), (MIB, 16 * MIB, 3), "the large record")
+    equal((len(many["headers"]), many["header_count"]), (1000, 5_000_000), "the headers")
+    status, refusal = ask(world, "topics/dense/dead-letters", "POST")
+    check(status == 400 and "too large" in refusal["error"], f"a truncated record must not be sent back: {refusal}")
+
+
+def test_large_batch(world):
+    """A batch that needs the console's whole budget is shown; a larger one is an error that says what can read it."""
+    world.create("huge", max_message_bytes=60 * MIB)
+    for mib in (13, 57):
+        subprocess.run([moldau_binary(), "produce", "huge", "-b", world.bootstrap], input=b"x" * (mib * MIB), check=True)
+    equal(ok(ask(world, "topics/huge/records?from=start&limit=1"))["records"][0]["value_size"], 13 * MIB, "the smaller record")
+    status, refusal = ask(world, "topics/huge/records")
+    check(status == 502 and "command line" in refusal["advice"], refusal)
+    printed = subprocess.run([moldau_binary(), "consume", "huge", "--from-beginning", "-e", "-b", world.bootstrap], check=True, capture_output=True).stdout
+    equal(len(printed), 70 * MIB + 2, "what moldau consume prints")
