@@ -14,6 +14,9 @@ storage:
   className: ""
 
 # Further lines of server.properties, such as: num.partitions: 6
+# The console serves only `kubectl port-forward`. To show it to other pods, of a cluster without tls:
+#   moldau.console.remote.access: read-only
+#   moldau.http.allowed.hosts: moldau.example.com
 properties: {}
 
 # Encrypts all connections. The Secret holds ca.crt, and tls-combined.pem with the nodes' private key and certificate,
