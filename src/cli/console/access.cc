@@ -69,6 +69,8 @@ bool listens_at(const Listener& listener, const IpAddress& address) {
 }
 
 result<Access, Denial> for_this_machine(const metadata::NodeConfig& node, const std::vector<Listener>& usable) {
+  if (node.network.listeners.empty())
+    return fail(Denial{"this node is only a controller", "Open the console of a broker"});
   if (usable.empty())
     return fail(Denial{"no listener of this node takes a name and a password",
                        "Each one needs a certificate or a ticket. Add a listener with SCRAM, on 127.0.0.1 perhaps"});
