@@ -29,6 +29,7 @@ struct CertificateRequest {
   bool is_authority = false;
   int64_t valid_from_s = -86400;  // from now
   int64_t valid_to_s = 86400;
+  std::vector<std::pair<int, std::string>> extensions = {};  // {NID_ext_key_usage, "clientAuth"}
 };
 
 inline std::string take_text(BIO* bio) {
@@ -91,6 +92,7 @@ inline TestCertificate make_certificate(const CertificateRequest& request, const
   if (request.is_authority) add_extension(certificate, signer, NID_basic_constraints, "critical,CA:TRUE");
   if (!request.alternative_names.empty())
     add_extension(certificate, signer, NID_subject_alt_name, request.alternative_names);
+  for (const auto& [kind, value] : request.extensions) add_extension(certificate, signer, kind, value);
   X509_sign(certificate, issuer == nullptr ? made.key.get() : issuer->key.get(), EVP_sha256());
   return made;
 }

@@ -191,6 +191,120 @@ TEST(TlsConnection, a_client_refuses_a_server_that_it_does_not_trust_or_did_not_
   EXPECT_EQ(run({.server = settings_of(of_client), .client = lenient}).echoed, "hello");
 }
 
+// No certificate of these tests has key identifiers.
+using Chain = std::vector<TestCertificate>;
+
+std::string pem_of(const Chain& certificates) {
+  std::string pem;
+  for (const TestCertificate& each : certificates) pem += each.certificate_pem();
+  return pem;
+}
+
+// Both sides show `chain`, and trust `trusted`.
+Outcome run_mutual(const Chain& chain, const Chain& trusted) {
+  const Given given{{"ssl.keystore.key", chain.front().key_pem()},
+                    {"ssl.keystore.certificate.chain", pem_of(chain)},
+                    {"ssl.truststore.certificates", pem_of(trusted)},
+                    {"ssl.client.auth", "required"}};
+  return run({.server = given, .client = given});
+}
+
+const CertificateRequest same_authority{.name = {{"CN", "same"}}, .is_authority = true};
+const CertificateRequest same_node{.name = {{"CN", "same"}}, .alternative_names = "DNS:server"};
+
+TEST(TlsChain, a_certificate_may_have_the_subject_of_its_issuer) {
+  const TestCertificate root = make_certificate(same_authority);
+  const TestCertificate middle = make_certificate(same_authority, &root);
+  const TestCertificate below_root = make_certificate(same_node, &root);
+  const TestCertificate below_middle = make_certificate(same_node, &middle);
+  for (const Chain& chain : {Chain{below_root}, Chain{below_root, root}, Chain{below_middle, root, middle}}) {
+    const Outcome outcome = run_mutual(chain, {root});
+    EXPECT_EQ(outcome.echoed, "hello") << outcome.client_problem << outcome.server_problem;
+    EXPECT_TRUE(outcome.has_client_certificate);
+  }
+}
+
+TEST(TlsChain, two_trusted_authorities_may_have_one_name) {
+  const Chain trusted{make_certificate(same_authority), make_certificate(same_authority)};
+  for (const TestCertificate& issuer : trusted) {
+    const TestCertificate node =
+        make_certificate({.name = {{"CN", "node"}}, .alternative_names = "DNS:server"}, &issuer);
+    const Outcome outcome = run_mutual({node}, trusted);
+    EXPECT_EQ(outcome.echoed, "hello") << outcome.client_problem << outcome.server_problem;
+  }
+}
+
+TEST(TlsChain, a_path_that_is_found_by_signatures_is_validated_in_full) {
+  const auto changed = [](CertificateRequest request, const auto& change) {
+    change(request);
+    return request;
+  };
+  const auto extended = [&](const CertificateRequest& request, int kind, const char* value) {
+    return changed(request, [&](CertificateRequest& each) { each.extensions.emplace_back(kind, value); });
+  };
+  const auto problem = [](const CertificateRequest& of_root, const CertificateRequest& of_node) {
+    const TestCertificate root = make_certificate(of_root);
+    const Outcome outcome = run_mutual({make_certificate(of_node, &root)}, {root});
+    EXPECT_EQ(outcome.echoed, "");
+    return outcome.client_problem + "; " + outcome.server_problem;
+  };
+  const auto expect_problem = [](const std::string& text, std::string_view part) {
+    EXPECT_TRUE(text.contains(part)) << text;
+  };
+  expect_problem(problem(same_authority, changed(same_node, [](auto& node) { node.alternative_names = "DNS:other"; })),
+                 "ostname mismatch");
+  expect_problem(problem(same_authority, extended(same_node, NID_ext_key_usage, "clientAuth")), "purpose");
+  expect_problem(problem(same_authority, extended(same_node, NID_ext_key_usage, "serverAuth")), "purpose");
+  expect_problem(problem(extended(same_authority, NID_name_constraints, "permitted;DNS:other"), same_node), "subtree");
+  expect_problem(problem(extended(same_authority, NID_key_usage, "digitalSignature"), same_node), "is refused");
+  expect_problem(problem(changed(same_authority, [](auto& root) { root.is_authority = false; }), same_node), "CA");
+  expect_problem(problem(changed(same_authority, [](auto& root) { root.valid_to_s = -1; }), same_node), "is refused");
+
+  const TestCertificate root = make_certificate(same_authority);
+  const TestCertificate forger = make_certificate(same_authority);
+  expect_problem(run_mutual({make_certificate(same_node, &forger), forger}, {root}).client_problem, "is refused");
+  expect_problem(run_mutual({make_certificate(same_node)}, {root}).client_problem, "is refused");
+  const TestCertificate user = make_certificate(same_node, &root);
+  expect_problem(run_mutual({make_certificate(same_node, &user), user}, {root}).client_problem, "is refused");
+  const TestCertificate last = make_certificate(
+      {.name = {{"CN", "same"}}, .extensions = {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"}}});
+  const TestCertificate middle = make_certificate({.name = {{"CN", "middle"}}, .is_authority = true}, &last);
+  const TestCertificate deep =
+      make_certificate({.name = {{"CN", "middle"}}, .alternative_names = "DNS:server"}, &middle);
+  expect_problem(run_mutual({deep, middle}, {last}).client_problem, "path length");
+}
+
+// The names that a listener with these trusted certificates puts into its certificate requests.
+int count_named_authorities(const Chain& trusted) {
+  int count = -1;
+  runtime::simulated::World world(1);
+  runtime::simulated::Node& node = world.add_node("node");
+  const Settings settings(with(with(settings_of(of_server), "ssl.truststore.certificates", pem_of(trusted)),
+                               "ssl.client.auth", "requested"));
+  world.boot(node, [&](Environment& environment) -> task<void> {
+    const auto context = co_await make_ssl_context(environment, settings, Side::server);
+    if (context) count = std::max(sk_X509_NAME_num(SSL_CTX_get_client_CA_list(context->get())), 0);
+  });
+  EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60 * second_us));
+  return count;
+}
+
+TEST(TlsContext, a_certificate_request_names_all_trusted_authorities_or_none) {
+  EXPECT_EQ(count_named_authorities({authority, make_certificate(same_authority), make_certificate(same_authority)}),
+            2);
+  // Each name takes 516 bytes.
+  Chain many;
+  for (int i = 0; i < 61; ++i) {
+    CertificateRequest request{.name = {{"CN", std::to_string(10 + i)}}};
+    request.name.resize(8, {"OU", std::string(60, 'x')});
+    many.push_back(make_certificate(request));
+  }
+  EXPECT_EQ(count_named_authorities(many), 61);
+  many.push_back(
+      make_certificate({.name = std::vector<std::pair<std::string, std::string>>(20, {"OU", std::string(60, 'y')})}));
+  EXPECT_EQ(count_named_authorities(many), 0);
+}
+
 TEST(TlsConnection, says_that_the_other_side_speaks_plain_text) {
   const Outcome plain_client = run({.server = settings_of(of_server), .client = trusting, .client_is_plain = true});
   EXPECT_TRUE(plain_client.server_problem.contains("plain text")) << plain_client.server_problem;
@@ -217,6 +331,7 @@ TEST(TlsContext, names_the_key_that_is_wrong) {
   EXPECT_TRUE(load_problem(Side::server, trusting).starts_with("ssl.keystore.location: a listener with TLS needs"));
   EXPECT_TRUE(load_problem(Side::server, {{"listener.name.outer.ssl.keystore.location", "/missing.p12"}})
                   .starts_with("listener.name.outer.ssl.keystore.location: cannot open /missing.p12"));
+  EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.keystore.type", "PKCS11")).starts_with("ssl.keystore.type"));
   EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.enabled.protocols", "TLSv1")).starts_with("ssl.enabled.prot"));
   EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.cipher.suites", "TLS_FOO")).starts_with("ssl.cipher.suites"));
   EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.cipher.suites", "TLS_RSA_WITH_FOO"))

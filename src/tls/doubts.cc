@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "tls/distinguished_name.h"
+#include "tls/verify_chain.h"
 
 namespace moldau::tls {
 
@@ -14,7 +15,7 @@ static const X509* last_without_issuer(const Identity& identity, const Certifica
   if (identity.has_root || trusted.empty()) return nullptr;
   X509* last = identity.issuers.empty() ? identity.certificate.get() : identity.issuers.back().get();
   const auto explains = [&](const CertificatePtr& each) {
-    return X509_cmp(each.get(), last) == 0 || X509_check_issued(each.get(), last) == X509_V_OK;
+    return X509_cmp(each.get(), last) == 0 || has_signed(*each, *last);
   };
   return std::ranges::any_of(trusted, explains) ? nullptr : last;
 }

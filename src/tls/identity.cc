@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+#include "tls/verify_chain.h"
+
 namespace moldau::tls {
 
 static std::string text_of(const ASN1_TIME* time) {
@@ -16,9 +18,7 @@ static std::string text_of(const ASN1_TIME* time) {
                      parts.tm_hour, parts.tm_min);
 }
 
-static bool has_signed_itself(const X509* certificate) {
-  return X509_NAME_cmp(X509_get_subject_name(certificate), X509_get_issuer_name(certificate)) == 0;
-}
+static bool has_signed_itself(const X509* certificate) { return has_signed(*certificate, *certificate); }
 
 result<Identity, std::string> make_identity(KeyStore store) {
   if (!store.key) return fail(std::string("it holds no private key; append it, or name the file that has both"));
@@ -41,9 +41,8 @@ result<Identity, std::string> make_identity(KeyStore store) {
     return fail(fmt::format("its certificate is valid only from {}; check this machine's clock", text_of(begin)));
   identity.has_root = has_signed_itself(identity.certificate.get());
   for (const X509* last = identity.certificate.get(); !identity.has_root;) {
-    const auto issuer = std::ranges::find_if(certificates, [&](const CertificatePtr& each) {
-      return X509_check_issued(each.get(), const_cast<X509*>(last)) == X509_V_OK;
-    });
+    const auto issuer =
+        std::ranges::find_if(certificates, [&](const CertificatePtr& each) { return has_signed(*each, *last); });
     if (issuer == certificates.end()) break;
     identity.has_root = has_signed_itself(issuer->get());
     if (identity.has_root) break;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/letter_case.h"
 #include "tls/store.h"
 
 namespace moldau::tls {
@@ -20,9 +21,12 @@ struct StoreKeys {
   std::string_view location;
   std::string_view password;
   std::string_view certificates;  // PEM in place of a file
+  std::string_view type;
 };
-constexpr StoreKeys keystore{"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.certificate.chain"};
-constexpr StoreKeys truststore{"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates"};
+constexpr StoreKeys keystore{"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.certificate.chain",
+                             "ssl.keystore.type"};
+constexpr StoreKeys truststore{"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates",
+                               "ssl.truststore.type"};
 
 // The key that says where a store is, and its file: for errors.
 std::string place_of(const Settings& settings, const StoreKeys& keys) {
@@ -43,6 +47,12 @@ std::string describe(const Settings& settings, const StoreKeys& keys, const Stor
 // Empty if no file is named.
 task<result<Bytes, std::string>> read_store_file(runtime::Environment& environment, const Settings& settings,
                                                  const StoreKeys& keys) {
+  // The content tells these three apart. Any other type is a store that only Java can open.
+  for (const std::string& type : settings.list(keys.type))
+    if (const std::string name = upper_case(type); name != "JKS" && name != "PKCS12" && name != "PEM")
+      co_return fail(
+          fmt::format("{}: {} is none of JKS, PKCS12 and PEM; convert the store with keytool -importkeystore",
+                      settings.name(keys.type), type));
   const std::string path = text_of(settings, keys.location);
   if (path.empty()) co_return Bytes{};
   auto bytes = co_await environment.files().read_foreign(path, store_bytes_max);

@@ -4,11 +4,13 @@
 #include <openssl/err.h>
 
 #include <algorithm>
+#include <set>
 
 #include "base/log.h"
 #include "tls/cipher_suites.h"
 #include "tls/doubts.h"
 #include "tls/load_stores.h"
+#include "tls/verify_chain.h"
 
 namespace moldau::tls {
 
@@ -18,6 +20,8 @@ using Done = result<void, std::string>;
 namespace {
 
 constexpr size_t client_certificate_bytes_max = 64 << 10;
+// Java refuses handshake messages above 32 KiB (jdk.tls.maxHandshakeMessageSize).
+constexpr size_t authority_names_bytes_max = 31 << 10;
 
 Done use_identity(SSL_CTX& context, const Settings& settings, const std::optional<Identity>& identity, Side side) {
   const std::string key = settings.name("ssl.keystore.location");
@@ -59,13 +63,31 @@ Done use_protocols(SSL_CTX& context, const Settings& settings) {
   return use_cipher_suites(context, settings);
 }
 
-Done use_client_authentication(SSL_CTX& context, const Settings& settings) {
+// A client with several certificates chooses by these names (RFC 8446, 4.2.4). Naming only some of the authorities
+// would keep the clients of the others from showing theirs.
+void name_authorities(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
+  const auto is_less = [](X509* a, X509* b) { return X509_subject_name_cmp(a, b) < 0; };
+  std::set<X509*, decltype(is_less)> by_subject;
+  size_t size_bytes = 0;
+  for (const CertificatePtr& each : trusted)
+    if (by_subject.insert(each.get()).second)
+      size_bytes += sizeof(uint16_t) + static_cast<size_t>(i2d_X509_NAME(X509_get_subject_name(each.get()), nullptr));
+  if (size_bytes > authority_names_bytes_max)
+    return log_warning(
+        "{}: the names of its {} certificates do not fit into a certificate request, so it names none. A client with "
+        "several certificates may show the wrong one: trust authorities instead of single clients",
+        settings.name("ssl.truststore.location"), trusted.size());
+  for (X509* each : by_subject) SSL_CTX_add_client_CA(&context, each);
+}
+
+Done use_client_authentication(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
   const std::string* mode = settings.find("ssl.client.auth");
   if (mode == nullptr || *mode == "none") return {};
   if (*mode != "required" && *mode != "requested")
     return fail(fmt::format("{}: {} is none of required, requested and none", settings.name("ssl.client.auth"), *mode));
   SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | (*mode == "required" ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
   SSL_CTX_set_max_cert_list(&context, client_certificate_bytes_max);
+  name_authorities(context, settings, trusted);
   return {};
 }
 
@@ -84,11 +106,12 @@ task<result<SslContextPtr, std::string>> make_ssl_context(runtime::Environment& 
   MOLDAU_CO_CHECK(use_protocols(*context, settings));
   MOLDAU_CO_CHECK(use_identity(*context, settings, identity, side));
   use_trust(*context, trusted);
+  use_chain_verification(*context);
   if (side == Side::client) {
     SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
     co_return context;
   }
-  MOLDAU_CO_CHECK(use_client_authentication(*context, settings));
+  MOLDAU_CO_CHECK(use_client_authentication(*context, settings, trusted));
   for (const std::string& doubt : doubts_about(settings, *identity, trusted)) log_warning("{}", doubt);
   // Sessions are resumed by tickets, which need no memory here.
   constexpr unsigned char session_context[] = "moldau";

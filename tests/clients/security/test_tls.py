@@ -4,6 +4,7 @@ import ssl
 
 from confluent_kafka import Producer
 
+from tests.harness.certificates import openssl
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Record, Security, every_client
 
@@ -32,6 +33,20 @@ def test_mutual(world):
         equal([len(r.value) for r in got], [100_000], client.name)
     answer = world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"), seconds=10)
     check(answer.code != 0, "a client without a certificate was served")
+
+
+def test_certificate_for_another_purpose(world):
+    """The request names the trusted authorities, so a Java client does not show a certificate that would be refused."""
+    store = world.folder / "web.pem"
+    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=web", "-keyout", store,
+            "-out", store)
+    world.node = world.new_node()
+    world.node.properties |= world.server_properties(world.node.port) | {"listener.name.tls.ssl.client.auth": "requested"}
+    world.node.start()
+    settings = world.security("SSL").for_java() | {"ssl.keystore.type": "PEM", "ssl.keystore.location": store}
+    properties = world.folder / "client.properties"
+    properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+    world.tools.run("kafka-topics", "--bootstrap-server", world.at("TLS"), "--command-config", properties, "--list").ok()
 
 
 def test_rotation(world):

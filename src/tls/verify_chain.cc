@@ -1,0 +1,123 @@
+#include "tls/verify_chain.h"
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace moldau::tls {
+namespace {
+
+// Of the certificates that a peer presents; Java's limit (jdk.tls.maxCertificateChainLength).
+constexpr int max_searched_certificates = 10;
+
+// From a certificate up to a trusted one.
+using CertificatePath = std::vector<std::shared_ptr<X509>>;
+
+std::shared_ptr<X509> share_certificate(X509* certificate) {
+  X509_up_ref(certificate);
+  return {certificate, X509_free};
+}
+
+bool is_valid_now(const X509& certificate) {
+  return X509_cmp_current_time(X509_get0_notBefore(&certificate)) < 0 &&
+         X509_cmp_current_time(X509_get0_notAfter(&certificate)) > 0;
+}
+
+// Null if there is none.
+std::shared_ptr<X509> find_trusted_issuer(X509_STORE_CTX& context, const X509& certificate) {
+  STACK_OF(X509)* const named = X509_STORE_CTX_get1_certs(&context, X509_get_issuer_name(&certificate));
+  std::shared_ptr<X509> found;
+  for (int i = 0; i < sk_X509_num(named) && found == nullptr; ++i)
+    if (X509* each = sk_X509_value(named, i); is_valid_now(*each) && has_signed(*each, certificate))
+      found = share_certificate(each);
+  sk_X509_pop_free(named, X509_free);
+  return found;
+}
+
+// Empty if there is none. The search goes down from the trusted certificates, so that signatures are checked only with
+// keys of authorities: a peer could choose a key that takes long.
+CertificatePath find_certificate_path(X509_STORE_CTX& context) {
+  X509* const leaf = X509_STORE_CTX_get0_cert(&context);
+  std::vector<X509*> pending{leaf};
+  const STACK_OF(X509)* const presented = X509_STORE_CTX_get0_untrusted(&context);
+  for (int i = 0; i < std::min(sk_X509_num(presented), max_searched_certificates); ++i)
+    if (X509* each = sk_X509_value(presented, i); each != leaf && X509_check_ca(each) == 1 && is_valid_now(*each))
+      pending.push_back(each);
+  std::vector<CertificatePath> paths;
+  std::erase_if(pending, [&](X509* certificate) {
+    std::shared_ptr<X509> issuer = find_trusted_issuer(context, *certificate);
+    if (issuer == nullptr) return false;
+    paths.push_back({share_certificate(certificate), std::move(issuer)});
+    return true;
+  });
+  for (size_t i = 0; i < paths.size(); ++i) {
+    const CertificatePath above = paths[i];
+    if (above.front().get() == leaf) return above;
+    std::erase_if(pending, [&](X509* certificate) {
+      if (!has_signed(*above.front(), *certificate)) return false;
+      CertificatePath& path = paths.emplace_back(above);
+      path.insert(path.begin(), share_certificate(certificate));
+      return true;
+    });
+  }
+  return {};
+}
+
+// OpenSSL has no call that validates a given path. But with nothing to build one from, it reports the missing issuer
+// to this callback, and then validates the chain as the callback leaves it. Every later error stands.
+int supply_certificate_path(int is_ok, X509_STORE_CTX* context) {
+  const auto& path = *static_cast<const CertificatePath*>(X509_STORE_CTX_get_app_data(context));
+  STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(context);
+  const int error = X509_STORE_CTX_get_error(context);
+  const bool lacks_issuer =
+      error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT || error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY;
+  if (is_ok == 1 || !lacks_issuer || sk_X509_num(chain) != 1) return is_ok;
+  for (size_t i = 1; i < path.size(); ++i)
+    if (X509_add_cert(chain, path[i].get(), X509_ADD_FLAG_UP_REF) != 1) return 0;
+  X509_STORE_CTX_set_error(context, X509_V_OK);
+  return 1;
+}
+
+// Returns X509_V_OK or the error. `original` has the purpose, the host name and the security level to check for.
+int validate_certificate_path(X509_STORE_CTX& original, CertificatePath& path) {
+  const std::unique_ptr<X509_STORE_CTX, Free<X509_STORE_CTX_free>> context(X509_STORE_CTX_new());
+  if (context == nullptr || X509_STORE_CTX_init(context.get(), nullptr, path.front().get(), nullptr) != 1 ||
+      X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(context.get()), X509_STORE_CTX_get0_param(&original)) != 1 ||
+      X509_STORE_CTX_set_app_data(context.get(), &path) != 1)
+    return X509_V_ERR_OUT_OF_MEM;
+  X509_STORE_CTX_set_verify_cb(context.get(), supply_certificate_path);
+  if (X509_verify_cert(context.get()) == 1) return X509_V_OK;
+  const int error = X509_STORE_CTX_get_error(context.get());
+  return error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error;
+}
+
+int verify_peer_chain(X509_STORE_CTX* context, void*) {
+  ERR_set_mark();
+  bool is_valid = X509_verify_cert(context) == 1;
+  if (CertificatePath path = is_valid ? CertificatePath{} : find_certificate_path(*context); !path.empty()) {
+    const int error = validate_certificate_path(*context, path);
+    X509_STORE_CTX_set_error(context, error);
+    is_valid = error == X509_V_OK;
+  }
+  ERR_pop_to_mark();  // SSL_get_error() would take the failed attempts for an error of the connection
+  return is_valid ? 1 : 0;
+}
+
+}  // namespace
+
+void use_chain_verification(SSL_CTX& context) {
+  SSL_CTX_set_cert_verify_callback(&context, verify_peer_chain, nullptr);
+}
+
+bool has_signed(const X509& issuer, const X509& certificate) {
+  if (X509_NAME_cmp(X509_get_subject_name(&issuer), X509_get_issuer_name(&certificate)) != 0) return false;
+  EVP_PKEY* const key = X509_get0_pubkey(&issuer);
+  ERR_set_mark();
+  const bool is_signed = key != nullptr && X509_verify(const_cast<X509*>(&certificate), key) == 1;
+  ERR_pop_to_mark();
+  return is_signed;
+}
+
+}  // namespace moldau::tls
