@@ -29,14 +29,8 @@ struct Destination {
   bool copies_records = false;
 };
 
-std::string broker_setting(const replicas::Replicas& replicas, const metadata::MetadataImage& image,
-                           const std::string& name, std::string otherwise) {
-  for (const metadata::ConfigMap* configs :
-       {&image.find_configs(metadata::ResourceType::broker, ""), &replicas.given_config}) {
-    const auto set = configs->find(name);
-    if (set != configs->end()) return set->second;
-  }
-  return otherwise;
+const metadata::EffectiveConfig& effective_config(const replicas::Replicas& replicas) {
+  return replicas.shards.of(runtime::Shard::current()).config;
 }
 
 // Where the group's letters go, or what is wrong with its settings. Kafka loses the records in all these cases.
@@ -45,7 +39,8 @@ result<Destination, std::string> destination(const replicas::Replicas& replicas,
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
   const auto setting = [&](const std::string& name) { return metadata::group_setting(*image, group, name, ""); };
   const std::string topic = setting("errors.deadletterqueue.topic.name");
-  const std::string prefix = broker_setting(replicas, *image, "errors.deadletterqueue.topic.name.prefix", "dlq.");
+  const std::string prefix =
+      metadata::node_text(effective_config(replicas), "errors.deadletterqueue.topic.name.prefix");
   if (!topic.starts_with(prefix) || topic.starts_with("__"))
     return fail(
         fmt::format("errors.deadletterqueue.topic.name={}: the name must begin with '{}' "
@@ -73,9 +68,10 @@ result<Destination, std::string> destination(const replicas::Replicas& replicas,
 std::optional<std::string> topic_to_create(const replicas::Replicas& replicas, const std::string& group) {
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
   const std::string topic = metadata::group_setting(*image, group, "errors.deadletterqueue.topic.name", "");
-  const std::string prefix = broker_setting(replicas, *image, "errors.deadletterqueue.topic.name.prefix", "dlq.");
+  const std::string prefix =
+      metadata::node_text(effective_config(replicas), "errors.deadletterqueue.topic.name.prefix");
   const bool may_create =
-      broker_setting(replicas, *image, "errors.deadletterqueue.auto.create.topics.enable", "false") == "true";
+      metadata::node_boolean(effective_config(replicas), "errors.deadletterqueue.auto.create.topics.enable");
   if (!may_create || !topic.starts_with(prefix) || topic.starts_with("__") || image->find_topic(topic) != nullptr)
     return std::nullopt;
   return topic;

@@ -168,9 +168,10 @@ task<Answer> GroupCoordinators::verify_and_ask(int32_t partition, groups::Call c
 task<Answer> GroupCoordinators::commit_in_transaction(security::Authorized access, groups::Call call,
                                                       protocol::TxnOffsetCommitRequest request) {
   MOLDAU_ASSERT(access.resource() == security::ResourceType::group);
-  const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
+  const replicas::ReplicaShard& shard = replicas_.shards.of(runtime::Shard::current());
+  const metadata::MetadataImagePtr image = shard.image;
   groups::TransactionalCommit commit{std::move(request)};
-  if (!must_verify(*image, replicas_.config, support_of_offset_commit(call.version)))
+  if (!must_verify(shard, support_of_offset_commit(call.version)))
     co_return co_await ask(access, std::move(call), std::move(commit));
   const int32_t partition = coordinator_partition_of(*image, protocol::offsets_topic, access.name());
   co_return co_await hosts_.at_home(*image, partition,

@@ -33,10 +33,9 @@ ErrorCode verdict_for_client(ErrorCode verdict, TransactionSupport client) {
   return verdict;
 }
 
-bool must_verify(const metadata::MetadataImage& image, const metadata::NodeConfig& config, TransactionSupport client) {
-  const bool is_wanted =
-      config.transactions.transaction_partition_verification_enable || client == TransactionSupport::adds_partition;
-  return is_wanted && image.find_topic(protocol::transaction_state_topic) != nullptr;
+bool must_verify(const replicas::ReplicaShard& shard, TransactionSupport client) {
+  const bool is_wanted = shard.producers.verify_transactions || client == TransactionSupport::adds_partition;
+  return is_wanted && shard.image->find_topic(protocol::transaction_state_topic) != nullptr;
 }
 
 }  // namespace moldau::coordinators

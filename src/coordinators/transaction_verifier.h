@@ -6,8 +6,8 @@
 
 #include <string>
 
-#include "metadata/config/node_config.h"
 #include "replicas/partition.h"
+#include "replicas/replica_shard.h"
 
 namespace moldau::coordinators {
 
@@ -62,7 +62,6 @@ class TransactionVerifier {
 
 // Whether the batches of a transaction must be verified. Without a topic of transactions there is no coordinator to
 // ask, and the log refuses them.
-[[nodiscard]] bool must_verify(const metadata::MetadataImage& image, const metadata::NodeConfig& config,
-                               TransactionSupport client);
+[[nodiscard]] bool must_verify(const replicas::ReplicaShard& shard, TransactionSupport client);
 
 }  // namespace moldau::coordinators

@@ -8,8 +8,10 @@ namespace moldau::metadata {
 int32_t group_setting(const MetadataImage& image, const std::string& group_id, const std::string& name,
                       const LimitedSetting& broker) {
   int32_t value = broker.value;
-  for (const auto& [configs, key] : {std::pair(&image.find_configs(ResourceType::group, group_id), name),
-                                     std::pair(&image.find_configs(ResourceType::broker, ""), "group." + name)}) {
+  for (const auto& [configs, key] :
+       {std::pair(&image.find_configs(ResourceType::group, group_id), name),
+        std::pair(&image.find_configs(ResourceType::broker, std::to_string(broker.node_id)), "group." + name),
+        std::pair(&image.find_configs(ResourceType::broker, ""), "group." + name)}) {
     const auto set = configs->find(key);
     if (set == configs->end()) continue;
     std::from_chars(set->second.data(), set->second.data() + set->second.size(), value);

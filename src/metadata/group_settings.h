@@ -1,5 +1,5 @@
-// The settings of one group: its own (`kafka-configs --entity-type groups`), else the cluster's default, else the
-// broker's.
+// The settings of one group: its own (`kafka-configs --entity-type groups`), else the broker's effective
+// configuration.
 #pragma once
 
 #include <string>

@@ -3,7 +3,6 @@
 #include <cerrno>
 
 #include "base/log.h"
-#include "metadata/config/topic_defaults.h"
 #include "replicas/directory_set.h"
 #include "replicas/partition.h"
 #include "replicas/topic_settings.h"
@@ -218,7 +217,7 @@ task<void> apply_on(ReplicaShard& shard, const metadata::PublishedMetadata& publ
                                          return resource.type == metadata::ResourceType::broker;
                                        });
   shard.image = published.image;
-  if (broker_settings_changed) shard.topic_defaults = metadata::topic_defaults(shard.replicas.effective_config(image));
+  if (broker_settings_changed) shard.set_config(shard.replicas.effective_config(image));
   if ((broker_settings_changed || changes.features || changes.client_quotas) && &shard == &shard.replicas.first_shard())
     for (Subscriber* subscriber : shard.replicas.subscribers()) co_await subscriber->broker_settings_changed(image);
   if ((changes.acls || is_first) && &shard == &shard.replicas.first_shard())

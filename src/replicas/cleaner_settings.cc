@@ -22,7 +22,7 @@ uint64_t CleanerSettings::turn_bytes() const {
   return static_cast<uint64_t>(rate > 0 ? std::min(rate / turns_per_second, max_bytes) : max_bytes);
 }
 
-CleanerSettings cleaner_settings(const metadata::ConfigMap& keys) {
+CleanerSettings cleaner_settings(const metadata::EffectiveConfig& keys) {
   const auto real = [&keys](std::string_view key) { return std::get<double>(metadata::node_value(keys, key)); };
   CleanerSettings settings;
   settings.workers = std::max<int64_t>(metadata::node_integer(keys, "log.cleaner.threads"), 1);

@@ -1,7 +1,7 @@
 // The log.cleaner.* keys. All except log.cleaner.enable may change while the node runs.
 #pragma once
 
-#include "metadata/config/config_map.h"
+#include "metadata/config/effective_config.h"
 #include "storage/compaction/offset_map.h"
 
 namespace moldau::replicas {
@@ -21,7 +21,6 @@ struct CleanerSettings {
   [[nodiscard]] uint64_t turn_bytes() const;
 };
 
-// `keys`: the node's effective configuration.
-[[nodiscard]] CleanerSettings cleaner_settings(const metadata::ConfigMap& keys);
+[[nodiscard]] CleanerSettings cleaner_settings(const metadata::EffectiveConfig& keys);
 
 }  // namespace moldau::replicas

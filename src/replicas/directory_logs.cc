@@ -48,8 +48,7 @@ storage::LogOptions DirectorySet::options_of(ReplicaShard& shard, const WantedLo
   options.directory = directory.path() + "/" + name;
   options.config = wanted.config;
   options.clock = &shard.replicas.clock;
-  options.producers.producer_id_expiration_ms = config_.logs.producer_id_expiration_ms;
-  options.producers.verify_transactions = config_.transactions.transaction_partition_verification_enable;
+  options.producers = shard.producers;
   return options;
 }
 

@@ -15,7 +15,6 @@ constexpr int64_t deleted_files_interval_ms = 5'000;
 constexpr int64_t flush_interval_ms = 1'000;
 constexpr int64_t maintenance_retry_interval_ms = 5'000;
 constexpr int64_t room_interval_ms = 1'000;
-constexpr int64_t high_watermark_checkpoint_interval_ms = 5'000;  // replica.high.watermark.checkpoint.interval.ms
 constexpr int64_t clock_interval_ms = 5'000;
 
 // Calls `work` for the log of each partition on the shard. Partitions may be opened and deleted meanwhile.
@@ -82,7 +81,7 @@ void Maintenance::start_for_directories() {
   DirectorySet& directories = *replicas_.directories;
   runtime::PeriodicWork& work = work_.first();
   work.every(room_interval_ms, [&directories] { return directories.measure_room(); });
-  work.every(high_watermark_checkpoint_interval_ms,
+  work.every(replicas_.config.replication.high_watermark_checkpoint_interval_ms,
              [this, &directories] { return directories.checkpoint_high_watermarks(replicas_); });
   work.every(replicas_.config.logs.log_flush_offset_checkpoint_interval_ms,
              [this, &directories] { return directories.checkpoint_recovery_points(replicas_); });

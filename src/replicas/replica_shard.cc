@@ -1,5 +1,6 @@
 #include "replicas/replica_shard.h"
 
+#include "metadata/config/topic_defaults.h"
 #include "replicas/partition.h"
 #include "replicas/replicas.h"
 #include "runtime/descriptor_budget.h"
@@ -19,10 +20,20 @@ std::optional<replication::BrokerRegistration> KnownBrokers::find(int32_t broker
       .epoch = found->epoch, .is_fenced = found->fenced, .is_shutting_down = found->in_controlled_shutdown};
 }
 
+void ReplicaShard::set_config(metadata::EffectiveConfig effective) {
+  config = std::move(effective);
+  topic_defaults = metadata::topic_defaults(config);
+  producers = {.producer_id_expiration_ms = metadata::node_integer(config, "producer.id.expiration.ms"),
+               .verify_transactions = metadata::node_boolean(config, "transaction.partition.verification.enable")};
+  for (const auto& [key, partition] : partitions) partition->log().update_config(producers);
+  for (const auto& [key, future] : futures) future->update_config(producers);
+}
+
 ReplicaShard::ReplicaShard(Replicas& owner, runtime::Shard& runtime_shard)
     : replicas(owner),
       shard(runtime_shard),
       open_files(owner.environment.files(), share_of_open_files(owner.environment)) {
+  set_config(metadata::EffectiveConfig(owner.given_config));
   leadership.options = {.broker = owner.config.node_id.value(), .max_lag_ms = owner.config.replication.lag_time_max_ms};
   leadership.brokers = &brokers;
   leadership.throttle = &owner.leader_throttle;

@@ -11,6 +11,7 @@
 
 #include "base/metrics.h"
 #include "base/uuid.h"
+#include "metadata/config/effective_config.h"
 #include "metadata/config/topic_config.h"
 #include "metadata/image.h"
 #include "protocol/error_code.h"
@@ -18,6 +19,7 @@
 #include "runtime/environment.h"
 #include "runtime/signal.h"
 #include "storage/group_commit.h"
+#include "storage/log_config.h"
 #include "storage/open_files.h"
 
 namespace moldau::replicas {
@@ -62,7 +64,10 @@ struct ReplicaShard {
   bool has_applied = false;  // an image, not only taken it
   KnownBrokers brokers{image};
   LeadershipContext leadership;
-  metadata::TopicConfig topic_defaults;  // for settings that a topic does not override; follows `image`
+  // These follow `image`.
+  metadata::EffectiveConfig config{metadata::ConfigMap{}};
+  metadata::TopicConfig topic_defaults;  // for settings that a topic does not override
+  storage::ProducerStateConfig producers;
   storage::OpenFiles open_files;
   // Declared after open_files, because logs close their files there when they are destroyed.
   std::map<std::string, storage::GroupCommit> commits;  // by log directory
@@ -72,6 +77,8 @@ struct ReplicaShard {
   // Partitions whose log could not be opened. True: because the disk was full, so it is tried again.
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened;
   runtime::Mutex opening;  // serializes changes of metadata and retries of unopened logs
+
+  void set_config(metadata::EffectiveConfig effective);
 
   // Null if the partition is not open on this shard.
   [[nodiscard]] Partition* find(const Uuid& topic_id, int32_t partition) const;

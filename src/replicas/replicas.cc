@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "metadata/config/broker_layers.h"
 #include "metadata/config/topic_defaults.h"
 #include "replicas/directory_set.h"
 #include "replicas/partition.h"
@@ -24,10 +25,8 @@ const metadata::Broker* Replicas::self() const {
   return image == nullptr ? nullptr : image->find_broker(config.node_id.value());
 }
 
-metadata::ConfigMap Replicas::effective_config(const metadata::MetadataImage& image) const {
-  const auto& for_all = image.find_configs(metadata::ResourceType::broker, "");
-  const auto& for_this = image.find_configs(metadata::ResourceType::broker, std::to_string(config.node_id.value()));
-  return metadata::effective_broker_config(given_config, for_all, for_this);
+metadata::EffectiveConfig Replicas::effective_config(const metadata::MetadataImage& image) const {
+  return metadata::EffectiveConfig(metadata::broker_layers(given_config, image, config.node_id.value()).effective);
 }
 
 int64_t Replicas::dynamic_rate(const metadata::MetadataImage& image, std::string_view key) const {

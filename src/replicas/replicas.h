@@ -60,7 +60,7 @@ class Replicas {
   [[nodiscard]] const metadata::Broker* self() const;
   // The node's effective configuration: dynamic settings of this broker override those of all brokers, which override
   // the file.
-  [[nodiscard]] metadata::ConfigMap effective_config(const metadata::MetadataImage& image) const;
+  [[nodiscard]] metadata::EffectiveConfig effective_config(const metadata::MetadataImage& image) const;
   // A rate that can only be set while the broker runs, for itself or for all brokers. INT64_MAX if it is not set.
   [[nodiscard]] int64_t dynamic_rate(const metadata::MetadataImage& image, std::string_view key) const;
 

@@ -11,7 +11,7 @@ using runtime::task;
 
 namespace {
 
-ScrubSettings scrub_settings(const metadata::ConfigMap& keys) {
+ScrubSettings scrub_settings(const metadata::EffectiveConfig& keys) {
   return {metadata::node_integer(keys, "moldau.scrub.bytes.per.second"),
           metadata::node_integer(keys, "moldau.scrub.interval.ms")};
 }

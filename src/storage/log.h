@@ -195,6 +195,10 @@ class Log {
   [[nodiscard]] int64_t expiry_now_ms() const { return state_.options.expiry_now_ms(); }
   [[nodiscard]] const LogConfig& config() const { return state_.options.config; }
   void update_config(const LogConfig& config) { state_.options.config = config; }
+  void update_config(const ProducerStateConfig& config) {
+    state_.options.producers = config;
+    state_.producers.set_config(config);
+  }
   [[nodiscard]] uint64_t size_bytes() const;
   [[nodiscard]] std::vector<SegmentInfo> segments() const;
   [[nodiscard]] size_t segment_count() const { return state_.segments.size(); }

@@ -20,6 +20,7 @@ class ProducerState {
   explicit ProducerState(const ProducerStateConfig& config) : config_(config) {}
 
   [[nodiscard]] const ProducerStateConfig& config() const { return config_; }
+  void set_config(const ProducerStateConfig& config) { config_ = config; }
   [[nodiscard]] Offset end_offset() const { return end_offset_; }
   void set_end_offset(Offset offset) { end_offset_ = offset; }
   [[nodiscard]] size_t producer_count() const { return producers_.size(); }

@@ -194,7 +194,7 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
               .deadline_us = context.received_us + int64_t{std::max(request.timeout_ms, 0)} * 1000,
               .internal_allowed = context.client_id == "__admin_client"};
   if (request.transactional_id &&
-      coordinators::must_verify(*image, context.broker.config, coordinators::support_of_produce(context.version))) {
+      coordinators::must_verify(context.shard.replicas, coordinators::support_of_produce(context.version))) {
     terms.verifier = &context.broker.transactions;
     terms.transactional_id = *request.transactional_id;
   }

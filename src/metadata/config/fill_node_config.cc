@@ -7,7 +7,6 @@
 
 #include "base/letter_case.h"
 #include "metadata/config/host_port.h"
-#include "metadata/config/ip_overrides.h"
 #include "metadata/config/node_config_rules.h"
 #include "metadata/config/topic_defaults.h"
 
@@ -34,10 +33,6 @@ void fill_network(const Reader& read, NetworkConfig& network, std::vector<std::s
   read("socket.request.max.bytes", network.socket_request_max_bytes);
   read("telemetry.max.bytes", network.telemetry_max_bytes);
   read("queued.max.request.bytes", network.queued_max_request_bytes);
-  read("queued.max.requests", network.queued_max_requests);
-  read("max.connections", network.max_connections);
-  read("max.connections.per.ip", network.max_connections_per_ip);
-  read("max.connection.creation.rate", network.max_connection_creation_rate);
   read("connections.max.idle.ms", network.connections_max_idle_ms);
   read("request.timeout.ms", network.request_timeout_ms);
   read("max.request.partition.size.limit", network.max_request_partition_size_limit);
@@ -46,8 +41,6 @@ void fill_network(const Reader& read, NetworkConfig& network, std::vector<std::s
     if (const int64_t size_bytes = node_integer(read.given, key); size_bytes < 1 && size_bytes != -1)
       problems.push_back(
           fmt::format("{}: {} is no size of a buffer; give at least 1, or -1 for the system's own", key, size_bytes));
-  network.max_connections_per_ip_overrides =
-      parse_ip_overrides(node_text(read.given, "max.connections.per.ip.overrides"));
 }
 
 // The list itself comes without repeats, as Kafka takes it; here somebody meant another disk.
@@ -68,15 +61,10 @@ void fill_logs(const Reader& read, LogDirsConfig& logs, std::vector<std::string>
   if (logs.log_dirs.empty()) problems.push_back("log.dirs: at least one directory must be named");
   logs.metadata_log_dir = node_text(read.given, "metadata.log.dir");
   if (logs.metadata_log_dir.empty() && !logs.log_dirs.empty()) logs.metadata_log_dir = logs.log_dirs.front();
-  read("num.recovery.threads.per.data.dir", logs.num_recovery_threads_per_data_dir);
   read("log.retention.check.interval.ms", logs.log_retention_check_interval_ms);
-  read("log.flush.scheduler.interval.ms", logs.log_flush_scheduler_interval_ms);
   read("log.flush.offset.checkpoint.interval.ms", logs.log_flush_offset_checkpoint_interval_ms);
-  read("log.flush.start.offset.checkpoint.interval.ms", logs.log_flush_start_offset_checkpoint_interval_ms);
   read("log.dir.failure.timeout.ms", logs.log_dir_failure_timeout_ms);
-  read("log.initial.task.delay.ms", logs.log_initial_task_delay_ms);
   read("log.cleaner.enable", logs.log_cleaner_enable);
-  read("producer.id.expiration.ms", logs.producer_id_expiration_ms);
   read("producer.id.expiration.check.interval.ms", logs.producer_id_expiration_check_interval_ms);
 }
 
@@ -118,7 +106,6 @@ void fill_quorum(const Reader& read, NodeConfig& node, std::vector<std::string>&
   read("controller.quorum.election.timeout.ms", quorum.election_timeout_ms);
   read("controller.quorum.fetch.timeout.ms", quorum.fetch_timeout_ms);
   read("controller.quorum.election.backoff.max.ms", quorum.election_backoff_max_ms);
-  read("controller.quorum.append.linger.ms", quorum.append_linger_ms);
   read("controller.quorum.request.timeout.ms", quorum.request_timeout_ms);
   read("controller.quorum.retry.backoff.ms", quorum.retry_backoff_ms);
   read("metadata.log.segment.bytes", quorum.metadata_log_segment_bytes);
@@ -127,7 +114,6 @@ void fill_quorum(const Reader& read, NodeConfig& node, std::vector<std::string>&
   read("metadata.max.retention.ms", quorum.metadata_max_retention_ms);
   read("metadata.log.max.record.bytes.between.snapshots", quorum.metadata_log_max_record_bytes_between_snapshots);
   read("metadata.log.max.snapshot.interval.ms", quorum.metadata_log_max_snapshot_interval_ms);
-  read("metadata.max.idle.interval.ms", quorum.metadata_max_idle_interval_ms);
   read("broker.heartbeat.interval.ms", quorum.broker_heartbeat_interval_ms);
   read("broker.session.timeout.ms", quorum.broker_session_timeout_ms);
   read("initial.broker.registration.timeout.ms", quorum.initial_broker_registration_timeout_ms);
@@ -153,19 +139,21 @@ void fill_replication(const Reader& read, ReplicationConfig& replication, std::v
         fmt::format("replica.selector.class: {} cannot run here; use {}, or remove the key", selector, by_rack));
 }
 
-// Reads group.TYPE.NAME, and the limits for groups.
-void fill_limited(const Reader& read, const std::string& type, const std::string& name, LimitedSetting& limited) {
-  read("group." + type + "." + name, limited.value);
-  read("group." + type + ".min." + name, limited.min);
-  read("group." + type + ".max." + name, limited.max);
+// The node's value and its limits for groups. For group.TYPE.NAME they are group.TYPE.min.NAME and group.TYPE.max.NAME.
+void fill_limited(const Reader& read, std::string_view key, LimitedSetting& limited) {
+  const size_t name = key.find('.', std::string_view("group.").size()) + 1;
+  read(key, limited.value);
+  read(std::string(key).insert(name, "min."), limited.min);
+  read(std::string(key).insert(name, "max."), limited.max);
+  read("node.id", limited.node_id);
 }
 
 void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
   consumer.is_enabled =
       std::ranges::count(node_list(read.given, "group.coordinator.rebalance.protocols"), "consumer") > 0;
-  fill_limited(read, "consumer", "session.timeout.ms", consumer.session_timeout_ms);
-  fill_limited(read, "consumer", "heartbeat.interval.ms", consumer.heartbeat_interval_ms);
-  fill_limited(read, "consumer", "assignment.interval.ms", consumer.assignment_interval_ms);
+  fill_limited(read, "group.consumer.session.timeout.ms", consumer.session_timeout_ms);
+  fill_limited(read, "group.consumer.heartbeat.interval.ms", consumer.heartbeat_interval_ms);
+  fill_limited(read, "group.consumer.assignment.interval.ms", consumer.assignment_interval_ms);
   read("group.consumer.max.size", consumer.max_size);
   read("group.consumer.regex.refresh.interval.ms", consumer.regex_refresh_interval_ms);
   consumer.assignors = node_list(read.given, "group.consumer.assignors");
@@ -175,12 +163,12 @@ void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
 }
 
 void fill_share_groups(const Reader& read, ShareGroupsConfig& share) {
-  fill_limited(read, "share", "session.timeout.ms", share.session_timeout_ms);
-  fill_limited(read, "share", "heartbeat.interval.ms", share.heartbeat_interval_ms);
-  fill_limited(read, "share", "assignment.interval.ms", share.assignment_interval_ms);
-  fill_limited(read, "share", "record.lock.duration.ms", share.record_lock_duration_ms);
-  fill_limited(read, "share", "delivery.count.limit", share.delivery_count_limit);
-  fill_limited(read, "share", "partition.max.record.locks", share.partition_max_record_locks);
+  fill_limited(read, "group.share.session.timeout.ms", share.session_timeout_ms);
+  fill_limited(read, "group.share.heartbeat.interval.ms", share.heartbeat_interval_ms);
+  fill_limited(read, "group.share.assignment.interval.ms", share.assignment_interval_ms);
+  fill_limited(read, "group.share.record.lock.duration.ms", share.record_lock_duration_ms);
+  fill_limited(read, "group.share.delivery.count.limit", share.delivery_count_limit);
+  fill_limited(read, "group.share.partition.max.record.locks", share.partition_max_record_locks);
   read("group.share.max.size", share.max_size);
   read("group.share.max.share.sessions", share.max_share_sessions);
   read("share.coordinator.state.topic.num.partitions", share.state_topic_num_partitions);
@@ -194,9 +182,9 @@ void fill_share_groups(const Reader& read, ShareGroupsConfig& share) {
 void fill_streams_groups(const Reader& read, StreamsGroupsConfig& streams) {
   streams.is_enabled =
       std::ranges::count(node_list(read.given, "group.coordinator.rebalance.protocols"), "streams") > 0;
-  fill_limited(read, "streams", "session.timeout.ms", streams.session_timeout_ms);
-  fill_limited(read, "streams", "heartbeat.interval.ms", streams.heartbeat_interval_ms);
-  fill_limited(read, "streams", "assignment.interval.ms", streams.assignment_interval_ms);
+  fill_limited(read, "group.streams.session.timeout.ms", streams.session_timeout_ms);
+  fill_limited(read, "group.streams.heartbeat.interval.ms", streams.heartbeat_interval_ms);
+  fill_limited(read, "group.streams.assignment.interval.ms", streams.assignment_interval_ms);
   read("group.streams.num.standby.replicas", streams.num_standby_replicas.value);
   read("group.streams.max.standby.replicas", streams.num_standby_replicas.max);
   read("group.streams.initial.rebalance.delay.ms", streams.initial_rebalance_delay_ms.value);
@@ -222,8 +210,6 @@ void fill_groups(const Reader& read, GroupsConfig& groups) {
   read("offsets.topic.num.partitions", groups.offsets_topic_num_partitions);
   read("offsets.topic.replication.factor", groups.offsets_topic_replication_factor);
   read("offsets.topic.segment.bytes", groups.offsets_topic_segment_bytes);
-  read("offsets.topic.compression.codec", groups.offsets_topic_compression_codec);
-  read("offsets.load.buffer.size", groups.offsets_load_buffer_size_bytes);
 }
 
 void fill_transactions(const Reader& read, TransactionsConfig& transactions) {
@@ -238,7 +224,6 @@ void fill_transactions(const Reader& read, TransactionsConfig& transactions) {
   read("transaction.remove.expired.transaction.cleanup.interval.ms",
        transactions.transaction_remove_expired_cleanup_interval_ms);
   read("add.partitions.to.txn.retry.backoff.max.ms", transactions.add_partitions_retry_backoff_max_ms);
-  read("transaction.partition.verification.enable", transactions.transaction_partition_verification_enable);
 }
 
 void fill_own(const Reader& read, OwnConfig& own, std::vector<std::string>& problems) {
@@ -314,7 +299,6 @@ void fill_node_config(const ConfigMap& given, NodeConfig& node, std::vector<std:
   fill_transactions(read, node.transactions);
   fill_own(read, node.own, problems);
   fill_authorizer(given, node.authorizer, problems);
-  read("unstable.api.versions.enable", node.unstable_api_versions_enable);
 }
 
 }  // namespace moldau::metadata

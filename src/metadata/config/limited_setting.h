@@ -10,6 +10,7 @@ struct LimitedSetting {
   int32_t value;
   int32_t min;
   int32_t max;
+  int32_t node_id = -1;  // whose dynamic settings override `value`
 };
 
 }  // namespace moldau::metadata

@@ -58,19 +58,13 @@ TEST(LoadNodeConfig, every_default_of_the_structs_is_that_of_the_schema) {
   const NetworkConfig network;
   EXPECT_EQ(node.network.socket_send_buffer_bytes, network.socket_send_buffer_bytes);
   EXPECT_EQ(node.network.socket_request_max_bytes, network.socket_request_max_bytes);
-  EXPECT_EQ(node.network.queued_max_requests, network.queued_max_requests);
-  EXPECT_EQ(node.network.max_connections_per_ip, network.max_connections_per_ip);
   EXPECT_EQ(node.network.connections_max_idle_ms, network.connections_max_idle_ms);
   EXPECT_EQ(node.network.max_request_partition_size_limit, network.max_request_partition_size_limit);
   const LogDirsConfig logs;
-  EXPECT_EQ(node.logs.num_recovery_threads_per_data_dir, logs.num_recovery_threads_per_data_dir);
   EXPECT_EQ(node.logs.log_retention_check_interval_ms, logs.log_retention_check_interval_ms);
-  EXPECT_EQ(node.logs.log_flush_scheduler_interval_ms, logs.log_flush_scheduler_interval_ms);
-  EXPECT_EQ(node.logs.producer_id_expiration_ms, logs.producer_id_expiration_ms);
   const QuorumConfig quorum;
   EXPECT_EQ(node.quorum.metadata_log_max_record_bytes_between_snapshots,
             quorum.metadata_log_max_record_bytes_between_snapshots);
-  EXPECT_EQ(node.quorum.metadata_max_idle_interval_ms, quorum.metadata_max_idle_interval_ms);
   EXPECT_EQ(node.quorum.broker_session_timeout_ms, quorum.broker_session_timeout_ms);
   const GroupsConfig groups;
   EXPECT_EQ(node.groups.group_initial_rebalance_delay_ms, groups.group_initial_rebalance_delay_ms);

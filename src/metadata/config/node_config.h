@@ -1,7 +1,6 @@
 // What a node was told, typed: the one form in which every other folder sees the node's configuration. Plain
 // data, made once at the start by load_node_config() (load_node_config.h) and handed on by const reference;
-// what can change while the node runs is read from the metadata image instead (topic_config.h,
-// describe_configs.h).
+// what can change while the node runs is read from the EffectiveConfig instead (effective_config.h).
 //
 // Names and units are Kafka's: `_ms` milliseconds, `_bytes` bytes, `_s` seconds; the comment names the key
 // where it differs from the field.
@@ -10,7 +9,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -54,13 +52,8 @@ struct NetworkConfig {
   int32_t socket_listen_backlog_size = 50;
   int32_t socket_request_max_bytes = 104857600;
   int32_t telemetry_max_bytes = 1048576;
-  int64_t queued_max_request_bytes = -1;  // -1: no limit
-  int32_t queued_max_requests = 500;
-  int32_t max_connections = INT32_MAX;
-  int32_t max_connections_per_ip = INT32_MAX;
-  std::vector<std::pair<std::string, int32_t>> max_connections_per_ip_overrides;
-  int32_t max_connection_creation_rate = INT32_MAX;  // a second
-  int64_t connections_max_idle_ms = 600000;          // <= 0: never closed
+  int64_t queued_max_request_bytes = -1;     // -1: no limit
+  int64_t connections_max_idle_ms = 600000;  // <= 0: never closed
   int32_t request_timeout_ms = 30000;
   int32_t max_request_partition_size_limit = 2000;
 };
@@ -68,15 +61,10 @@ struct NetworkConfig {
 struct LogDirsConfig {
   std::vector<std::string> log_dirs;
   std::string metadata_log_dir;  // metadata.log.dir, or the first of log_dirs
-  int32_t num_recovery_threads_per_data_dir = 2;
   int64_t log_retention_check_interval_ms = 300000;
-  int64_t log_flush_scheduler_interval_ms = INT64_MAX;
   int32_t log_flush_offset_checkpoint_interval_ms = 60000;
-  int32_t log_flush_start_offset_checkpoint_interval_ms = 60000;
   int64_t log_dir_failure_timeout_ms = 30000;
-  int64_t log_initial_task_delay_ms = 30000;
   bool log_cleaner_enable = true;
-  int32_t producer_id_expiration_ms = 86400000;
   int32_t producer_id_expiration_check_interval_ms = 600000;
 };
 
@@ -114,7 +102,6 @@ struct QuorumConfig {
   int32_t election_timeout_ms = 1000;
   int32_t fetch_timeout_ms = 2000;
   int32_t election_backoff_max_ms = 1000;
-  int32_t append_linger_ms = 25;
   int32_t request_timeout_ms = 2000;
   int32_t retry_backoff_ms = 20;
   int32_t metadata_log_segment_bytes = 1073741824;
@@ -123,7 +110,6 @@ struct QuorumConfig {
   int64_t metadata_max_retention_ms = 604800000;
   int64_t metadata_log_max_record_bytes_between_snapshots = 20971520;
   int64_t metadata_log_max_snapshot_interval_ms = 3600000;
-  int32_t metadata_max_idle_interval_ms = 500;  // 0: no idle records
   int32_t broker_heartbeat_interval_ms = 2000;
   int32_t broker_session_timeout_ms = 9000;
   int32_t initial_broker_registration_timeout_ms = 60000;
@@ -147,8 +133,6 @@ struct GroupsConfig {
   int32_t offsets_topic_num_partitions = 50;
   int16_t offsets_topic_replication_factor = 1;  // without a file: 1; with one: Kafka's 3, unless it says so
   int32_t offsets_topic_segment_bytes = 104857600;
-  int32_t offsets_topic_compression_codec = 0;  // 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd
-  int32_t offsets_load_buffer_size_bytes = 5242880;
 };
 
 struct TransactionsConfig {
@@ -161,7 +145,6 @@ struct TransactionsConfig {
   int32_t transaction_abort_timed_out_cleanup_interval_ms = 10000;
   int32_t transaction_remove_expired_cleanup_interval_ms = 3600000;
   int32_t add_partitions_retry_backoff_max_ms = 100;  // add.partitions.to.txn.retry.backoff.max.ms
-  bool transaction_partition_verification_enable = true;
 };
 
 // Moldau's own keys.
@@ -197,7 +180,6 @@ struct NodeConfig {
   TransactionsConfig transactions;
   OwnConfig own;
   std::optional<AuthorizerConfig> authorizer;  // null: every client may do everything
-  bool unstable_api_versions_enable = false;
 };
 
 }  // namespace moldau::metadata
