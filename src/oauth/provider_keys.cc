@@ -34,9 +34,6 @@ result<ProviderSettings, std::string> read_provider_settings(const Settings::Map
   MOLDAU_TRY(provider.retry_backoff_ms, settings.number_or("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 100));
   MOLDAU_TRY(provider.retry_backoff_max_ms,
              settings.number_or("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 10'000));
-  const std::string validator = settings.text_or("sasl.oauthbearer.jwt.validator.class", "");
-  if (!validator.empty() && !validator.ends_with(".DefaultJwtValidator") && !validator.ends_with(".BrokerJwtValidator"))
-    return fail(fmt::format("sasl.oauthbearer.jwt.validator.class: {} cannot run here; remove the key", validator));
   sasl::JwtRules& rules = provider.rules;
   rules.expected_issuer = settings.text("sasl.oauthbearer.expected.issuer");
   if (!rules.expected_issuer && !settings.is_true("sasl.oauthbearer.allow.unverified.issuer"))

@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+
 #include "base/letter_case.h"
+#include "metadata/config/config_tables.h"
 #include "metadata/config/config_value.h"
 #include "sasl/gssapi.h"
 #include "sasl/jaas.h"
@@ -16,13 +19,24 @@ namespace moldau::security {
 
 using Begin = decltype(SaslMechanism::begin);
 
+static constexpr std::string_view built_in_login_modules[] = {
+    "org.apache.kafka.common.security.plain.PlainLoginModule",
+    "org.apache.kafka.common.security.scram.ScramLoginModule",
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
+    "com.sun.security.auth.module.Krb5LoginModule"};
+
 metadata::ConfigMap sasl_settings(const metadata::ConfigMap& config, std::string_view listener_name,
                                   std::string_view mechanism) {
   metadata::ConfigMap settings = config;
   const std::string of_listener = fmt::format("listener.name.{}.", lower_case(listener_name));
   for (const std::string& prefix : {of_listener, fmt::format("{}{}.", of_listener, lower_case(mechanism))})
-    for (auto at = config.lower_bound(prefix); at != config.end() && at->first.starts_with(prefix); ++at)
-      settings.insert_or_assign(at->first.substr(prefix.size()), at->second);
+    for (auto at = config.lower_bound(prefix); at != config.end() && at->first.starts_with(prefix); ++at) {
+      std::string name = at->first.substr(prefix.size());
+      // Only the prefixes that Kafka knows for a key have been validated.
+      const metadata::ConfigKey* key = metadata::find_node_key(name);
+      if (key == nullptr || metadata::parse_config_value(*key, at->second))
+        settings.insert_or_assign(std::move(name), at->second);
+    }
   return settings;
 }
 
@@ -35,6 +49,11 @@ result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& con
   if (text == nullptr) return fail(fmt::format("{}: not set, {}", key, if_missing));
   auto login = sasl::parse_jaas_config(*text);
   if (!login) return fail(fmt::format("{}: {}", key, login.error()));
+  // A class of the same name in another package may check passwords elsewhere. The name is not quoted, because in a
+  // mistyped value it may be a secret.
+  if (std::ranges::find(built_in_login_modules, login->name) == std::end(built_in_login_modules))
+    return fail(fmt::format("{}: its login module cannot run here, because Moldau loads no Java classes. Built in: {}",
+                            key, fmt::join(built_in_login_modules, ", ")));
   return login;
 }
 
@@ -113,25 +132,22 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
                                                         std::string_view listener_name,
                                                         std::function<std::string()> cluster_id,
                                                         const SaslSurroundings& node) {
-  // The listener's own key if it is set, else that of the node.
+  // For errors: the listener's own key if it is set, else that of the node.
   const auto setting = [&](std::string_view key) {
-    std::string of_listener = fmt::format("listener.name.{}.{}", lower_case(listener_name), key);
-    return metadata::find_given(config, of_listener) == nullptr ? std::string(key) : std::move(of_listener);
+    std::string prefixed = fmt::format("listener.name.{}.{}", lower_case(listener_name), key);
+    return metadata::find_given(config, prefixed) == nullptr ? std::string(key) : std::move(prefixed);
   };
+  const metadata::ConfigMap of_listener = sasl_settings(config, listener_name, "");
   SaslListener listener;
   listener.max_receive_bytes =
-      static_cast<uint32_t>(metadata::node_integer(config, setting("sasl.server.max.receive.size")));
+      static_cast<uint32_t>(metadata::node_integer(of_listener, "sasl.server.max.receive.size"));
   listener.failed_authentication_delay_ms = metadata::node_integer(config, "connection.failed.authentication.delay.ms");
-  for (const std::string& name : metadata::node_list(config, setting("sasl.enabled.mechanisms"))) {
+  for (const std::string& name : metadata::node_list(of_listener, "sasl.enabled.mechanisms")) {
     SaslMechanism mechanism{.name = name, .begin = {}};
     const metadata::ConfigMap settings = sasl_settings(config, listener_name, name);
-    const std::string* handler = metadata::find_given(settings, "sasl.server.callback.handler.class");
-    if (handler != nullptr && !handler->empty() &&
-        (name != sasl::oauthbearer_mechanism || !handler->ends_with(".OAuthBearerValidatorCallbackHandler")))
-      return fail(fmt::format("{}: {} cannot run here; remove the key", setting("sasl.server.callback.handler.class"),
-                              *handler));
+    const auto node_login = read_login(config, listener_name, name, "");
+    if (!node_login && settings.contains("sasl.jaas.config")) return fail(node_login.error());
     if (const auto scram = sasl::find_scram_mechanism(name)) {
-      const auto node_login = read_login(config, listener_name, name, "");
       const auto node_password = node_login ? node_login->option("password") : std::nullopt;
       mechanism.begin = begin_scram(*scram, cluster_id, node.wall_clock_ms,
                                     metadata::node_text(config, "delegation.token.secret.key"),

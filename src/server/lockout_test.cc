@@ -68,7 +68,8 @@ TEST(NodePrincipals, are_those_by_which_nodes_log_in) {
   EXPECT_THAT(names_of_nodes({}), ElementsAre("ANONYMOUS"));
   EXPECT_THAT(names_of_nodes({"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
                               "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512",
-                              "listener.name.plaintext.scram-sha-512.sasl.jaas.config=x.ScramLoginModule required "
+                              "listener.name.plaintext.scram-sha-512.sasl.jaas.config="
+                              "org.apache.kafka.common.security.scram.ScramLoginModule required "
                               "username=\"broker\" password=\"p\";"}),
               ElementsAre("ANONYMOUS", "broker"));
   const tls::TestCertificate node = tls::make_certificate({.name = {{"O", "Example"}, {"CN", "node1"}}});

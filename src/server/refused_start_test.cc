@@ -142,7 +142,8 @@ std::vector<Refusal> refusals() {
                                     bootstrap_with("share.version", 98));
                  }});
   const std::string plain_login =
-      "sasl.jaas.config=x.PlainLoginModule required username=\"a\" password=\"a\" user_a=\"a\";";
+      "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"a\" password=\"a\" "
+      "user_a=\"a\";";
   all.push_back({.name = "brokers_cannot_log_in",
                  .says = "sasl.mechanism.inter.broker.protocol: ",
                  .overrides = {"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "metadata/config/config_tables.h"
+#include "metadata/config/java_classes.h"
 #include "metadata/config/node_config_rules.h"
 #include "metadata/config/topic_defaults.h"
 
@@ -55,12 +56,9 @@ ApiError check_thread_counts(const ConfigMap& now, const ConfigMap& then) {
 // What Moldau cannot honour at all must not be accepted from a client either.
 ApiError check_standing(const ConfigMap& dynamic) {
   for (const auto& [name, text] : dynamic) {
+    if (auto checked = check_java_classes(name, text); !checked) return invalid_request(std::move(checked.error()));
     const auto* key = find_node_key(name);
-    if (!key) continue;
-    if (key->name == "listeners" || key->name == "listener.security.protocol.map")
-      return invalid_request(
-          fmt::format("{} cannot be changed while this node runs: set it in the file and start again", name));
-    if (key->standing != Standing::refused) continue;
+    if (!key || key->standing != Standing::refused) continue;
     if (const auto value = parse_config_value(*key, text); value && *value == default_config_value(*key)) continue;
     return invalid_request(fmt::format("{} is not built: this node cannot honour it", name));
   }

@@ -313,7 +313,9 @@ TEST(AlterConfigs, validating_only_leaves_no_records) {
 TEST(AlterConfigs, what_is_not_built_cannot_be_switched_on_while_running) {
   auto cluster = fresh_cluster();
   for (const auto& [key, value] : std::vector<std::pair<std::string, std::string>>{
-           {"principal.builder.class", "com.example.Principals"}, {"listeners", "PLAINTEXT://:1"}})
+           {"principal.builder.class", "com.example.Principals"},
+           {"metric.reporters", "com.example.Reporter"},
+           {"listener.name.outer.plain.sasl.server.callback.handler.class", "com.example.Ldap"}})
     EXPECT_EQ(cluster.alter(broker, "1", {{op_set, key, value}}).response.responses[0].error_code,
               ErrorCode::invalid_request)
         << key;

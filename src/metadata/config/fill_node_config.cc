@@ -122,7 +122,7 @@ void fill_quorum(const Reader& read, NodeConfig& node, std::vector<std::string>&
   read("unclean.leader.election.interval.ms", quorum.unclean_leader_election_interval_ms);
 }
 
-void fill_replication(const Reader& read, ReplicationConfig& replication, std::vector<std::string>& problems) {
+void fill_replication(const Reader& read, ReplicationConfig& replication) {
   read("replica.fetch.wait.max.ms", replication.fetch_wait_max_ms);
   read("replica.fetch.min.bytes", replication.fetch_min_bytes);
   read("replica.fetch.max.bytes", replication.fetch_max_bytes);
@@ -131,12 +131,8 @@ void fill_replication(const Reader& read, ReplicationConfig& replication, std::v
   read("replica.socket.timeout.ms", replication.socket_timeout_ms);
   read("replica.lag.time.max.ms", replication.lag_time_max_ms);
   read("replica.high.watermark.checkpoint.interval.ms", replication.high_watermark_checkpoint_interval_ms);
-  constexpr std::string_view by_rack = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
-  const std::string selector = node_text(read.given, "replica.selector.class");
-  replication.selects_by_rack = selector == by_rack;
-  if (!selector.empty() && !replication.selects_by_rack && !selector.ends_with(".LeaderSelector"))
-    problems.push_back(
-        fmt::format("replica.selector.class: {} cannot run here; use {}, or remove the key", selector, by_rack));
+  // The only class that is built in is RackAwareReplicaSelector.
+  replication.selects_by_rack = !node_text(read.given, "replica.selector.class").empty();
 }
 
 // The node's value and its limits for groups. For group.TYPE.NAME they are group.TYPE.min.NAME and group.TYPE.max.NAME.
@@ -156,7 +152,9 @@ void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
   fill_limited(read, "group.consumer.assignment.interval.ms", consumer.assignment_interval_ms);
   read("group.consumer.max.size", consumer.max_size);
   read("group.consumer.regex.refresh.interval.ms", consumer.regex_refresh_interval_ms);
-  consumer.assignors = node_list(read.given, "group.consumer.assignors");
+  consumer.assignors.clear();
+  for (const std::string& assignor : node_list(read.given, "group.consumer.assignors"))  // a name or a class
+    consumer.assignors.emplace_back(assignor == "range" || assignor.ends_with(".RangeAssignor") ? "range" : "uniform");
   const std::string policy = lower_case(node_text(read.given, "group.consumer.migration.policy"));
   consumer.may_upgrade = policy == "upgrade" || policy == "bidirectional";
   consumer.may_downgrade = policy == "downgrade" || policy == "bidirectional";
@@ -249,13 +247,7 @@ void fill_own(const Reader& read, OwnConfig& own, std::vector<std::string>& prob
 
 void fill_authorizer(const ConfigMap& given, std::optional<AuthorizerConfig>& authorizer,
                      std::vector<std::string>& problems) {
-  constexpr std::string_view built_in = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-  const std::string name = node_text(given, "authorizer.class.name");
-  if (name.empty()) return;
-  if (name != built_in) {
-    problems.push_back(fmt::format("authorizer.class.name: {} cannot run here; use {}", name, built_in));
-    return;
-  }
+  if (node_text(given, "authorizer.class.name").empty()) return;
   authorizer.emplace();
   if (const auto* everyone = find_given(given, "allow.everyone.if.no.acl.found"))
     authorizer->allow_everyone_if_no_acl_found = lower_case(trimmed(*everyone)) == "true";
@@ -293,7 +285,7 @@ void fill_node_config(const ConfigMap& given, NodeConfig& node, std::vector<std:
   const auto roles = node_list(given, "process.roles");
   node.is_broker = std::ranges::find(roles, "broker") != roles.end();
   node.is_controller = std::ranges::find(roles, "controller") != roles.end();
-  fill_replication(read, node.replication, problems);
+  fill_replication(read, node.replication);
   fill_quorum(read, node, problems);
   fill_groups(read, node.groups);
   fill_transactions(read, node.transactions);

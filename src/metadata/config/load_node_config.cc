@@ -8,6 +8,7 @@
 
 #include "metadata/config/config_tables.h"
 #include "metadata/config/fill_node_config.h"
+#include "metadata/config/java_classes.h"
 #include "metadata/config/listeners.h"
 #include "metadata/config/node_config_rules.h"
 #include "metadata/config/properties.h"
@@ -172,7 +173,9 @@ result<LoadedConfig, ConfigProblems> load_node_config(const ConfigInput& input) 
   check_roles(given, problems);
   for (const auto& [name, each] : given) {
     if (each.where.empty()) continue;
-    if (const auto* key = find_node_key(name))
+    if (const auto checked = check_java_classes(name, each.text); !checked)
+      problems.push_back(at(each) + checked.error());
+    else if (const auto* key = find_node_key(name))
       check_known(name, *key, each, loaded.notes, problems);
     else
       check_unknown(name, each, has_authorizer(given), input.strict, loaded.notes, problems);

@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "metadata/config/config_tables.h"
+#include "metadata/config/java_classes.h"
 #include "metadata/config/topic_defaults.h"
 
 namespace moldau::metadata {
@@ -127,13 +129,33 @@ TEST(LoadNodeConfig, a_socket_buffer_has_a_size_or_the_systems) {
   EXPECT_THAT(problems_of(load("socket.receive.buffer.bytes=-2\n")), HasSubstr("at least 1, or -1"));
 }
 
-TEST(LoadNodeConfig, security_that_is_not_built_stops_the_start_and_is_named) {
-  for (const std::string_view line :
-       {"sasl.login.class=com.example.Login\n", "principal.builder.class=com.example.Principals\n"}) {
-    const auto loaded = load(line);
-    EXPECT_FALSE(loaded) << line;
-    EXPECT_THAT(problems_of(loaded), HasSubstr(std::string(line.substr(0, line.find('='))))) << line;
+TEST(LoadNodeConfig, a_foreign_java_class_stops_the_start_with_any_prefix) {
+  int count = 0;
+  for (const ConfigKey& key : config_keys(ConfigTable::broker)) {
+    constexpr std::string_view endings[] = {".class", ".class.name", ".assignors", ".reporters", ".providers"};
+    if (std::ranges::none_of(endings, [&](std::string_view end) { return key.name.ends_with(end); })) continue;
+    ++count;
+    for (const std::string_view prefix : {"", "listener.name.outer.", "listener.name.outer.scram-sha-512."})
+      EXPECT_THAT(problems_of(load(fmt::format("{}{}=com.example.Own\n", prefix, key.name))),
+                  HasSubstr(fmt::format("f.properties:3: {}{}: com.example.Own cannot run here", prefix, key.name)));
   }
+  EXPECT_EQ(count, 25);
+  EXPECT_THAT(
+      problems_of(load("metric.reporters=org.apache.kafka.common.metrics.JmxReporter, io.confluent.Reporter\n")),
+      HasSubstr("io.confluent.Reporter cannot run here"));
+  EXPECT_THAT(problems_of(load("replica.selector.class=com.example.LeaderSelector\n")), HasSubstr("cannot run here"));
+}
+
+TEST(LoadNodeConfig, built_in_java_classes_work) {
+  const auto loaded = load(
+      "group.consumer.assignors=org.apache.kafka.coordinator.group.assignor.RangeAssignor,uniform\n"
+      "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\nmetric.reporters=\n"
+      "ssl.engine.factory.class=org.apache.kafka.common.security.ssl.DefaultSslEngineFactory\n");
+  ASSERT_TRUE(loaded) << problems_of(loaded);
+  EXPECT_THAT(loaded->node.groups.consumer.assignors, ElementsAre("range", "uniform"));
+  EXPECT_TRUE(loaded->node.replication.selects_by_rack);
+  for (const ConfigKey& key : config_keys(ConfigTable::broker))
+    EXPECT_TRUE(check_java_classes(key.name, key.default_value.value_or(""))) << key.name;
 }
 
 // Left over from another stage, or a template's: Apache Kafka starts with them, for they protect nothing.
