@@ -11,7 +11,7 @@ set(moldau_cold_sources
   "broker/handlers/(incremental_alter_configs|offset_delete|raft_voters|requests_of_nodes|share_groups|streams_groups)"
   "broker/handlers/(update_features|user_scram_credentials)" broker/refuse_unusable_configs
   "groups/(describe_|streams_).*" "groups/(delete_groups|group_migration|list_groups|offset_delete)"
-  "server/(controller_options|identity_providers|node|node_principals|node_quorum|node_security|run_server)")
+  "server/(controller_options|listener_security|node|node_listeners|node_principals|node_quorum|node_security|run_server)")
 set(moldau_hot_exceptions
   broker/handlers/list_offsets groups/streams_assignor
   "client/(connection|fetched_records|partitioner|producer|record_stream)"

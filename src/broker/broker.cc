@@ -28,12 +28,6 @@ Broker::Broker(replicas::Replicas& held, replicas::ReplicaMover& of_replicas, qu
       producer_ids(held, to_controller),
       telemetry({.max_push_bytes = held.config.network.telemetry_max_bytes}) {}
 
-const metadata::ListenerEndpoint& Broker::advertised(std::string_view listener_name) const {
-  for (const metadata::ListenerEndpoint& endpoint : advertised_listeners)
-    if (endpoint.name == listener_name) return endpoint;
-  MOLDAU_UNREACHABLE("a listener without an advertised endpoint");
-}
-
 ListenerRole Broker::role_of(std::string_view listener_name) const {
   const auto& of_controller = config.network.controller_listeners;
   const auto found = std::ranges::find(of_controller, listener_name, &metadata::ListenerEndpoint::name);

@@ -52,8 +52,6 @@ class Broker final : public replicas::Subscriber {
   std::vector<metadata::ListenerEndpoint> advertised_listeners;  // port 0 is replaced by the bound port
   std::atomic<bool> ready{false};                                // recovered, registered and serving
 
-  // The advertised endpoint of a listener.
-  [[nodiscard]] const metadata::ListenerEndpoint& advertised(std::string_view listener_name) const;
   [[nodiscard]] ListenerRole role_of(std::string_view listener_name) const;
 
   runtime::task<void> opened(replicas::ReplicaShard& shard, replicas::Partition& partition,

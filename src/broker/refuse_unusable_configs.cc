@@ -6,6 +6,7 @@
 
 #include "broker/broker.h"
 #include "metadata/config/alter_configs.h"
+#include "metadata/config/broker_layers.h"
 
 namespace moldau::broker {
 
@@ -42,21 +43,27 @@ metadata::ConfigMap config_after(const RequestContext& context, const Request& c
     else
       changed.erase(setting->name);
   }
-  return metadata::effective_broker_config(context.broker.replicas.given_config, for_all, for_this);
+  return metadata::effective_broker_config(context.broker.replicas.given_config,
+                                           metadata::applicable_dynamic_values(for_all, false),
+                                           metadata::applicable_dynamic_values(for_this, true));
 }
 
 template <class Request>
 task<std::vector<ConfigRefusal>> refuse(const RequestContext& context, Request& request) {
   std::vector<ConfigRefusal> refused;
   const std::string self = std::to_string(context.broker.config.node_id.value());
-  const auto names_files = [](const auto& setting) { return setting.name.contains("ssl."); };
+  const auto concerns_listeners = [](const auto& setting) {
+    return setting.name.starts_with("listener") || setting.name.starts_with("ssl.") ||
+           setting.name.starts_with("sasl.");
+  };
+  constexpr bool replaces_all = std::is_same_v<Request, protocol::AlterConfigsRequest>;
   auto kept = request.resources;
   kept.clear();
   for (auto& resource : request.resources) {
     const bool concerns_this_node =
         static_cast<metadata::ResourceType>(resource.resource_type) == metadata::ResourceType::broker &&
         (resource.resource_name.empty() || resource.resource_name == self);
-    if (concerns_this_node && std::ranges::any_of(resource.configs, names_files)) {
+    if (concerns_this_node && (replaces_all || std::ranges::any_of(resource.configs, concerns_listeners))) {
       Request change;
       change.resources.push_back(resource);
       const auto checked = co_await context.broker.check_config(config_after(context, change));

@@ -1,5 +1,5 @@
-// The part of AlterConfigs that only the broker itself can check: settings that name files of its own, such as key
-// stores. As in Kafka, tools send a change of a broker's settings to that broker.
+// The part of AlterConfigs that only the broker itself can check: its listeners, and the files that they
+// need. As in Kafka, tools send a change of a broker's settings to that broker.
 #pragma once
 
 #include <string>

@@ -126,7 +126,7 @@ ExitCode run_dev(const DevOptions& options) {
     return std::make_shared<std::jthread>(end_with_parent(folder, parent));
   };
   run.on_ready = [](server::Node& node) {
-    fmt::print("{}\n", node.addresses().front().to_string());
+    fmt::print("{}\n", node.listeners()->addresses.front().to_string());
     std::fflush(stdout);
   };
   const auto outcome = server::run_server(std::move(*config), std::move(run));

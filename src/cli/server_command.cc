@@ -80,7 +80,8 @@ int run(Arguments& arguments) {
     return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(http, feed_watchdog(node));
   };
   options.on_ready = [secure](server::Node& node) {
-    for (const runtime::Address& address : node.addresses()) log_info("listening on {}", address.to_string());
+    const auto listeners = node.listeners();
+    for (const runtime::Address& address : listeners->addresses) log_info("listening on {}", address.to_string());
     log_info("cluster {}, node {}: ready", node.broker().cluster_id, node.broker().config.node_id);
     if (secure) tell_clients(*secure, node.broker().advertised_listeners.front());
     tell_service_manager("READY=1\nSTATUS=serving clients");

@@ -60,7 +60,10 @@ class ProviderKeys::OnShard final : public sasl::TokenKeys {
 
   [[nodiscard]] std::shared_ptr<const sasl::JsonWebKeys> keys() const override { return keys_; }
   void look_for(std::string_view) override {
-    provider_.home_.post([&provider = provider_] { provider.read_soon(); });
+    // A provider that has stopped may be destroyed before this runs.
+    provider_.home_.post([&provider = provider_, stopping = provider_.stopping_] {
+      if (!*stopping) provider.read_soon();
+    });
   }
   void replace(std::shared_ptr<const sasl::JsonWebKeys> keys) { keys_ = std::move(keys); }
 

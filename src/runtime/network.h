@@ -9,6 +9,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "base/bytes.h"
 #include "runtime/file.h"
@@ -102,6 +103,12 @@ class Network {
 
   // Fails with ETIMEDOUT after timeout_ms. The connection belongs to the caller's shard.
   virtual task<io_result<std::unique_ptr<Connection>>> connect(Address address, int64_t timeout_ms) = 0;
+
+  // Returns hosts that listen() takes without blocking, the preferred one first: the addresses of a name, which a name
+  // server may take seconds to tell, or else `host` itself.
+  virtual task<io_result<std::vector<std::string>>> resolve_host(std::string host) {
+    return ready(io_result<std::vector<std::string>>(std::vector{std::move(host)}));
+  }
 };
 
 }  // namespace moldau::runtime

@@ -35,9 +35,9 @@ static const char* advice_for(int error_number) {
 
 // The state that listeners and tickets share. Tickets may outlive the acceptor.
 struct Acceptor::State {
-  State(runtime::Shard& shard, size_t listeners, MetricRegistry& metrics)
+  State(runtime::Shard& shard, MetricRegistry& metrics)
       : home(shard),
-        quotas(listeners),
+        quotas(0),
         refused(metrics.counter("moldau_connections_refused_total",
                                 "Connections closed because their address had too many, or opened them too fast.")),
         closed_for_others(metrics.counter("moldau_connections_closed_for_others_total",
@@ -116,7 +116,11 @@ class Acceptor::Door final : public runtime::Admission {
     return ticket;
   }
 
-  std::unique_ptr<runtime::Listener> listener;
+  [[nodiscard]] const std::string& name() const { return name_; }
+
+  std::unique_ptr<runtime::Listener> listener;  // null while it is closed
+  metadata::ListenerEndpoint endpoint;          // of `listener`, with the bound port
+  std::string bound_host;
 
  private:
   void say(Bound bound) {
@@ -143,39 +147,116 @@ Acceptor::Ticket::~Ticket() {
       [state = std::move(state_), listener = listener_, host = std::move(host_)] { state->release(listener, host); });
 }
 
-Acceptor::Acceptor(runtime::Environment& environment, const Listeners& listeners,
-                   const metadata::NetworkConfig& network, MetricRegistry& metrics)
+Acceptor::Acceptor(runtime::Environment& environment, const metadata::NodeConfig& config, MetricRegistry& metrics,
+                   Serve serve)
     : environment_(environment),
-      listeners_(listeners),
-      network_(network),
-      state_(std::make_shared<State>(*environment.shards().front(), listeners.size(), metrics)) {}
+      config_(config),
+      serve_(std::move(serve)),
+      state_(std::make_shared<State>(*environment.shards().front(), metrics)) {}
 
 Acceptor::~Acceptor() { close(); }
 
-Outcome Acceptor::bind(Serve serve) {
-  for (size_t i = 0; i < listeners_.size(); ++i) {
-    const metadata::ListenerEndpoint& endpoint = listeners_[i];
-    auto door = std::make_unique<Door>(state_, i, endpoint.name);
-    auto listener =
-        environment_.network().listen({endpoint.host, endpoint.port},
-                                      [serve, name = endpoint.name](std::unique_ptr<runtime::Connection> connection) {
-                                        serve(std::move(connection), name);
-                                      },
-                                      {.admission = door.get(),
-                                       .send_buffer_bytes = network_.socket_send_buffer_bytes,
-                                       .receive_buffer_bytes = network_.socket_receive_buffer_bytes,
-                                       .backlog = network_.socket_listen_backlog_size});
-    if (!listener)
-      return fail(fmt::format("listeners: {}://{}:{}: {}{}", endpoint.name, endpoint.host, endpoint.port,
-                              listener.error().message(), advice_for(listener.error().error_number)));
-    door->listener = std::move(*listener);
-    state_->open.push_back(door->listener.get());
-    doors_.push_back(std::move(door));
-  }
+Acceptor::Door* Acceptor::find(std::string_view listener_name) const {
+  const auto found = std::ranges::find(doors_, listener_name, &Door::name);
+  return found == doors_.end() ? nullptr : found->get();
+}
+
+Outcome Acceptor::bind(Door& door, const metadata::ListenerEndpoint& endpoint, const std::string& host) {
+  const metadata::NetworkConfig& network = config_.network;
+  auto listener = environment_.network().listen(
+      {host, endpoint.port},
+      [serve = serve_, name = endpoint.name](std::unique_ptr<runtime::Connection> connection) {
+        serve(std::move(connection), name);
+      },
+      {.admission = &door,
+       .send_buffer_bytes = network.socket_send_buffer_bytes,
+       .receive_buffer_bytes = network.socket_receive_buffer_bytes,
+       .backlog = network.socket_listen_backlog_size});
+  if (!listener)
+    return fail(fmt::format("listeners: {}://{}:{}: {}{}", endpoint.name, endpoint.host, endpoint.port,
+                            listener.error().message(), advice_for(listener.error().error_number)));
+  door.listener = std::move(*listener);
+  door.endpoint = endpoint;
+  door.bound_host = host;
+  door.endpoint.port = door.listener->address().port;
+  state_->open.push_back(door.listener.get());
   return {};
 }
 
-void Acceptor::set_limits(ConnectionLimits limits) {
+void Acceptor::unbind(Door& door) {
+  if (door.listener == nullptr) return;
+  std::erase(state_->open, door.listener.get());
+  door.listener->close();
+  door.listener.reset();
+}
+
+Outcome Acceptor::listen(const metadata::ListenerEndpoint& endpoint, const std::vector<std::string>& hosts) {
+  MOLDAU_ASSERT(!hosts.empty());
+  Door* door = find(endpoint.name);
+  if (door == nullptr) door = doors_.emplace_back(std::make_unique<Door>(state_, doors_.size(), endpoint.name)).get();
+  const bool moves = door->listener != nullptr;
+  metadata::ListenerEndpoint next = endpoint;
+  if (moves && next.port == 0) next.port = door->endpoint.port;
+  unbind(*door);  // first, because the new socket may need the old one's port
+  Outcome bound;
+  for (const std::string& host : hosts)
+    if ((bound = bind(*door, next, host))) return bound;
+  if (moves) (void)bind(*door, metadata::ListenerEndpoint(door->endpoint), std::string(door->bound_host));
+  return bound;
+}
+
+void Acceptor::close(std::string_view listener_name) {
+  if (Door* door = find(listener_name)) unbind(*door);
+}
+
+static ConnectionLimits connection_limits(const metadata::EffectiveConfig& effective,
+                                          const std::vector<std::string>& listener_names,
+                                          const metadata::NodeConfig& config) {
+  const auto number = [&effective](std::string_view key) {
+    return static_cast<int32_t>(metadata::node_integer(effective, key));
+  };
+  ConnectionLimits limits;
+  limits.max_connections = std::min(number("max.connections"), config.own.connections_max);
+  limits.max_creation_rate_per_s = number("max.connection.creation.rate");
+  limits.max_connections_per_ip = number("max.connections.per.ip");
+  for (const auto& [host, most] :
+       metadata::parse_ip_overrides(metadata::node_text(effective, "max.connections.per.ip.overrides")))
+    limits.max_connections_per_ip_overrides[host] = most;
+  for (const std::string& listener_name : listener_names) {
+    const auto of_listener = [&](std::string_view key) {
+      const std::string name = fmt::format("listener.name.{}.{}", lower_case(listener_name), key);
+      const std::string* text = metadata::find_given(effective, name);
+      return static_cast<int32_t>(text == nullptr ? no_limit
+                                                  : metadata::parse_integer(*text, 0, no_limit).value_or(no_limit));
+    };
+    limits.listeners.push_back({.max_connections = of_listener("max.connections"),
+                                .max_creation_rate_per_s = of_listener("max.connection.creation.rate"),
+                                .is_protected = listener_name == config.network.inter_broker_listener_name});
+  }
+  return limits;
+}
+
+static void add_rates_of_addresses(ConnectionLimits& limits, const quotas::ClientQuotas& quotas) {
+  for (const auto& [entity, values] : quotas) {
+    const auto address = entity.find("ip");
+    const auto rate = values.find(quotas::connection_creation_rate);
+    if (address == entity.end() || rate == values.end()) continue;
+    const auto per_s = static_cast<int32_t>(std::min<double>(rate->second, no_limit));
+    if (address->second)
+      limits.max_creation_rate_per_ip_overrides[*address->second] = per_s;
+    else
+      limits.max_creation_rate_per_ip_per_s = per_s;
+  }
+}
+
+void Acceptor::set_limits(const metadata::EffectiveConfig& effective, const quotas::ClientQuotas& quotas) {
+  std::vector<std::string> names;
+  for (const auto& door : doors_) names.push_back(door->name());
+  ConnectionLimits limits = connection_limits(effective, names, config_);
+  add_rates_of_addresses(limits, quotas);
+  // A listener that brokers share with all clients is not exempt from the limits.
+  if (state_->open.size() == 1)
+    for (ConnectionLimits::OfListener& listener : limits.listeners) listener.is_protected = false;
   const size_t possible = std::min(runtime::DescriptorBudget::of(environment_.descriptor_limit()).connections,
                                    environment_.memory_plan().connections);
   limits.max_connections =
@@ -188,54 +269,14 @@ void Acceptor::set_limits(ConnectionLimits limits) {
 void Acceptor::on_excess(std::function<void()> close_one) { state_->close_one = std::move(close_one); }
 
 void Acceptor::close() {
-  state_->open.clear();
   state_->close_one = nullptr;
-  for (const auto& door : doors_) door->listener->close();
+  for (const auto& door : doors_) unbind(*door);
 }
 
-std::vector<runtime::Address> Acceptor::addresses() const {
-  std::vector<runtime::Address> all;
-  for (const auto& door : doors_) all.push_back(door->listener->address());
-  return all;
-}
-
-ConnectionLimits connection_limits(const metadata::ConfigMap& effective, const Listeners& listeners,
-                                   const metadata::NodeConfig& config) {
-  const auto number = [&effective](std::string_view key) {
-    return static_cast<int32_t>(metadata::node_integer(effective, key));
-  };
-  ConnectionLimits limits;
-  limits.max_connections = std::min(number("max.connections"), config.own.connections_max);
-  limits.max_creation_rate_per_s = number("max.connection.creation.rate");
-  limits.max_connections_per_ip = number("max.connections.per.ip");
-  for (const auto& [host, most] :
-       metadata::parse_ip_overrides(metadata::node_text(effective, "max.connections.per.ip.overrides")))
-    limits.max_connections_per_ip_overrides[host] = most;
-  for (const metadata::ListenerEndpoint& listener : listeners) {
-    const auto of_listener = [&](std::string_view key) {
-      const std::string name = fmt::format("listener.name.{}.{}", lower_case(listener.name), key);
-      const std::string* text = metadata::find_given(effective, name);
-      return static_cast<int32_t>(text == nullptr ? no_limit
-                                                  : metadata::parse_integer(*text, 0, no_limit).value_or(no_limit));
-    };
-    limits.listeners.push_back({.max_connections = of_listener("max.connections"),
-                                .max_creation_rate_per_s = of_listener("max.connection.creation.rate"),
-                                .is_protected = listener.name == config.network.inter_broker_listener_name});
-  }
-  return limits;
-}
-
-void add_rates_of_addresses(ConnectionLimits& limits, const quotas::ClientQuotas& quotas) {
-  for (const auto& [entity, values] : quotas) {
-    const auto address = entity.find("ip");
-    const auto rate = values.find(quotas::connection_creation_rate);
-    if (address == entity.end() || rate == values.end()) continue;
-    const auto per_s = static_cast<int32_t>(std::min<double>(rate->second, no_limit));
-    if (address->second)
-      limits.max_creation_rate_per_ip_overrides[*address->second] = per_s;
-    else
-      limits.max_creation_rate_per_ip_per_s = per_s;
-  }
+std::optional<Acceptor::Binding> Acceptor::binding(std::string_view listener_name) const {
+  const Door* door = find(listener_name);
+  if (door == nullptr || door->listener == nullptr) return std::nullopt;
+  return Binding{door->endpoint, door->listener->address()};
 }
 
 }  // namespace moldau::server

@@ -1,4 +1,4 @@
-// Acceptor: binds a set of listeners and enforces their connection limits. The node has one acceptor for the broker's
+// Acceptor: binds listeners and enforces their connection limits. The node has one acceptor for the broker's
 // listeners and one for the controller's, and counts their connections separately.
 //
 // The acceptor consults ConnectionQuotas before it accepts a connection, and gives each connection a ticket for its
@@ -8,12 +8,13 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/metrics.h"
 #include "base/result.h"
-#include "metadata/config/config_map.h"
+#include "metadata/config/effective_config.h"
 #include "metadata/config/node_config.h"
 #include "quotas/limits.h"
 #include "runtime/environment.h"
@@ -21,45 +22,51 @@
 
 namespace moldau::server {
 
-using Listeners = std::vector<metadata::ListenerEndpoint>;
-
-// The connection limits for these listeners, from the node's effective configuration.
-[[nodiscard]] ConnectionLimits connection_limits(const metadata::ConfigMap& effective, const Listeners& listeners,
-                                                 const metadata::NodeConfig& config);
-// Adds what the cluster's metadata allows each address (KIP-612).
-void add_rates_of_addresses(ConnectionLimits& limits, const quotas::ClientQuotas& quotas);
-
 class Acceptor {
  public:
   // Called on the shard that the connection was assigned to.
   using Serve = std::function<void(std::unique_ptr<runtime::Connection>, const std::string& listener_name)>;
 
-  // `listeners` and `network` must outlive the acceptor.
-  Acceptor(runtime::Environment& environment, const Listeners& listeners, const metadata::NetworkConfig& network,
-           MetricRegistry& metrics);
+  // `config` must outlive the acceptor.
+  Acceptor(runtime::Environment& environment, const metadata::NodeConfig& config, MetricRegistry& metrics, Serve serve);
   ~Acceptor();
 
-  // The error is a sentence that says what to do.
-  [[nodiscard]] result<void, std::string> bind(Serve serve);
-  void set_limits(ConnectionLimits limits);
+  // Binds a listener to the first of `hosts` that works, or moves the one of this name; its connections stay open. If
+  // that fails, it keeps its former address. A host name blocks the shard: see Network::resolve_host. Call set_limits()
+  // before the shard's next turn. The error is a sentence that says what to do.
+  [[nodiscard]] result<void, std::string> listen(const metadata::ListenerEndpoint& endpoint,
+                                                 const std::vector<std::string>& hosts);
+  // Stops accepting on one listener; its connections stay open.
+  void close(std::string_view listener_name);
+  // `quotas`: what the cluster's metadata allows each address (KIP-612).
+  void set_limits(const metadata::EffectiveConfig& effective, const quotas::ClientQuotas& quotas);
   // `close_one` is called on shard 0 when there are more connections than max.connections, and must close one of a
   // client's.
   void on_excess(std::function<void()> close_one);
   void close();
 
-  // The bound addresses, in the order of the listeners.
-  [[nodiscard]] std::vector<runtime::Address> addresses() const;
+  struct Binding {
+    metadata::ListenerEndpoint endpoint;  // as it was configured, but with the actual port
+    runtime::Address address;
+  };
+  // Null if the listener is closed.
+  [[nodiscard]] std::optional<Binding> binding(std::string_view listener_name) const;
 
  private:
   class Door;
   class Ticket;
   struct State;
 
+  [[nodiscard]] Door* find(std::string_view listener_name) const;
+  [[nodiscard]] result<void, std::string> bind(Door& door, const metadata::ListenerEndpoint& endpoint,
+                                               const std::string& host);
+  void unbind(Door& door);
+
   runtime::Environment& environment_;
-  const Listeners& listeners_;
-  const metadata::NetworkConfig& network_;
+  const metadata::NodeConfig& config_;
+  Serve serve_;
   std::shared_ptr<State> state_;
-  std::vector<std::unique_ptr<Door>> doors_;
+  std::vector<std::unique_ptr<Door>> doors_;  // also closed ones, whose connections may still hold tickets
 };
 
 }  // namespace moldau::server

@@ -25,7 +25,8 @@ int64_t ConnectionQuotas::Allowance::wait_us(int32_t rate_per_s) const {
 }
 
 void ConnectionQuotas::set_limits(ConnectionLimits limits) {
-  MOLDAU_ASSERT(limits.listeners.size() == listeners_.size());
+  MOLDAU_ASSERT(limits.listeners.size() >= listeners_.size());
+  listeners_.resize(limits.listeners.size());
   limits_ = std::move(limits);
 }
 

@@ -29,7 +29,7 @@ struct ConnectionLimits {
     int32_t max_creation_rate_per_s = no_limit;  // listener.name.X.max.connection.creation.rate
     bool is_protected = false;                   // inter.broker.listener.name
   };
-  std::vector<OfListener> listeners;  // in the order of `listeners`
+  std::vector<OfListener> listeners;  // by the listener's index
 };
 
 // The limit that makes a new connection wait.
@@ -39,6 +39,7 @@ class ConnectionQuotas {
  public:
   explicit ConnectionQuotas(size_t listeners) : listeners_(listeners) {}
 
+  // `limits` may name more listeners than before, but not fewer.
   void set_limits(ConnectionLimits limits);
 
   // Whether a listener must wait before it accepts a connection. If the rate is the reason, `for_us` says how long.

@@ -26,7 +26,7 @@ static constexpr int64_t features_retry_ms = 500;
 Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
     : environment_(environment),
       config_(std::move(config)),
-      security_(config_.node.network, [this] { return broker_.cluster_id; }),
+      security_(environment, config_.node.network, [this] { return broker_.cluster_id; }),
       replicas_(environment, config_, security_.to_brokers()),
       controller_(environment, [this](std::string_view level) { broker_.logger_level.set(level); }),
       quorum_(environment, config_, replicas_, controller_, security_.to_controllers(),
@@ -65,9 +65,12 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       share_readers_(replicas_, shares_),
       delivery_queues_(replicas_),
       groups_(replicas_, transactions_, shares_),
-      broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_) {
-  broker_.check_config = [this](metadata::ConfigMap effective) -> task<Outcome> {
-    co_return co_await security_.check(environment_, effective);
+      broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_),
+      listeners_(environment, config_, security_, replicas_.first_shard().metrics, sessions_of_listeners()) {
+  broker_.check_config = [this](metadata::ConfigMap effective) {
+    return runtime::call_on(replicas_.first_shard().shard, [this, effective = std::move(effective)] {
+      return listeners_.check(metadata::EffectiveConfig(effective));
+    });
   };
   set_obstacle("the node is starting");
   // The order in which they learn of a change: limits and cordoned directories before a log is placed, fetchers before
@@ -91,7 +94,7 @@ task<Outcome> Node::start() {
   started_ = true;
   // Everything that can refuse the start comes before anything is written. The directories are then still as they were,
   // for another try or for Apache Kafka.
-  MOLDAU_CO_CHECK(co_await security_.load(environment_, config_.given));
+  MOLDAU_CO_CHECK(co_await security_.load(config_.given));
   MOLDAU_CO_CHECK(bind());
   MOLDAU_CO_CHECK(co_await open_directories());
   replicas::DirectorySet& directories = *replicas_.directories;
@@ -101,7 +104,6 @@ task<Outcome> Node::start() {
       std::make_unique<replicas::ClockWatch>(environment_, replicas_.clock, directories.metadata_directory().path());
   co_await clock_watch_->start();
   make_sessions();
-  security_.watch(environment_);
   {
     // Other nodes ask before there is a leader whose metadata this node could show.
     const metadata::MetadataImagePtr found = co_await quorum_.image();
@@ -223,6 +225,7 @@ task<Outcome> Node::start_broker() {
   set_obstacle("the node is opening its logs");
   co_await directories.measure_room();
   co_await quorum_.publish_to_shards();
+  co_await listeners_.settle();          // no client may get in by a listener of the file that has been removed since
   co_await directories.seal(replicas_);  // with the damage that was found
   co_await directories.finish_loading();
   logs_are_open_ = true;
@@ -289,12 +292,7 @@ task<void> Node::wait_for_features() {
   if (!told.empty() && !replicas_.is_stopping) log_info("the cluster's features are lowered: joining it");
 }
 
-Outcome Node::bind() {
-  const metadata::NetworkConfig& network = config_.node.network;
-  MetricRegistry& metrics = replicas_.first_shard().metrics;
-  acceptor_ = std::make_unique<Acceptor>(environment_, network.listeners, network, metrics);
-  controller_acceptor_ = std::make_unique<Acceptor>(environment_, network.controller_listeners, network, metrics);
-  set_connection_limits(config_.given, {});
+NodeListeners::Sessions Node::sessions_of_listeners() {
   // A connection that comes before `ready` is closed.
   const auto serve_if = [this](const std::atomic<bool>& ready) -> Acceptor::Serve {
     return [this, &ready](std::unique_ptr<runtime::Connection> connection, const std::string& listener_name) {
@@ -305,35 +303,34 @@ Outcome Node::bind() {
         connection->close();
     };
   };
-  MOLDAU_CHECK(acceptor_->bind(serve_if(broker_.ready)));
-  MOLDAU_CHECK(controller_acceptor_->bind(serve_if(serves_nodes_)));
-  broker_.advertised_listeners = network.advertised_listeners;
-  const std::vector<runtime::Address> bound = acceptor_->addresses();
-  for (metadata::ListenerEndpoint& advertised : broker_.advertised_listeners) {
-    if (advertised.port != 0) continue;
-    for (size_t i = 0; i < network.listeners.size(); ++i)
-      if (network.listeners[i].name == advertised.name) advertised.port = bound[i].port;
-  }
+  return {.of_broker = serve_if(broker_.ready),
+          .of_controller = serve_if(serves_nodes_),
+          .close = [this](std::string listener_name) { return close_sessions(std::move(listener_name)); },
+          .close_one = [this] { background_.spawn(close_a_clients_connection()); }};
+}
+
+task<void> Node::close_sessions(std::string listener_name) {
+  co_await replicas_.shards.on_all([this, &listener_name](const replicas::ReplicaShard& shard) {
+    sessions_[static_cast<size_t>(shard.shard.index())]->close_listener(listener_name);
+  });
+}
+
+Outcome Node::bind() {
+  MOLDAU_CHECK(listeners_.open());
+  broker_.advertised_listeners = config_.node.network.advertised_listeners;
+  const std::shared_ptr<const ListenerStatus> status = listeners_.status();
+  for (metadata::ListenerEndpoint& advertised : broker_.advertised_listeners)
+    for (const metadata::ListenerEndpoint& bound : status->node.network.listeners)
+      if (advertised.port == 0 && bound.name == advertised.name) advertised.port = bound.port;
   return {};
 }
 
 task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
-  const metadata::ConfigMap effective = replicas_.effective_config(image);
-  set_connection_limits(effective, image.client_quotas);
+  const metadata::EffectiveConfig effective = replicas_.effective_config(image);
   replicas_.clock.set_bound_ms(metadata::node_integer(effective, "moldau.retention.clock.jump.max.ms"));
   // Nobody waits for it: a certificate may be on a mount that hangs.
-  background_.spawn(security_.update(environment_, effective));
+  background_.spawn(listeners_.update(effective, image.client_quotas));
   return runtime::ready();
-}
-
-void Node::set_connection_limits(const metadata::ConfigMap& effective, const quotas::ClientQuotas& quotas) {
-  const auto limits_of = [&](const Listeners& listeners) {
-    ConnectionLimits limits = connection_limits(effective, listeners, config_.node);
-    add_rates_of_addresses(limits, quotas);
-    return limits;
-  };
-  acceptor_->set_limits(limits_of(config_.node.network.listeners));
-  controller_acceptor_->set_limits(limits_of(config_.node.network.controller_listeners));
 }
 
 // Of the shards' longest silent clients one goes; the first shard that has one gives it.
@@ -379,7 +376,6 @@ void Node::make_sessions() {
   const std::string reserved = network.listeners.size() > 1 ? network.inter_broker_listener_name : std::string();
   for (const auto& shard : broker_.shards)
     sessions_.push_back(std::make_unique<ShardSessions>(broker_, *shard, security_, limits, memory_of_shard, reserved));
-  acceptor_->on_excess([this] { background_.spawn(close_a_clients_connection()); });
 }
 
 std::string Node::obstacle() const {
@@ -400,6 +396,8 @@ std::vector<std::string> Node::problems() const {
   for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})
     all.push_back(
         fmt::format("voter {} of the metadata quorum is missing: start or replace it; moldau doctor says how", voter));
+  const std::shared_ptr<const ListenerStatus> status = listeners_.status();
+  all.insert(all.end(), status->problems.begin(), status->problems.end());
   for (std::string& problem : security_.problems(environment_.wall_clock_ms())) all.push_back(std::move(problem));
   return all;
 }
@@ -449,6 +447,7 @@ task<void> Node::stop() {
   if (!started_) co_return;
   is_ready_ = false;
   set_obstacle("the node is stopping");
+  co_await listeners_.stop_updates();
   co_await security_.stop();
   co_await directory_failures_.stop();
   co_await mover_.stop();
@@ -467,8 +466,7 @@ task<void> Node::stop() {
   co_await quorum_.hand_over();
   broker_.ready = false;
   serves_nodes_ = false;
-  if (acceptor_) acceptor_->close();
-  if (controller_acceptor_) controller_acceptor_->close();
+  listeners_.close();
   // Whoever stores the state of share groups must not wait for a coordinator that is gone.
   co_await shares_.stop();
   co_await share_readers_.stop();

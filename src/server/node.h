@@ -37,7 +37,7 @@
 #include "replicas/unclean_shutdown.h"
 #include "replicas/withdrawals.h"
 #include "runtime/network.h"
-#include "server/acceptor.h"
+#include "server/node_listeners.h"
 #include "server/node_quorum.h"
 #include "server/node_security.h"
 #include "server/shard_sessions.h"
@@ -70,8 +70,8 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] std::string obstacle() const;
   // What an operator should mend although the node runs, a sentence each. From any thread.
   [[nodiscard]] std::vector<std::string> problems() const;
-  // The bound addresses of the broker's listeners, in the order of `listeners`.
-  [[nodiscard]] std::vector<runtime::Address> addresses() const { return acceptor_->addresses(); }
+  // The broker's listeners as they are now. From any thread.
+  [[nodiscard]] std::shared_ptr<const ListenerStatus> listeners() const { return listeners_.status(); }
 
   // Calls `tell` once every shard has had a turn: none hangs. From any thread.
   void visit_shards(std::function<void()> tell) const;
@@ -98,7 +98,8 @@ class Node final : private replicas::Subscriber {
   void set_obstacle(std::string text) { obstacle_.store(std::make_shared<const std::string>(std::move(text))); }
   [[nodiscard]] result<void, std::string> bind();
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
-  void set_connection_limits(const metadata::ConfigMap& effective, const quotas::ClientQuotas& quotas);
+  [[nodiscard]] NodeListeners::Sessions sessions_of_listeners();
+  [[nodiscard]] runtime::task<void> close_sessions(std::string listener_name);
   void make_sessions();
   [[nodiscard]] runtime::task<void> stop_sessions();
   void end(const std::string& why);
@@ -134,9 +135,8 @@ class Node final : private replicas::Subscriber {
   coordinators::GroupCoordinators groups_;
   broker::Broker broker_;
   std::vector<std::unique_ptr<ShardSessions>> sessions_;
-  std::unique_ptr<Acceptor> acceptor_;             // the broker's listeners
-  std::unique_ptr<Acceptor> controller_acceptor_;  // the controller's
-  runtime::Scope background_;                      // on shard 0
+  NodeListeners listeners_;
+  runtime::Scope background_;  // on shard 0
   std::atomic<bool> is_ready_{false};
   // Whether the controller's listeners serve. Other brokers need the controller while this one still opens its logs:
   // without heartbeats it would fence them all.

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "base/letter_case.h"
 #include "base/log.h"
 #include "client/make_credentials.h"
 #include "sasl/jaas.h"
@@ -13,28 +12,18 @@
 
 namespace moldau::server {
 
+using metadata::ListenerEndpoint;
 using runtime::task;
 using Done = result<void, std::string>;
 
-static constexpr int64_t look_interval_ms = 10'000;
-static constexpr int64_t ms_per_day = 86'400'000;
-static constexpr int64_t warned_days = 30;
+static constexpr int64_t warned_ms = int64_t{30} * 86'400'000;
 
-using ListenersByName = std::map<std::string, ListenerSecurity, std::less<>>;
-
-// As in Kafka, clients that log in with SASL need a certificate only if the listener's own settings ask for one.
-static tls::Settings settings_of(metadata::ConfigMap config, std::string_view listener_name,
-                                 const ListenersByName& listeners) {
-  const auto listener = listeners.find(listener_name);
-  if (listener != listeners.end() && uses_sasl(listener->second.protocol)) config.erase("ssl.client.auth");
-  return tls::Settings(config, fmt::format("listener.name.{}.", lower_case(listener_name)));
-}
-
-NodeSecurity::Peers NodeSecurity::peers(const std::string& listener_name, metadata::SecurityProtocol protocol) {
-  client::Security security;
-  if (uses_tls(protocol)) security.tls = std::make_shared<tls::Context>(tls::Side::client);
-  if (uses_sasl(protocol)) security.credentials = std::make_shared<client::Credentials>();
-  return {listener_name, std::make_shared<const client::Security>(std::move(security))};
+NodeSecurity::Peers::Peers(std::string name, metadata::SecurityProtocol of_listener, std::string_view key)
+    : listener_name(std::move(name)), protocol(of_listener), mechanism_key(key) {
+  client::Security made;
+  if (uses_tls(protocol)) made.tls = std::make_shared<tls::Context>(tls::Side::client);
+  if (uses_sasl(protocol)) made.credentials = std::make_shared<client::Credentials>();
+  security = std::make_shared<const client::Security>(std::move(made));
 }
 
 static metadata::SecurityProtocol inter_broker_protocol(const metadata::NetworkConfig& network) {
@@ -43,31 +32,34 @@ static metadata::SecurityProtocol inter_broker_protocol(const metadata::NetworkC
   return found == network.advertised_listeners.end() ? metadata::SecurityProtocol::plaintext : found->protocol;
 }
 
-NodeSecurity::NodeSecurity(const metadata::NetworkConfig& network, std::function<std::string()> cluster_id)
-    : cluster_id_(std::move(cluster_id)),
-      advertised_(network.advertised_listeners),
-      to_brokers_(peers(network.inter_broker_listener_name, inter_broker_protocol(network))),
-      to_controllers_(peers(network.controller_listener_name, network.controller_protocol)) {
-  for (const auto* all : {&network.listeners, &network.controller_listeners})
-    for (const metadata::ListenerEndpoint& each : *all) {
-      ListenerSecurity& security = listeners_[each.name];
-      security.protocol = each.protocol;
-      if (uses_tls(each.protocol)) security.tls = std::make_shared<tls::Context>(tls::Side::server);
-    }
+NodeSecurity::NodeSecurity(runtime::Environment& environment, const metadata::NetworkConfig& network,
+                           std::function<std::string()> cluster_id)
+    : environment_(environment),
+      network_(network),
+      cluster_id_(std::move(cluster_id)),
+      to_brokers_(network.inter_broker_listener_name, inter_broker_protocol(network),
+                  "sasl.mechanism.inter.broker.protocol"),
+      to_controllers_(network.controller_listener_name, network.controller_protocol,
+                      "sasl.mechanism.controller.protocol") {}
+
+ListenerSecurityPtr NodeSecurity::of(std::string_view listener_name) const {
+  const auto listeners = listeners_.load();
+  const auto found = listeners->find(listener_name);
+  return found == listeners->end() ? nullptr : found->second;
 }
 
-const ListenerSecurity& NodeSecurity::of(std::string_view listener_name) const {
-  const auto found = listeners_.find(listener_name);
-  MOLDAU_ASSERT(found != listeners_.end());
-  return found->second;
+bool NodeSecurity::uses_certificates() const {
+  const auto listeners = listeners_.load();
+  return uses_tls(to_controllers_.protocol) ||
+         std::ranges::any_of(*listeners, [](const auto& entry) { return entry.second->tls != nullptr; });
 }
 
-static constexpr std::string_view mapping_key = "ssl.principal.mapping.rules";
-
-static std::string mapping_rules(const tls::Settings& settings) {
-  const std::string* rules = settings.find(mapping_key);
-  return rules == nullptr ? "DEFAULT" : *rules;
+std::vector<ListenerEndpoint> NodeSecurity::with_controllers(std::vector<ListenerEndpoint> listeners) const {
+  listeners.insert(listeners.end(), network_.controller_listeners.begin(), network_.controller_listeners.end());
+  return listeners;
 }
+
+// --- loading ---
 
 // How this node logs in at a listener of other nodes.
 static result<client::Credentials, std::string> credentials_for(const metadata::ConfigMap& config,
@@ -84,58 +76,58 @@ static result<client::Credentials, std::string> credentials_for(const metadata::
   return credentials;
 }
 
-std::vector<NodeSecurity::Loadable> NodeSecurity::loadable() const {
-  std::vector<Loadable> all;
-  for (const auto& [name, security] : listeners_)
-    if (security.tls != nullptr) all.push_back({name, security.tls.get(), tls::Side::server, "for clients"});
-  for (const Peers* peers : {&to_brokers_, &to_controllers_})
-    if (peers->security->tls != nullptr)
-      all.push_back({peers->listener_name, peers->security->tls.get(), tls::Side::client, "for other nodes"});
-  return all;
+Done NodeSecurity::load_credentials(Peers& peers, const metadata::ConfigMap& file) {
+  if (!uses_sasl(peers.protocol)) return {};
+  if (const ListenerSecurityPtr own = of(peers.listener_name))
+    MOLDAU_CHECK(security::check_mechanism_of_nodes(*own->sasl, peers.listener_name, peers.mechanism_key,
+                                                    metadata::node_text(file, peers.mechanism_key)));
+  MOLDAU_TRY(*peers.security->credentials, credentials_for(file, peers.listener_name, peers.mechanism_key));
+  return {};
 }
 
-task<Done> NodeSecurity::load_sasl(runtime::Environment& environment, const metadata::ConfigMap& config) {
-  identity_providers_ = std::make_unique<IdentityProviders>(environment);
-  for (auto& [name, listener] : listeners_) {
-    if (!uses_sasl(listener.protocol)) continue;
-    MOLDAU_CO_CHECK(co_await identity_providers_->start(config, name));
-    const security::SaslSurroundings node{.wall_clock_ms = [&environment] { return environment.wall_clock_ms(); },
-                                          .begin_oauthbearer = identity_providers_->begin_at(name)};
-    MOLDAU_CO_TRY(listener.sasl, security::make_sasl_listener(config, name, cluster_id_, node));
+// Makes a listener's security anew, but keeps the certificates that it has.
+task<Done> NodeSecurity::set_listener(ListenerEndpoint listener, const metadata::EffectiveConfig& config) {
+  MOLDAU_CO_TRY(ListenerSecurity made, make_authentication(environment_, config, listener, cluster_id_));
+  if (const ListenerSecurityPtr existing = of(listener.name)) {
+    MOLDAU_ASSERT_MSG(existing->protocol == listener.protocol, "a listener is removed before its protocol changes");
+    made.tls = existing->tls;
+  } else if (uses_tls(listener.protocol)) {
+    made.tls = std::make_shared<tls::Context>(tls::Side::server);
+    MOLDAU_CO_CHECK(co_await made.tls->load(environment_, tls_settings(config, listener.name, listener.protocol)));
   }
-  for (const auto& [peers, key] : {std::pair(&to_brokers_, "sasl.mechanism.inter.broker.protocol"),
-                                   std::pair(&to_controllers_, "sasl.mechanism.controller.protocol")}) {
-    const auto own = listeners_.find(peers->listener_name);
-    if (own != listeners_.end() && own->second.sasl != nullptr)
-      MOLDAU_CO_CHECK(
-          security::check_mechanism_of_nodes(*own->second.sasl, own->first, key, metadata::node_text(config, key)));
-  }
-  if (to_brokers_.security->credentials != nullptr) {
-    MOLDAU_CO_TRY(*to_brokers_.security->credentials,
-                  credentials_for(config, to_brokers_.listener_name, "sasl.mechanism.inter.broker.protocol"));
-  }
-  if (to_controllers_.security->credentials != nullptr) {
-    MOLDAU_CO_TRY(*to_controllers_.security->credentials,
-                  credentials_for(config, to_controllers_.listener_name, "sasl.mechanism.controller.protocol"));
-  }
+  if (made.provider_keys != nullptr) MOLDAU_CO_CHECK(co_await made.provider_keys->start());
+  co_await replace(listener.name, std::make_shared<const ListenerSecurity>(std::move(made)));
   co_return Done{};
 }
 
-task<Done> NodeSecurity::load(runtime::Environment& environment, const metadata::ConfigMap& config) {
-  MOLDAU_CO_CHECK(co_await load_sasl(environment, config));
-  for (auto& [name, listener] : listeners_) {
-    if (listener.tls == nullptr) continue;
-    const tls::Settings settings = settings_of(config, name, listeners_);
-    listener.mapping_rules = mapping_rules(settings);
-    auto mapping = security::PrincipalMapping::parse(listener.mapping_rules);
-    if (!mapping) co_return fail(fmt::format("{}: {}", settings.name(mapping_key), mapping.error()));
-    listener.certificate_names = *std::move(mapping);
+task<void> NodeSecurity::replace(std::string listener_name, ListenerSecurityPtr security) {
+  const ListenerSecurityPtr former = of(listener_name);
+  ByName next = *listeners_.load();
+  if (security == nullptr)
+    next.erase(listener_name);
+  else
+    next.insert_or_assign(listener_name, std::move(security));
+  listeners_.store(std::make_shared<const ByName>(std::move(next)));
+  if (former != nullptr && former->provider_keys != nullptr) co_await former->provider_keys->stop();
+}
+
+task<void> NodeSecurity::remove(std::string listener_name) {
+  if (const ListenerSecurityPtr existing = of(listener_name)) last_reloads_.erase(existing->tls.get());
+  return replace(std::move(listener_name), nullptr);
+}
+
+task<Done> NodeSecurity::load(const metadata::ConfigMap& file) {
+  const metadata::EffectiveConfig config(file);
+  for (const ListenerEndpoint& listener : with_controllers(network_.listeners))
+    MOLDAU_CO_CHECK(co_await set_listener(listener, config));
+  for (Peers* peers : {&to_brokers_, &to_controllers_}) {
+    peers->authentication = authentication_settings(file, peers->listener_name, peers->protocol);
+    MOLDAU_CO_CHECK(load_credentials(*peers, file));
+    if (const auto& context = peers->security->tls)
+      MOLDAU_CO_CHECK(co_await context->load(environment_, tls_settings(file, peers->listener_name, peers->protocol)));
   }
-  for (const Loadable& each : loadable())
-    MOLDAU_CO_CHECK(co_await each.context->load(environment, settings_of(config, each.listener_name, listeners_)));
-  config_ = config;
-  for (const metadata::ListenerEndpoint& listener : advertised_)
-    if (const auto& context = of(listener.name).tls; context != nullptr && !context->names(listener.host))
+  for (const ListenerEndpoint& listener : network_.advertised_listeners)
+    if (const auto context = of(listener.name)->tls; context != nullptr && !context->names(listener.host))
       log_warning(
           "clients will refuse the certificate of listener {}: it does not name {}, which advertised.listeners tells "
           "them to use",
@@ -143,29 +135,99 @@ task<Done> NodeSecurity::load(runtime::Environment& environment, const metadata:
   co_return Done{};
 }
 
-void NodeSecurity::watch(runtime::Environment& environment) {
-  if (loadable().empty()) return;
-  const auto look = [this, &environment]() -> task<void> {
-    co_await update(environment, config_);
-    warn_of_expiry(environment.wall_clock_ms());
-  };
-  warn_of_expiry(environment.wall_clock_ms());
-  watch_.every(look_interval_ms, look);
+// --- changes ---
+
+Done NodeSecurity::check_authentication_of_nodes(const metadata::ConfigMap& config,
+                                                 std::string_view listener_name) const {
+  for (const Peers* peers : {&to_brokers_, &to_controllers_}) {
+    if (peers->listener_name != listener_name) continue;
+    metadata::ConfigMap changed = authentication_settings(config, listener_name, peers->protocol);
+    std::erase_if(changed, [peers](const auto& setting) {
+      const std::string* before = metadata::find_given(peers->authentication, setting.first);
+      return before != nullptr && *before == setting.second;
+    });
+    if (!changed.empty())
+      return fail(fmt::format(
+          "{} cannot change at run time, because nodes authenticate at listener {}: set it in the node's file, and "
+          "restart the node",
+          changed.begin()->first, listener_name));
+  }
+  return {};
 }
 
-void NodeSecurity::warn_of_expiry(int64_t now_ms) {
-  if (now_ms - warned_ms_ < ms_per_day) return;
-  for (const std::string& problem : problems(now_ms)) {
-    log_warning("{}", problem);
-    warned_ms_ = now_ms;
+task<Done> NodeSecurity::check(std::vector<ListenerEndpoint> listeners, metadata::EffectiveConfig config) const {
+  for (const Peers* peers : {&to_brokers_, &to_controllers_}) {
+    MOLDAU_CO_CHECK(check_authentication_of_nodes(config, peers->listener_name));
+    if (!uses_tls(peers->protocol)) continue;
+    tls::Context trial(tls::Side::client);
+    MOLDAU_CO_CHECK(co_await trial.load(environment_, tls_settings(config, peers->listener_name, peers->protocol)));
   }
+  for (const ListenerEndpoint& listener : with_controllers(std::move(listeners))) {
+    MOLDAU_CO_CHECK(make_authentication(environment_, config, listener, cluster_id_));
+    if (!uses_tls(listener.protocol)) continue;
+    tls::Context trial(tls::Side::server);
+    MOLDAU_CO_CHECK(co_await trial.load(environment_, tls_settings(config, listener.name, listener.protocol)));
+  }
+  co_return Done{};
 }
+
+// A load that has failed is not repeated until a setting or a file changes. `purpose` is for messages.
+task<Done> NodeSecurity::reload_certificates(tls::Context& context, tls::Settings settings, std::string listener_name,
+                                             std::string_view purpose) {
+  if (co_await context.is_current(environment_.files(), settings)) co_return last_reloads_[&context];
+  Done loaded = co_await context.load(environment_, std::move(settings));
+  if (loaded)
+    log_info("listener {} has new certificates {}", listener_name, purpose);
+  else
+    loaded = fail(fmt::format("listener {} keeps its old certificates {}: {}", listener_name, purpose, loaded.error()));
+  co_return last_reloads_[&context] = loaded;
+}
+
+task<std::vector<std::string>> NodeSecurity::update(std::vector<ListenerEndpoint> listeners,
+                                                    metadata::EffectiveConfig config) {
+  std::vector<std::string> failures;
+  for (const ListenerEndpoint& listener : with_controllers(std::move(listeners))) {
+    const ListenerSecurityPtr existing = of(listener.name);
+    if (existing != nullptr && existing->tls != nullptr) {
+      const Done reloaded = co_await reload_certificates(
+          *existing->tls, tls_settings(config, listener.name, listener.protocol), listener.name, "for clients");
+      if (!reloaded) failures.push_back(reloaded.error());
+    }
+    if (existing != nullptr &&
+        existing->authentication == authentication_settings(config, listener.name, listener.protocol))
+      continue;
+    Done done = check_authentication_of_nodes(config, listener.name);
+    if (done) done = co_await set_listener(listener, config);
+    if (!done)
+      failures.push_back(fmt::format("listener {} {}: {}", listener.name,
+                                     existing == nullptr ? "is not open" : "keeps its old settings", done.error()));
+    else if (existing != nullptr)
+      log_info("listener {} authenticates new connections with its changed settings", listener.name);
+  }
+  for (const Peers* peers : {&to_brokers_, &to_controllers_}) {
+    if (!uses_tls(peers->protocol)) continue;
+    const Done reloaded =
+        co_await reload_certificates(*peers->security->tls, tls_settings(config, peers->listener_name, peers->protocol),
+                                     peers->listener_name, "for other nodes");
+    if (!reloaded) failures.push_back(reloaded.error());
+  }
+  co_return failures;
+}
+
+task<void> NodeSecurity::stop() {
+  const auto listeners = listeners_.load();
+  for (const auto& [name, listener] : *listeners)
+    if (listener->provider_keys != nullptr) co_await listener->provider_keys->stop();
+}
+
+// --- expiry ---
 
 std::vector<std::string> NodeSecurity::problems(int64_t now_ms) const {
   std::vector<std::string> all;
-  for (const auto& [name, listener] : listeners_) {
-    const auto expires_s = listener.tls == nullptr ? std::nullopt : listener.tls->expires_s();
-    if (!expires_s || *expires_s * 1000 - now_ms > warned_days * ms_per_day) continue;
+  const auto listeners = listeners_.load();
+  for (const auto& [name, listener] : *listeners) {
+    const auto expires_s = listener->tls == nullptr ? std::nullopt : listener->tls->expires_s();
+    if (!expires_s || *expires_s * 1000 - now_ms > warned_ms) continue;
     all.push_back(fmt::format("the certificate of listener {} {} on {:%Y-%m-%d}: replace the file of its key store",
                               name, *expires_s * 1000 < now_ms ? "expired" : "expires", fmt::gmtime(*expires_s)));
   }
@@ -177,42 +239,11 @@ MetricFamily NodeSecurity::describe() const {
                       .help = "When a listener's certificate expires, in seconds since 1970.",
                       .kind = MetricKind::gauge,
                       .samples = {}};
-  for (const auto& [name, listener] : listeners_)
-    if (const auto expires_s = listener.tls == nullptr ? std::nullopt : listener.tls->expires_s())
+  const auto listeners = listeners_.load();
+  for (const auto& [name, listener] : *listeners)
+    if (const auto expires_s = listener->tls == nullptr ? std::nullopt : listener->tls->expires_s())
       family.samples.push_back({.labels = {{"listener", name}}, .value = static_cast<double>(*expires_s)});
   return family;
-}
-
-task<Done> NodeSecurity::check(runtime::Environment& environment, const metadata::ConfigMap& config) const {
-  for (const auto& [name, listener] : listeners_) {
-    const tls::Settings settings = settings_of(config, name, listeners_);
-    if (listener.tls != nullptr && mapping_rules(settings) != listener.mapping_rules)
-      co_return fail(fmt::format("{} cannot be changed while this node runs: set it in the file and start again",
-                                 settings.name(mapping_key)));
-  }
-  for (const Loadable& each : loadable()) {
-    tls::Context trial(each.side);
-    MOLDAU_CO_CHECK(co_await trial.load(environment, settings_of(config, each.listener_name, listeners_)));
-  }
-  co_return Done{};
-}
-
-task<void> NodeSecurity::update(runtime::Environment& environment, metadata::ConfigMap config) {
-  const runtime::Mutex::Held turn = co_await loading_.lock();
-  config_ = std::move(config);
-  for (const Loadable& each : loadable()) {
-    tls::Settings settings = settings_of(config_, each.listener_name, listeners_);
-    if (co_await each.context->is_current(environment.files(), settings)) continue;
-    if (const auto loaded = co_await each.context->load(environment, std::move(settings)))
-      log_info("listener {} has new certificates {}", each.listener_name, each.purpose);
-    else
-      log_error("listener {} keeps its old certificates {}: {}", each.listener_name, each.purpose, loaded.error());
-  }
-}
-
-task<void> NodeSecurity::stop() {
-  co_await watch_.stop();
-  if (identity_providers_ != nullptr) co_await identity_providers_->stop();
 }
 
 }  // namespace moldau::server

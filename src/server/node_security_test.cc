@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/letter_case.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "runtime/simulated/world.h"
 #include "tls/certificates_for_test.h"
@@ -41,7 +42,7 @@ task<std::string> shown_name(Environment& environment, const NodeSecurity& secur
                                                         {"ssl.endpoint.identification.algorithm", ""}})));
   const auto client = context.wrap(*co_await environment.network().connect({"node", 9092}, 3000), "node");
   while (!accepted) co_await came.wait();
-  const auto server = security.of("SSL").tls->wrap(std::move(accepted));
+  const auto server = security.of("SSL")->tls->wrap(std::move(accepted));
   runtime::Scope both;
   both.spawn([](tls::Connection& connection) -> task<void> { (void)co_await connection.handshake(); }(*server));
   const auto done = co_await client->handshake();
@@ -57,19 +58,19 @@ TEST(NodeSecurity, certificates_are_replaced_when_their_file_or_their_setting_ch
   runtime::simulated::World world(1);
   world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
     co_await put(environment, "/node.pem", store_for("first"));
-    NodeSecurity security(network, [] { return std::string(); });
-    EXPECT_TRUE(co_await security.load(environment, config));
-    security.watch(environment);
+    NodeSecurity security(environment, network, [] { return std::string(); });
+    EXPECT_TRUE(co_await security.load(config));
+    const auto update = [&] { return security.update(network.listeners, metadata::EffectiveConfig(config)); };
     EXPECT_EQ(co_await shown_name(environment, security), "CN=first");
     co_await put(environment, "/node.pem", store_for("second"));
-    co_await runtime::sleep_ms(11'000);
+    (void)co_await update();
     EXPECT_EQ(co_await shown_name(environment, security), "CN=second");
     co_await put(environment, "/node.pem", "no certificate");
-    co_await runtime::sleep_ms(11'000);
+    for (int i = 0; i < 2; ++i) EXPECT_EQ((co_await update()).size(), 1u) << "it is a problem as long as it lasts";
     EXPECT_EQ(co_await shown_name(environment, security), "CN=second");
     co_await put(environment, "/other.pem", store_for("third"));
     config["listener.name.ssl.ssl.keystore.location"] = "/other.pem";
-    co_await security.update(environment, config);
+    (void)co_await update();
     EXPECT_EQ(co_await shown_name(environment, security), "CN=third");
     co_await security.stop();
     done = true;
@@ -85,9 +86,8 @@ TEST(NodeSecurity, a_listener_has_settings_of_its_own_and_a_wrong_one_is_named) 
   runtime::simulated::Node& node = world.add_node("node");
   world.boot(node, [&](Environment& environment) -> task<void> {
     co_await put(environment, "/good.pem", store_for("node"));
-    NodeSecurity security(network, [] { return std::string(); });
+    NodeSecurity security(environment, network, [] { return std::string(); });
     const auto loaded = co_await security.load(
-        environment,
         {{"ssl.keystore.location", "/good.pem"}, {"listener.name.outer.ssl.principal.mapping.rules", "RULE:("}});
     if (!loaded) problem = loaded.error();
   });
@@ -104,8 +104,8 @@ std::string load_problem(metadata::SecurityProtocol protocol, metadata::ConfigMa
   runtime::simulated::Node& node = world.add_node("node");
   world.boot(node, [&](Environment& environment) -> task<void> {
     co_await put(environment, "/good.pem", store_for("node"));
-    NodeSecurity security(network, [] { return std::string(); });
-    if (const auto loaded = co_await security.load(environment, config); !loaded) problem = loaded.error();
+    NodeSecurity security(environment, network, [] { return std::string(); });
+    if (const auto loaded = co_await security.load(config); !loaded) problem = loaded.error();
   });
   EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60'000'000));
   return problem;
@@ -125,6 +125,16 @@ TEST(NodeSecurity, a_listener_with_sasl_asks_for_certificates_only_by_a_setting_
       load_problem(SecurityProtocol::sasl_ssl, config).starts_with("listener.name.outer.ssl.client.auth: wrong"));
 }
 
+TEST(NodeSecurity, a_foreign_login_module_stops_the_start) {
+  for (const std::string mechanism : {"plain", "scram-sha-512"}) {
+    const std::string key = "listener.name.outer." + mechanism + ".sasl.jaas.config";
+    const std::string problem = load_problem(
+        metadata::SecurityProtocol::sasl_plaintext,
+        {{"sasl.enabled.mechanisms", upper_case(mechanism)}, {key, "com.example.ldap.PlainLoginModule required;"}});
+    EXPECT_TRUE(problem.starts_with(key + ": its login module cannot run here")) << problem;
+  }
+}
+
 TEST(NodeSecurity, a_new_configuration_is_checked_without_being_used) {
   metadata::NetworkConfig network;
   network.listeners = {{"SSL", "", 9092, metadata::SecurityProtocol::ssl}};
@@ -134,13 +144,13 @@ TEST(NodeSecurity, a_new_configuration_is_checked_without_being_used) {
   world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
     co_await put(environment, "/node.pem", store_for("first"));
     co_await put(environment, "/next.pem", store_for("second"));
-    NodeSecurity security(network, [] { return std::string(); });
-    EXPECT_TRUE(co_await security.load(environment, config));
+    NodeSecurity security(environment, network, [] { return std::string(); });
+    EXPECT_TRUE(co_await security.load(config));
     metadata::ConfigMap next{{"listener.name.ssl.ssl.keystore.location", "/missing.pem"}};
-    const auto missing = co_await security.check(environment, next);
+    const auto missing = co_await security.check(network.listeners, metadata::EffectiveConfig(next));
     EXPECT_TRUE(!missing && missing.error().starts_with("listener.name.ssl.ssl.keystore.location: ")) << "accepted";
     next["listener.name.ssl.ssl.keystore.location"] = "/next.pem";
-    EXPECT_TRUE(co_await security.check(environment, next));
+    EXPECT_TRUE(co_await security.check(network.listeners, metadata::EffectiveConfig(next)));
     EXPECT_EQ(co_await shown_name(environment, security), "CN=first");
     done = true;
   });
@@ -154,8 +164,8 @@ TEST(NodeSecurity, certificates_that_expire_soon_are_a_problem_and_all_are_measu
   runtime::simulated::World world(1);
   world.boot(world.add_node("node"), [&](Environment& environment) -> task<void> {
     co_await put(environment, "/node.pem", store_for("node"));
-    NodeSecurity security(network, [] { return std::string(); });
-    EXPECT_TRUE(co_await security.load(environment, {{"ssl.keystore.location", "/node.pem"}}));
+    NodeSecurity security(environment, network, [] { return std::string(); });
+    EXPECT_TRUE(co_await security.load({{"ssl.keystore.location", "/node.pem"}}));
     const MetricFamily expiry = security.describe();
     EXPECT_EQ(expiry.samples.size(), 1u);
     const auto expires_ms = static_cast<int64_t>(expiry.samples.front().value) * 1000;

@@ -32,20 +32,22 @@ ShardSessions::ShardSessions(broker::Broker& broker, broker::ApiShard& shard, co
       counters_(make_counters(shard.replicas.metrics)) {}
 
 void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::string listener_name) {
-  if (stopping_) {
+  ListenerSecurityPtr security = security_.of(listener_name);
+  if (stopping_ || security == nullptr) {
     connection->close();
     return;
   }
   MemoryBudget& budget = listener_name == reserved_listener_ ? reserved_ : budget_;
-  const ListenerSecurity& security = security_.of(listener_name);
   auto session = std::make_unique<ClientSession>(broker_, shard_, std::move(connection), std::move(listener_name),
-                                                 security, budget, logins_, limits_, counters_);
+                                                 *security, budget, logins_, limits_, counters_);
   const uint64_t number = next_number_++;
   open_.emplace(number, session.get());
-  sessions_.spawn(run(std::move(session), number));
+  sessions_.spawn(run(std::move(session), number, std::move(security)));
 }
 
-task<void> ShardSessions::run(std::unique_ptr<ClientSession> session, uint64_t number) {
+// `security` lives as long as the session, also if its listener is changed or removed.
+task<void> ShardSessions::run(std::unique_ptr<ClientSession> session, uint64_t number,
+                              [[maybe_unused]] ListenerSecurityPtr security) {
   counters_.opened->add();
   counters_.open->add(1);
   co_await session->run();
@@ -62,6 +64,12 @@ bool ShardSessions::close_one() {
   if (longest == nullptr) return false;
   longest->close("the node has more than max.connections");
   return true;
+}
+
+void ShardSessions::close_listener(std::string_view listener_name) {
+  const auto open = open_;  // copied, because closing a session may remove it
+  for (const auto& [number, session] : open)
+    if (open_.contains(number) && session->listener_name() == listener_name) session->close("its listener was removed");
 }
 
 task<void> ShardSessions::stop() {

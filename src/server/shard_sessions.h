@@ -25,11 +25,14 @@ class ShardSessions {
   // Closes the connection that has been idle longest, except those on the reserved listener. False if there is none.
   bool close_one();
 
+  // Closes the connections of a listener that has been removed.
+  void close_listener(std::string_view listener_name);
+
   // Closes all connections and waits until their requests have ended. Closes later connections at once.
   [[nodiscard]] runtime::task<void> stop();
 
  private:
-  runtime::task<void> run(std::unique_ptr<ClientSession> session, uint64_t number);
+  runtime::task<void> run(std::unique_ptr<ClientSession> session, uint64_t number, ListenerSecurityPtr security);
 
   broker::Broker& broker_;
   broker::ApiShard& shard_;

@@ -90,7 +90,8 @@ class Console final : public admin::Pages {
       return tell(request.only_reads() ? page_answer(request.path())
                                        : HttpAnswer{.status = 405, .body = "Pages can only be read.\n"});
     if (!node_.is_ready()) return tell(error_answer(503, "the node is not ready: " + node_.obstacle()));
-    auto access = decide_access(config_.node, config_.given, node_.addresses(), request);
+    const auto listeners = node_.listeners();
+    auto access = decide_access(listeners->node, listeners->config, listeners->addresses, request);
     if (!access) return tell(error_answer(403, access.error().message, access.error().advice));
     if (!thread_.joinable()) {
       environment_ = runtime::make_real_environment({.io_threads = 2});

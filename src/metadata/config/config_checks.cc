@@ -139,21 +139,12 @@ ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker
 
 ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker, const ConfigMap& now,
                               const ConfigMap& then) {
-  std::vector<std::string_view> fixed, without_prefix, of_one, logins;
+  std::vector<std::string_view> fixed, without_prefix, of_one;
   for (const auto& [name, text] : dynamic) {
     if (is_read_only(name)) fixed.push_back(name);
     if (name.starts_with("ssl.") && is_per_broker_only(name)) without_prefix.push_back(name);
     if (!of_one_broker && is_per_broker_only(name)) of_one.push_back(name);
-    const auto* key = find_node_key(name);
-    const bool is_of_login =
-        key != nullptr && (key->name.starts_with("sasl.") || key->name == "connections.max.reauth.ms");
-    if (is_of_login && name.starts_with("listener.name.")) logins.push_back(name);
   }
-  if (!logins.empty())
-    return invalid_request(
-        fmt::format("How clients log in cannot change for a listener that exists; write it into the node's file, and "
-                    "restart the node: [{}]",
-                    fmt::join(logins, ", ")));
   if (!fixed.empty())
     return invalid_request(fmt::format("Cannot update these configs dynamically: [{}]", fmt::join(fixed, ", ")));
   if (!without_prefix.empty())

@@ -90,4 +90,13 @@ task<io_result<std::unique_ptr<Connection>>> SocketNetwork::connect(Address addr
   co_return fail(IoError{error, "connect to", address.to_string()});
 }
 
+task<io_result<std::vector<std::string>>> SocketNetwork::resolve_host(std::string host) {
+  const Address address{std::move(host), 0};
+  if (address.host.empty() || parse_literal(address)) co_return std::vector{address.host};
+  MOLDAU_CO_TRY(const auto found, co_await on_io_thread(pool_, Lane::quick, [&] { return look_up(address); }));
+  std::vector<std::string> hosts;
+  for (const SocketAddress& each : found) hosts.push_back(to_address(each).host);
+  co_return hosts;
+}
+
 }  // namespace moldau::runtime::real

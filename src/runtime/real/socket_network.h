@@ -19,6 +19,7 @@ class SocketNetwork final : public Network {
   io_result<std::unique_ptr<Listener>> listen(const Address& address, Serve serve,
                                               const ListenOptions& options) override;
   task<io_result<std::unique_ptr<Connection>>> connect(Address address, int64_t timeout_ms) override;
+  task<io_result<std::vector<std::string>>> resolve_host(std::string host) override;
 
  private:
   const std::vector<std::unique_ptr<EventShard>>& shards_;

@@ -1,0 +1,110 @@
+#include "metadata/config/dynamic_listeners.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/letter_case.h"
+#include "metadata/config/listeners.h"
+
+namespace moldau::metadata {
+namespace {
+
+// Each takes a descriptor, and perhaps a copy of the trusted certificates.
+constexpr size_t max_added_listeners = 64;
+constexpr size_t max_problem_bytes = 1000;
+
+const ListenerEndpoint* find_listener(const std::vector<ListenerEndpoint>& endpoints, std::string_view name) {
+  const auto found = std::ranges::find(endpoints, name, &ListenerEndpoint::name);
+  return found == endpoints.end() ? nullptr : &*found;
+}
+
+auto protocol_is_fixed(std::string_view name) {
+  return fail(fmt::format("Security protocol cannot be updated for existing listener {}", name));
+}
+
+// Whether clients would be sent to an address that the listener has left. If the advertised address is not the bound
+// one, something forwards between them, and only its operator knows where to.
+bool leaves_advertised_address(const ListenerEndpoint& advertised, const ListenerEndpoint& before,
+                               const ListenerEndpoint& after) {
+  const bool is_wildcard = after.host.empty() || after.host == "0.0.0.0" || after.host == "::";
+  const bool leaves_host = advertised.host == before.host && after.host != before.host && !is_wildcard;
+  const bool is_port_advertised = advertised.port == before.port || advertised.port == 0;
+  return leaves_host || (is_port_advertised && after.port != before.port && after.port != 0);
+}
+
+// The settings with a listener's prefix, except those that Kafka changes for an existing listener: stores and limits.
+ConfigMap fixed_listener_settings(const ConfigMap& config, std::string_view listener_name) {
+  const std::string prefix = fmt::format("listener.name.{}.", lower_case(listener_name));
+  ConfigMap settings;
+  for (auto at = config.lower_bound(prefix); at != config.end() && at->first.starts_with(prefix); ++at) {
+    const std::string_view key = std::string_view(at->first).substr(prefix.size());
+    constexpr std::string_view changing[] = {"ssl.keystore.", "ssl.truststore.", "ssl.key.password", "max.connection",
+                                             "num.network.threads"};
+    if (std::ranges::none_of(changing, [key](std::string_view start) { return key.starts_with(start); }))
+      settings.insert(*at);
+  }
+  return settings;
+}
+
+}  // namespace
+
+bool has_same_address(const ListenerEndpoint& bound, const ListenerEndpoint& wanted) {
+  return bound.host == wanted.host && (wanted.port == 0 || wanted.port == bound.port);
+}
+
+result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const NetworkConfig& started,
+                                                                     const EffectiveConfig& effective) {
+  const size_t in_file = started.listeners.size() + started.controller_listeners.size();
+  if (node_list(effective, "listeners").size() > in_file + max_added_listeners)
+    return fail(fmt::format("listeners: at most {} can be added at run time", max_added_listeners));
+  NetworkConfig next;
+  std::vector<std::string> problems;
+  read_listeners(effective, "localhost", next, problems);
+  // It quotes the value, and may stay in the log and the health check.
+  if (!problems.empty()) return fail(problems.front().substr(0, max_problem_bytes));
+  if (next.controller_protocol != started.controller_protocol)
+    return protocol_is_fixed(started.controller_listener_name);
+  for (const ListenerEndpoint& before : started.controller_listeners) {
+    const ListenerEndpoint* after = find_listener(next.controller_listeners, before.name);
+    MOLDAU_ASSERT_MSG(after != nullptr, "read_listeners() requires every listener of a controller");
+    if (after->protocol != before.protocol) return protocol_is_fixed(before.name);
+    if (!has_same_address(before, *after))
+      return fail(fmt::format("listeners: the controller's listener {} can move only in the node's file", before.name));
+  }
+  for (const ListenerEndpoint& advertised : started.advertised_listeners) {
+    const ListenerEndpoint* after = find_listener(next.listeners, advertised.name);
+    if (after == nullptr)
+      return fail(
+          fmt::format("Advertised listeners must be a subset of listeners: {} can be removed only in the node's file",
+                      advertised.name));
+    if (after->protocol != advertised.protocol) return protocol_is_fixed(advertised.name);
+    if (leaves_advertised_address(advertised, *find_listener(started.listeners, advertised.name), *after))
+      return fail(
+          fmt::format("listeners: {} is advertised at its present address, so it can move only in the node's file",
+                      advertised.name));
+  }
+  return std::move(next.listeners);
+}
+
+result<void, std::string> check_listener_change(const ConfiguredListeners& before, const ConfiguredListeners& after) {
+  const auto changes = [&](std::string_view key) {
+    return node_text(before.config, key) != node_text(after.config, key);
+  };
+  const bool changes_listeners = changes("listeners") || changes("listener.security.protocol.map");
+  for (const ListenerEndpoint& existing : before.endpoints) {
+    const ListenerEndpoint* next = find_listener(after.endpoints, existing.name);
+    if (next == nullptr) continue;
+    if (next->protocol != existing.protocol) return protocol_is_fixed(existing.name);
+    if (changes_listeners &&
+        fixed_listener_settings(before.config, existing.name) != fixed_listener_settings(after.config, existing.name))
+      return fail(
+          fmt::format("Configs cannot be updated dynamically for existing listener {} together with listeners or "
+                      "listener.security.protocol.map: send two requests",
+                      existing.name));
+  }
+  return {};
+}
+
+}  // namespace moldau::metadata
