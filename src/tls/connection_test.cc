@@ -234,6 +234,16 @@ TEST(TlsChain, two_trusted_authorities_may_have_one_name) {
   }
 }
 
+TEST(TlsChain, an_intermediate_authority_may_come_from_the_truststore) {
+  const Chain middles{make_certificate(same_authority, &authority), make_certificate(same_authority, &authority)};
+  for (const TestCertificate& issuer : middles) {
+    const Given server =
+        with(settings_of(make_certificate(same_node, &issuer)), "ssl.truststore.certificates", pem_of(middles));
+    const Outcome outcome = run({.server = server, .client = trusting});
+    EXPECT_EQ(outcome.echoed, "hello") << outcome.client_problem;
+  }
+}
+
 TEST(TlsChain, a_path_that_is_found_by_signatures_is_validated_in_full) {
   const auto changed = [](CertificateRequest request, const auto& change) {
     change(request);

@@ -23,6 +23,17 @@ constexpr size_t client_certificate_bytes_max = 64 << 10;
 // Java refuses handshake messages above 32 KiB (jdk.tls.maxHandshakeMessageSize).
 constexpr size_t authority_names_bytes_max = 31 << 10;
 
+// For a keystore without its intermediate authority. OpenSSL would find it by name, and might show an authority that
+// has not signed the certificate, which Java refuses.
+void add_trusted_issuer(SSL_CTX& context, const Identity& identity, const Certificates& trusted) {
+  SSL_CTX_set_mode(&context, SSL_MODE_NO_AUTO_CHAIN);
+  if (identity.has_root || !identity.issuers.empty()) return;
+  const auto issuer = std::ranges::find_if(trusted, [&](const CertificatePtr& each) {
+    return X509_cmp_current_time(X509_get0_notAfter(each.get())) > 0 && has_signed(*each, *identity.certificate);
+  });
+  if (issuer != trusted.end() && !has_signed(**issuer, **issuer)) SSL_CTX_add1_chain_cert(&context, issuer->get());
+}
+
 Done use_identity(SSL_CTX& context, const Settings& settings, const std::optional<Identity>& identity, Side side) {
   const std::string key = settings.name("ssl.keystore.location");
   if (!identity) {
@@ -105,6 +116,7 @@ task<result<SslContextPtr, std::string>> make_ssl_context(runtime::Environment& 
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
   MOLDAU_CO_CHECK(use_protocols(*context, settings));
   MOLDAU_CO_CHECK(use_identity(*context, settings, identity, side));
+  if (identity) add_trusted_issuer(*context, *identity, trusted);
   use_trust(*context, trusted);
   use_chain_verification(*context);
   if (side == Side::client) {
