@@ -36,8 +36,8 @@ task<ExitCode> move_everything(const Context& context, DrainOptions& options, cl
     if (!placement) co_return fail_with(context, placement.error());
     if (!holds_replicas(*placement, options.broker)) co_return ExitCode::ok;
     PlacementGoal goal{.evicted = {options.broker}};
-    for (const auto& broker : placement->cluster.brokers)
-      if (!broker.is_fenced && broker.id != options.broker) goal.receivers.insert(broker.id);
+    goal.receivers = placement->receivers;
+    goal.receivers.erase(options.broker);
     auto moves = plan_moves(placement->cluster, placement->topics, goal);
     if (!moves) {
       complain(context, moves.error() + "; nothing was moved",

@@ -50,8 +50,8 @@ client::client_result<> require_topics(const Placement& placement, const std::ve
   return {};
 }
 
-// Without --to, any running broker may get replicas. With --from, only that broker's replicas move; else all that are
-// not on the brokers of --to.
+// Without --to, any running broker that is not cordoned may get replicas. With --from, only that broker's replicas
+// move; else all that are not on the brokers of --to.
 client::client_result<PlacementGoal> goal_of(const ReassignOptions& options, const Placement& placement,
                                              const std::set<int32_t>& to) {
   MOLDAU_CHECK(require_topics(placement, options.topics));
@@ -59,9 +59,7 @@ client::client_result<PlacementGoal> goal_of(const ReassignOptions& options, con
   for (const int32_t broker : to) MOLDAU_CHECK(require_running(placement.cluster, broker));
   if (!options.topics.empty()) goal.topics.emplace(options.topics.begin(), options.topics.end());
   if (options.replication_factor > 0) goal.replication_factor = static_cast<size_t>(options.replication_factor);
-  if (to.empty())
-    for (const auto& broker : placement.cluster.brokers)
-      if (!broker.is_fenced) goal.receivers.insert(broker.id);
+  if (to.empty()) goal.receivers = placement.receivers;
   if (options.from >= 0) {
     goal.evicted = {options.from};
     goal.receivers.erase(options.from);

@@ -11,6 +11,7 @@
 #include "cli/replication_throttle.h"
 #include "cli/table.h"
 #include "cli/units.h"
+#include "client/log_directories.h"
 
 namespace moldau::cli {
 
@@ -162,6 +163,14 @@ task<client::client_result<Placement>> ask_for_placement(client::Cluster& cluste
   MOLDAU_CO_TRY(placement.reassignments, co_await client::list_reassignments(cluster));
   MOLDAU_CO_TRY(placement.topics, co_await cluster.all_topics());
   apply_reassignments(placement.topics, placement.reassignments);
+  for (const auto& broker : placement.cluster.brokers) {
+    if (broker.is_fenced) continue;
+    // If it does not say, the controller decides.
+    const auto directories = co_await client::log_directories_of(cluster, broker.id);
+    if (!directories || directories->empty() ||
+        !std::ranges::all_of(*directories, &client::LogDirectoryMetadata::is_cordoned))
+      placement.receivers.insert(broker.id);
+  }
   co_return placement;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@ struct Placement {
   client::ClusterDescription cluster;
   std::vector<client::TopicMetadata> topics;
   std::vector<client::Reassignment> reassignments;  // sorted by partition
+  std::set<int32_t> receivers;                      // the brokers that run and have a directory that is not cordoned
 };
 
 struct MoveOptions {

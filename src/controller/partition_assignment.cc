@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "controller/broker_lists.h"
 #include "controller/replica_placement.h"
 
 namespace moldau::controller {
@@ -22,7 +23,6 @@ bool is_cordoned(const metadata::Broker& broker, const Uuid& directory) {
 
 // A broker with all its directories cordoned takes no new replicas (KIP-1066).
 bool is_usable(const metadata::Broker& broker) {
-  if (broker.in_controlled_shutdown) return false;
   return broker.log_dirs.empty() ||
          !std::ranges::all_of(broker.log_dirs, [&](const Uuid& directory) { return is_cordoned(broker, directory); });
 }
@@ -53,7 +53,8 @@ std::optional<metadata::Partition> new_partition(const MetadataImage& image, int
 }
 
 std::optional<ApiError> check_manual_assignment(const MetadataImage& image, const std::vector<int32_t>& replicas,
-                                                std::optional<size_t> replication_factor) {
+                                                std::optional<size_t> replication_factor,
+                                                const std::vector<int32_t>& current) {
   const auto wrong = [](std::string message) {
     return ApiError{ErrorCode::invalid_replica_assignment, std::move(message)};
   };
@@ -64,6 +65,9 @@ std::optional<ApiError> check_manual_assignment(const MetadataImage& image, cons
     if (image.find_broker(sorted[i]) == nullptr)
       return wrong(fmt::format("The manual partition assignment includes broker {}, but no such broker is registered.",
                                sorted[i]));
+    if (!is_usable(*image.find_broker(sorted[i])) && !contains(current, sorted[i]))
+      return wrong(fmt::format(
+          "The manual partition assignment includes broker {}, but all its log directories are cordoned.", sorted[i]));
     if (i > 0 && sorted[i] == sorted[i - 1])
       return wrong(fmt::format("The manual partition assignment includes the broker {} more than once.", sorted[i]));
   }
@@ -82,8 +86,10 @@ result<std::vector<metadata::Partition>, ApiError> placed_partitions(const Metad
     return fail(ApiError{ErrorCode::invalid_replication_factor, std::move(why)});
   };
   std::vector<UsableBroker> brokers;
+  // A broker that is stopping or has stopped is the last choice, but a choice: a rolling restart must not prevent
+  // topics that need every broker.
   for (const auto& [id, broker] : image.brokers)
-    if (is_usable(*broker)) brokers.push_back({id, broker->rack, broker->fenced});
+    if (is_usable(*broker)) brokers.push_back({id, broker->rack, !image.is_active(id)});
   auto placed = place_replicas(brokers, count, replication_factor, random);
   if (!placed) return cannot(placed.error());
 

@@ -22,9 +22,11 @@ namespace moldau::controller {
                                                                std::vector<int32_t> replicas);
 
 // Checks a client's list of replicas: not empty, only registered brokers, no duplicates, the same length as the others.
+// A broker whose directories are all cordoned may be named only if it is among the partition's `current` replicas.
 [[nodiscard]] std::optional<metadata::ApiError> check_manual_assignment(const metadata::MetadataImage& image,
                                                                         const std::vector<int32_t>& replicas,
-                                                                        std::optional<size_t> replication_factor);
+                                                                        std::optional<size_t> replication_factor,
+                                                                        const std::vector<int32_t>& current = {});
 
 // Places `count` partitions, starting at `first_index`, with the striped placer.
 [[nodiscard]] result<std::vector<metadata::Partition>, metadata::ApiError> placed_partitions(

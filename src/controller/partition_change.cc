@@ -24,13 +24,15 @@ struct Target {
   bool is_unclean = false;
 };
 
-// A reassignment ends as soon as every replica that stays is in sync.
+// A reassignment ends once the added replicas are in sync, so a dead replica that stays does not hold it up
+// (KAFKA-19975). One that lowers the replication factor could shrink the ISR, and waits for all that stay.
 void complete_reassignment(Target& target) {
   const Assignment& now = target.assignment;
   if (now.adding.empty() && now.removing.empty()) return;
   Brokers replicas = without(now.replicas, now.removing);
   Brokers isr = without(target.isr, now.removing);
-  if (replicas.empty() || !contains_all(isr, replicas)) return;
+  const bool lowers_factor = now.adding.size() < now.removing.size();
+  if (isr.empty() || !contains_all(isr, lowers_factor ? replicas : now.adding)) return;
   target.assignment = {.replicas = std::move(replicas), .adding = {}, .removing = {}};
   target.isr = std::move(isr);
 }

@@ -41,7 +41,8 @@ result<PartitionEvent, ApiError> cancellation(const std::string& topic, const Pa
 
 result<PartitionEvent, ApiError> move_to(const MetadataImage& image, const Partition& partition, const Brokers& target,
                                          bool may_change_factor) {
-  if (auto error = check_manual_assignment(image, target, std::nullopt)) return fail(std::move(*error));
+  if (auto error = check_manual_assignment(image, target, std::nullopt, partition.replicas))
+    return fail(std::move(*error));
   const size_t factor = without(partition.replicas, partition.removing_replicas).size();
   if (!may_change_factor && target.size() != factor)
     return fail(ApiError{ErrorCode::invalid_replication_factor,

@@ -59,6 +59,25 @@ TEST(Reassignment, ends_when_the_new_replicas_are_in_sync) {
   EXPECT_EQ(world.partition("t").leader, 3);
 }
 
+TEST(Reassignment, ends_although_a_replica_that_stays_is_dead) {
+  MoveWorld world;
+  world.shut_down(2);
+  EXPECT_EQ(world.move(ids({3, 2})), ErrorCode::none);
+  EXPECT_EQ(world.partition("t").replicas, ids({3, 2, 1}));
+  EXPECT_EQ(world.propose({1, 3}), ErrorCode::new_leader_elected);
+  EXPECT_EQ(world.partition("t").replicas, ids({3, 2}));
+  EXPECT_EQ(world.partition("t").isr, ids({3}));
+}
+
+TEST(Reassignment, to_fewer_replicas_waits_for_all_that_stay) {
+  MoveWorld world;
+  EXPECT_EQ(world.move(ids({1, 2, 3})), ErrorCode::none);
+  EXPECT_EQ(world.propose({1, 2, 3}), ErrorCode::none);
+  world.shut_down(2);
+  EXPECT_EQ(world.move(ids({1, 2})), ErrorCode::none);
+  EXPECT_EQ(world.partition("t").removing_replicas, ids({3})) << "the ISR would shrink to one";
+}
+
 TEST(Reassignment, raises_the_leader_epoch_when_a_replica_goes_and_the_leader_stays) {
   MoveWorld world;
   const int32_t epoch = world.partition("t").leader_epoch;
@@ -79,6 +98,19 @@ TEST(Reassignment, can_be_cancelled_and_replaced) {
   EXPECT_EQ(world.partition("t").adding_replicas, ids({}));
   EXPECT_EQ(world.partition("t").removing_replicas, ids({}));
   EXPECT_FALSE(world.partition("t").has_replica(4));
+}
+
+TEST(Reassignment, adds_no_cordoned_broker_but_may_keep_one) {
+  MoveWorld world;
+  for (const int32_t id : {2, 3}) {
+    protocol::BrokerHeartbeatRequest request;
+    request.broker_id = id;
+    request.broker_epoch = world.image().find_broker(id)->epoch;
+    request.cordoned_log_dirs = std::vector{id_of(-id)};
+    world.send(request);
+  }
+  EXPECT_EQ(world.move(ids({3, 2})), ErrorCode::invalid_replica_assignment);
+  EXPECT_EQ(world.move(ids({4, 2})), ErrorCode::none);
 }
 
 TEST(Reassignment, refuses_unknown_brokers_and_another_replication_factor) {

@@ -183,6 +183,26 @@ TEST(Placement, a_fenced_broker_never_leads) {
   EXPECT_FALSE(place_replicas(brokers, 1, 4, [] { return uint64_t{0}; }));
 }
 
+TEST(Placement, a_broker_that_stops_in_order_still_gets_replicas) {
+  World world(3);
+  ASSERT_EQ(world.create("led", 3, 3).error_code, ErrorCode::none);
+  ASSERT_FALSE(world.heartbeat(3, false, true).should_shut_down);
+  for (const std::string name : {"stopping", "stopped"}) {
+    ASSERT_EQ(world.create(name, 1, 3).error_code, ErrorCode::none) << name;
+    protocol::CreatePartitionsRequest more;
+    more.topics.push_back({.name = name, .count = 6, .assignments = std::nullopt});
+    ASSERT_EQ(world.send(more).response.results.at(0).error_code, ErrorCode::none) << name;
+    for (const metadata::Partition& partition : world.image().find_topic(name)->partitions) {
+      EXPECT_EQ(partition.replicas.back(), 3) << name;
+      EXPECT_EQ(partition.isr.size(), 2U) << name;
+    }
+    ASSERT_EQ(world.create(name + "-2", 6, 2).error_code, ErrorCode::none);
+    for (const metadata::Partition& partition : world.image().find_topic(name + "-2")->partitions)
+      EXPECT_FALSE(partition.has_replica(3)) << "the others suffice";
+    world.shut_down(3);
+  }
+}
+
 TEST(Placement, a_single_broker_gets_all_replicas) {
   const auto placed = place_replicas({{1, {}, false}}, 100, 1, [] { return uint64_t{9}; });
   ASSERT_TRUE(placed);

@@ -1,5 +1,9 @@
-"""Three equal nodes with librdkafka's clients. tests/faults/cluster has the other faults."""
+"""Small clusters, with librdkafka's clients and the command line. tests/faults/cluster has the other faults."""
+import subprocess
+
+from tests.harness.checks import TIMEOUT, eventually, settle
 from tests.harness.cluster import replicas_on
+from tests.harness.node import moldau_binary
 from tests.harness.traffic import LIBRDKAFKA, Traffic
 
 MEMBER = {"kind": "member", "name": "member", "group": "billing"}
@@ -17,3 +21,16 @@ def test_each_node_ends(world):
             traffic.await_writes()
             cluster.make_whole()
         traffic.finish()
+
+
+def test_drain_beside_a_dead_and_a_cordoned_broker(world):
+    """The replica goes to the one broker that may take it, and the move ends although another replica stays away."""
+    cluster = world.new_cluster(controller=world.target, peers=0, guests=5)
+    cluster.broker(4).properties["cordoned.log.dirs"] = "*"
+    cluster.make_whole()
+    cluster.create_topic("orders", [[1, 2, 3]])
+    for number in (2, 3):
+        cluster.broker(number).stop()
+    settle(lambda: [b for b in cluster.awake() if set(cluster.look(b).brokers) != {1, 4, 5}])
+    subprocess.run([moldau_binary(), "-b", cluster.bootstrap, "cluster", "drain", "3", "--yes"], check=True, timeout=TIMEOUT)
+    eventually(lambda: cluster.look().topics["orders"][0].replicas == [1, 2, 5], "broker 5 has the replica")
