@@ -48,7 +48,8 @@ std::optional<ApiError> check_whole(const std::string& key, double value, double
 std::optional<ApiError> check_value(ConfigTable table, const std::string& key, double value) {
   const metadata::ConfigKey* known = metadata::find_config_key(table, key);
   if (known == nullptr) return invalid_quota("Invalid configuration key " + key);
-  if (!(value > 0)) return invalid_quota(fmt::format("Quota {} must be greater than 0", key));
+  if (!std::isfinite(value)) return invalid_quota(fmt::format("Quota {} must be a finite number", key));
+  if (value <= 0) return invalid_quota(fmt::format("Quota {} must be greater than 0", key));
   if (known->type == metadata::ConfigType::int_) return check_whole(key, value, INT32_MAX, "an INT");
   if (known->type == metadata::ConfigType::long_)
     return check_whole(key, value, static_cast<double>(INT64_MAX), "a LONG");

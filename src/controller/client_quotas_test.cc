@@ -56,7 +56,8 @@ TEST(AlterClientQuotas, refuses_what_makes_no_sense) {
             "10.0.0.256 is not a valid IP address. Give the address instead of a name.");
   EXPECT_EQ(alter(world, ann, "connection_creation_rate", 1), "Invalid configuration key connection_creation_rate");
   EXPECT_EQ(alter(world, ann, "producer_byte_rate", 0), "Quota producer_byte_rate must be greater than 0");
-  EXPECT_EQ(alter(world, ann, "request_percentage", std::nan("")), "Quota request_percentage must be greater than 0");
+  EXPECT_EQ(alter(world, ann, "request_percentage", std::nan("")), "Quota request_percentage must be a finite number");
+  EXPECT_EQ(alter(world, ann, "request_percentage", INFINITY), "Quota request_percentage must be a finite number");
   EXPECT_EQ(alter(world, ann, "producer_byte_rate", 1.5), "producer_byte_rate cannot be a fractional value.");
   EXPECT_EQ(alter(world, ann, "request_percentage", 1.5), "1");
   EXPECT_EQ(alter(world, {{"ip", fallback}}, "connection_creation_rate", 3e9),
