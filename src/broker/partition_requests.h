@@ -67,6 +67,11 @@ struct PartitionCall {
   replicas::PartitionKey key;
   std::function<runtime::task<void>(replicas::Partition&)> answer;
   std::function<void(protocol::ErrorCode)> refuse;
+  bool takes_any_replica = false;
+
+  [[nodiscard]] bool takes(const replicas::Partition& partition) const {
+    return takes_any_replica || partition.may_serve_as_leader();
+  }
 };
 
 // A call may declare `static constexpr bool is_concurrent = true`, because its partitions may wait long for other

@@ -33,8 +33,9 @@ task<void> Cleaner::stop() {
 }
 
 task<void> Cleaner::broker_settings_changed(const metadata::MetadataImage& image) {
-  if (started_ && !stopping_) take_settings(image);
-  return runtime::ready();
+  if (!started_ || stopping_) co_return;
+  take_settings(image);
+  co_await parts_.on_all([](ShardCleaner& part) { part.throttle_changed(); });
 }
 
 void Cleaner::take_settings(const metadata::MetadataImage& image) {

@@ -1,7 +1,7 @@
 // IoThrottle: a byte rate that several shards share, such as log.cleaner.io.max.bytes.per.second.
 //
-// Before or after an I/O, take() its bytes and wait until the time that it returns. Unused capacity does not
-// accumulate. Thread-safe; the caller provides the time.
+// Before or after an I/O, take() its bytes and wait until the time that it returns, or until the rate changes. Unused
+// capacity does not accumulate. Thread-safe; the caller provides the time.
 #pragma once
 
 #include <atomic>
@@ -11,12 +11,23 @@ namespace moldau::replicas {
 
 class IoThrottle {
  public:
-  // A rate of 0 or less, or above 1e15, means no limit.
-  void set_bytes_per_second(double rate) { bytes_per_second_.store(rate, std::memory_order_relaxed); }
+  // A rate of 0 or less, or above 1e15, means no limit. Another rate cancels the pauses that the old one has imposed;
+  // the caller wakes those who wait.
+  void set_bytes_per_second(double rate);
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_.load(std::memory_order_relaxed); }
 
   // Returns the time at which the bytes, and all that were taken before, fit the rate; now_us without a limit.
   [[nodiscard]] int64_t take(uint64_t bytes, int64_t now_us);
+
+  // A pause that an I/O has earned.
+  struct Pause {
+    double bytes_per_second = 0;
+    int64_t until_us = 0;
+  };
+  [[nodiscard]] Pause pause_for(uint64_t bytes, int64_t now_us) { return {bytes_per_second(), take(bytes, now_us)}; }
+  [[nodiscard]] bool is_over(const Pause& pause, int64_t now_us) const {
+    return now_us >= pause.until_us || pause.bytes_per_second != bytes_per_second();
+  }
 
  private:
   std::atomic<double> bytes_per_second_{0};

@@ -22,6 +22,18 @@ TEST(IoThrottle, has_no_limit_by_default_or_at_absurd_rates) {
   }
 }
 
+TEST(IoThrottle, another_rate_cancels_the_pauses_of_the_old_one) {
+  IoThrottle throttle;
+  throttle.set_bytes_per_second(1);
+  const IoThrottle::Pause pause = throttle.pause_for(30, 0);
+  throttle.set_bytes_per_second(1);
+  EXPECT_FALSE(throttle.is_over(pause, 0)) << "another setting has changed";
+  EXPECT_EQ(throttle.take(0, 0), 30'000'000);
+  throttle.set_bytes_per_second(1000);
+  EXPECT_TRUE(throttle.is_over(pause, 0));
+  EXPECT_EQ(throttle.take(500, 0), 500'000);
+}
+
 TEST(IoThrottle, never_waits_forever) {
   IoThrottle throttle;
   throttle.set_bytes_per_second(1e-9);

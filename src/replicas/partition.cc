@@ -212,6 +212,12 @@ void Partition::set_commits(storage::GroupCommit* commits) {
   advance();
 }
 
+task<runtime::Mutex::Held> Partition::begin_truncation() {
+  runtime::Mutex::Held held = co_await truncating_.lock();
+  if (!MOLDAU_MUTANT("move-misses-truncation")) ++truncations_;
+  co_return held;
+}
+
 void Partition::take_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* commits) {
   log_ = std::move(log);
   log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));

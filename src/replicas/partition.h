@@ -202,8 +202,14 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
 
   // --- a move to another directory ---
   // New appends wait until the returned lock is released, and then continue in order, because the batches of a producer
-  // must not overtake each other on their way to the new log.
+  // must not overtake each other on their way to the new log. A follower holds it for each change of its log.
   [[nodiscard]] runtime::task<runtime::Mutex::Held> hold_appends() { return entering_.lock(); }
+  // The log is not truncated until the returned lock is released.
+  [[nodiscard]] runtime::task<runtime::Mutex::Held> hold_truncations() { return truncating_.lock(); }
+  // A follower keeps the returned lock while it truncates the log.
+  [[nodiscard]] runtime::task<runtime::Mutex::Held> begin_truncation();
+  // How many have begun. After each, the copy may have records that the log has no longer.
+  [[nodiscard]] uint64_t truncations() const { return truncations_; }
   // Replaces the log with its copy in another directory. Called by storage::promote_future.
   void take_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* commits);
 
@@ -286,7 +292,9 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   bool has_directory_ = true;
   bool is_beyond_repair_ = false;
   bool is_retired_ = false;
-  runtime::Mutex entering_;    // appends pass through it only while a move holds it
+  uint64_t truncations_ = 0;
+  runtime::Mutex truncating_;
+  runtime::Mutex entering_;    // a leader's appends pass through it only while it is held
   runtime::Mutex marking_;     // batches whose delivery times are being read must not overtake each other
   runtime::Signal committed_;  // a group commit has ended
   runtime::KeyedMutex<ProducerId> verifying_;

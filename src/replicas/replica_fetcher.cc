@@ -292,8 +292,12 @@ task<void> ReplicaFetcher::take(client::Reply<FetchResponse> reply) {
 
 task<void> ReplicaFetcher::take_partition(PartitionKey key, const FetchResponse::PartitionData& answer) {
   const runtime::Mutex::Held working = co_await working_.lock();
-  const auto found = copies_.find(key);
-  if (found == copies_.end() || !found->second.in_session) co_return;
+  auto found = copies_.find(key);
+  if (found == copies_.end()) co_return;
+  const std::shared_ptr<Partition> partition = found->second.partition;
+  const runtime::Mutex::Held same_log = co_await partition->hold_appends();  // a move does not swap it meanwhile
+  found = copies_.find(key);
+  if (found == copies_.end() || found->second.partition != partition || !found->second.in_session) co_return;
   Copy& copy = found->second;
   const ByteView records = answer.records.bytes;
   if (copy.partition->log().damage().needs_truncation()) co_return;
@@ -305,7 +309,6 @@ task<void> ReplicaFetcher::take_partition(PartitionKey key, const FetchResponse:
     fetched.diverging_epoch =
         EpochEnd{LeaderEpoch(answer.diverging_epoch.epoch), Offset(answer.diverging_epoch.end_offset)};
   if (records.size() >= sizeof(int64_t)) fetched.first_batch = Offset(load_be<int64_t>(records.data()));
-  const std::shared_ptr<Partition> partition = copy.partition;
   const LeaderEpoch epoch = copy.replica.leader_epoch();
   const Step step = copy.replica.on_answer(fetched, view_of(partition->log()), Shard::current().now_ms());
   if (partition->is_throttled_as_follower())
@@ -367,6 +370,7 @@ task<void> ReplicaFetcher::do_step(PartitionKey key, std::shared_ptr<Partition> 
   } else if (const auto* anew = std::get_if<replication::StartAnew>(&step)) {
     log_warning("{}-{}: the log of the leader, node {}, starts at offset {}; truncating fully and fetching from there",
                 partition->topic(), partition->index(), leader_, anew->at);
+    const runtime::Mutex::Held truncating = co_await partition->begin_truncation();
     done = co_await partition->shared_log()->truncate_fully_and_start_at(anew->at, epoch);
   } else if (std::holds_alternative<replication::AskForOffsets>(step)) {
     co_await ask_for_offsets(key, partition, epoch);
@@ -397,7 +401,10 @@ task<log_result<>> ReplicaFetcher::append(Partition& partition, LeaderEpoch epoc
                                           ByteView records) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   MOLDAU_ASSERT_MSG(!log->damage().needs_truncation(), "a damaged log confirms nothing to its leader");
-  if (step.start_anew_at) MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.start_anew_at, epoch));
+  if (step.start_anew_at) {
+    const runtime::Mutex::Held truncating = co_await partition.begin_truncation();
+    MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.start_anew_at, epoch));
+  }
   if (!records.empty()) {
     // The last room is for the node itself: its metadata, and the state of groups and transactions.
     if (!protocol::is_internal_topic(partition.topic()) &&
@@ -462,6 +469,7 @@ task<log_result<>> ReplicaFetcher::truncate(Partition& partition, LeaderEpoch ep
                         "Records that a new leader did not have, and that were removed.",
                         {{"topic", partition.topic()}})
         ->add(static_cast<uint64_t>(lost));
+  const runtime::Mutex::Held truncating = co_await partition.begin_truncation();
   const auto truncated = co_await log->truncate_to(step.to, epoch);
   if (!truncated) co_return fail(truncated.error());
   co_return log_result<>{};

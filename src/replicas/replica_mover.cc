@@ -24,7 +24,7 @@ task<void> ReplicaMover::stop() {
 
 task<void> ReplicaMover::broker_settings_changed(const metadata::MetadataImage& image) {
   throttle_.set_bytes_per_second(static_cast<double>(replicas_.dynamic_rate(image, rate_key)));
-  return runtime::ready();
+  co_await parts_.on_all([](ShardMover& part) { part.throttle_changed(); });
 }
 
 task<std::vector<MetricFamily>> ReplicaMover::describe() {

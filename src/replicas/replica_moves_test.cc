@@ -100,6 +100,22 @@ TEST(ReplicaMoves, a_move_is_visible_can_be_cancelled_and_continues_after_a_rest
   });
 }
 
+TEST(ReplicaMoves, a_move_continues_as_soon_as_its_throttle_is_raised) {
+  Machine machine;
+  machine.run([&](TestBroker& broker) -> task<void> {
+    co_await create(broker, "t", 1);
+    const std::string target = directory_of(broker, "t", 0) == "/a" ? "/b" : "/a";
+    for (int i = 0; i < 20; ++i) EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'x')), ErrorCode::none);
+    co_await set_rate(broker, "1");
+    EXPECT_EQ(co_await move(broker, "t", 0, target), ErrorCode::none);
+    co_await runtime::sleep_ms(2000);
+    EXPECT_NE(directory_of(broker, "t", 0), target);
+    co_await set_rate(broker, "100000000");
+    co_await runtime::sleep_ms(2000);
+    EXPECT_EQ(directory_of(broker, "t", 0), target);
+  });
+}
+
 TEST(ReplicaMoves, deleting_a_topic_deletes_its_copy) {
   Machine machine;
   machine.run([&](TestBroker& broker) -> task<void> {

@@ -17,6 +17,15 @@ TEST(ReplicationThrottle, holds_replicas_back_once_they_are_a_second_ahead_of_th
   EXPECT_FALSE(throttle.is_exceeded(500'000));
 }
 
+TEST(ReplicationThrottle, lets_replicas_continue_as_soon_as_the_rate_is_raised) {
+  ReplicationThrottle throttle;
+  throttle.set_bytes_per_second(1);
+  throttle.record(1000, 0);
+  EXPECT_TRUE(throttle.is_exceeded(0));
+  throttle.set_bytes_per_second(1'000'000);
+  EXPECT_FALSE(throttle.is_exceeded(0));
+}
+
 TEST(ReplicationThrottle, has_no_limit_by_default) {
   ReplicationThrottle throttle;
   throttle.record(1 << 30, 0);

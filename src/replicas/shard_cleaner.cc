@@ -100,8 +100,9 @@ bool ShardCleaner::must_stop(PartitionKey key) const {
 }
 
 task<void> ShardCleaner::wait_for_io(PartitionKey key, uint64_t bytes) {
-  const int64_t until_us = throttle_.take(bytes, shard_.shard.now_us());
-  while (!must_stop(key) && shard_.shard.now_us() < until_us) (void)co_await changed_.wait_until(until_us);
+  const IoThrottle::Pause pause = throttle_.pause_for(bytes, shard_.shard.now_us());
+  while (!must_stop(key) && !throttle_.is_over(pause, shard_.shard.now_us()))
+    (void)co_await changed_.wait_until(pause.until_us);
 }
 
 bool ShardCleaner::reserve(PartitionKey key) {

@@ -21,6 +21,9 @@ class ShardCleaner {
  public:
   ShardCleaner(ReplicaShard& shard, IoThrottle& throttle);
 
+  // Ends the pauses that an earlier rate has imposed.
+  void throttle_changed() { changed_.notify_all(); }
+
   // Loads the checkpoints of the partitions that are open now. Partitions that open later start without one.
   void load_checkpoints();
   struct Checkpoint {

@@ -173,9 +173,9 @@ task<void> ShardMover::run() {
 }
 
 task<void> ShardMover::wait_for_io(const Move& move, uint64_t bytes) {
-  const int64_t until_us = throttle_.take(bytes, shard_.shard.now_us());
-  while (!stopping_ && !move.is_asked_to_end && shard_.shard.now_us() < until_us)
-    (void)co_await changed_.wait_until(until_us);
+  const IoThrottle::Pause pause = throttle_.pause_for(bytes, shard_.shard.now_us());
+  while (!stopping_ && !move.is_asked_to_end && !throttle_.is_over(pause, shard_.shard.now_us()))
+    (void)co_await changed_.wait_until(pause.until_us);
 }
 
 void ShardMover::failed(Move& move, const Log& future, const storage::Error& error) {
@@ -195,19 +195,9 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
     move.has_failed = true;  // directory_failed() removes the move
     co_return;
   }
-  if (!move.is_aligned) {
-    storage::log_result<> aligned;
-    if (move.begins_anew) aligned = co_await future->truncate_fully_and_start_at(current->log_start_offset());
-    if (aligned) aligned = co_await storage::align_future(*current, *future);
-    if (!aligned) co_return failed(move, *future, aligned.error());
-    move.is_aligned = true;
-  }
   for (int i = 0; i < steps_in_turn && !stopping_ && !move.is_asked_to_end; ++i) {
-    // Copy at most what the rate allows in 100 ms, because a large copy would exceed a low rate for a while.
-    const auto most =
-        static_cast<uint32_t>(std::clamp<double>(throttle_.bytes_per_second() / 10, copy_least_bytes, copy_most_bytes));
     const Offset end = current->log_end_offset();
-    const auto copied = co_await storage::copy_to_future(*current, *future, most, buffer_);
+    const auto copied = co_await copy(*partition, *future, move);
     if (!copied) co_return failed(move, *future, copied.error());
     counters_.copied_bytes->add(*copied);
     co_await wait_for_io(move, *copied);
@@ -218,10 +208,25 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
   }
 }
 
+// Copies the next piece, and returns its size in bytes. First the copy drops what the log has lost by a truncation.
+task<storage::log_result<uint64_t>> ShardMover::copy(Partition& partition, Log& future, Move& move) {
+  const runtime::Mutex::Held held = co_await partition.hold_truncations();
+  Log& current = partition.log();
+  if (std::exchange(move.begins_anew, false))
+    MOLDAU_CO_CHECK(co_await future.truncate_fully_and_start_at(current.log_start_offset()));
+  if (move.aligned_at != partition.truncations()) MOLDAU_CO_CHECK(co_await storage::align_future(current, future));
+  move.aligned_at = partition.truncations();
+  // Copy at most what the rate allows in 100 ms, because a large copy would exceed a low rate for a while.
+  const auto max_bytes =
+      static_cast<uint32_t>(std::clamp<double>(throttle_.bytes_per_second() / 10, copy_least_bytes, copy_most_bytes));
+  co_return co_await storage::copy_to_future(current, future, max_bytes, buffer_);
+}
+
 task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared_ptr<Log> future, Move& move) {
   const std::shared_ptr<Log> current = partition->shared_log();
   if (const auto flushed = co_await future->flush(); !flushed) co_return failed(move, *future, flushed.error());
   const auto held = co_await partition->hold_appends();
+  if (move.aligned_at != partition->truncations()) co_return;
   const auto promoted = co_await storage::promote_future(*current, *future, [&] {
     partition->take_log(future, partition->has_commits() ? &shard_.commits_of(*future) : nullptr);
   });

@@ -49,6 +49,9 @@ class ShardMover {
   // Ends all moves from and to a failed directory. Their files stay.
   runtime::task<void> directory_failed(const LogDir& directory);
 
+  // Ends a pause that an earlier rate has imposed.
+  void throttle_changed() { changed_.notify_all(); }
+
   // Starts the loop. Moves may be requested before.
   void start();
   // Returns when the loop has ended. The copies stay open in ReplicaShard::futures.
@@ -64,15 +67,16 @@ class ShardMover {
  private:
   // The state of a move, whose copy is in ReplicaShard::futures.
   struct Move {
-    bool begins_anew = false;  // discard what the copy has
-    bool is_aligned = false;   // the copy's history matches the log
-    bool is_busy = false;      // step() runs
+    bool begins_anew = false;            // discard what the copy has
+    std::optional<uint64_t> aligned_at;  // Partition::truncations() when the copy's history was last made to match
+    bool is_busy = false;                // step() runs
     bool is_asked_to_end = false;
     bool has_failed = false;
   };
 
   runtime::task<void> run();
   runtime::task<void> step(PartitionKey key, Move& move);
+  runtime::task<storage::log_result<uint64_t>> copy(Partition& partition, storage::Log& future, Move& move);
   runtime::task<void> promote(std::shared_ptr<Partition> partition, std::shared_ptr<storage::Log> future, Move& move);
   runtime::task<void> finish(PartitionKey key, std::shared_ptr<storage::Log> replaced,
                              std::shared_ptr<storage::Log> taken);

@@ -108,8 +108,9 @@ task<std::optional<Offset>> ShardScrubber::scrub_next(PartitionKey key, Offset a
 }
 
 task<void> ShardScrubber::wait_for_io(uint64_t bytes) {
-  const int64_t until_us = throttle_.take(bytes, shard_.shard.now_us());
-  while (!must_stop() && shard_.shard.now_us() < until_us) (void)co_await changed_.wait_until(until_us);
+  const IoThrottle::Pause pause = throttle_.pause_for(bytes, shard_.shard.now_us());
+  while (!must_stop() && !throttle_.is_over(pause, shard_.shard.now_us()))
+    (void)co_await changed_.wait_until(pause.until_us);
 }
 
 task<void> ShardScrubber::release(PartitionKey key) {

@@ -64,8 +64,9 @@ task<Reply> handle_alter_replica_log_dirs(RequestContext& context, Gate<ApiKey::
     answer = access ? refusal_of(target, name) : ErrorCode::cluster_authorization_failed;
     if (answer != ErrorCode::none) continue;
     const metadata::Topic* topic = image->find_topic(name.first);
-    if (topic == nullptr || topic->find(name.second) == nullptr) {
-      answer = ErrorCode::unknown_topic_or_partition;
+    const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(name.second);
+    if (described == nullptr || !described->has_replica(broker.config.node_id.value())) {
+      answer = described == nullptr ? ErrorCode::unknown_topic_or_partition : ErrorCode::replica_not_available;
       co_await runtime::call_on(broker.replicas.first_shard().shard, [&] {
         broker.replicas.directories->prefer(name.first, name.second, *target);
         return runtime::ready();
@@ -80,7 +81,8 @@ task<Reply> handle_alter_replica_log_dirs(RequestContext& context, Gate<ApiKey::
                          [&answer](ErrorCode error) {
                            answer =
                                error == ErrorCode::not_leader_or_follower ? ErrorCode::replica_not_available : error;
-                         }});
+                         },
+                     .takes_any_replica = true});
   }
   co_await call_partitions(broker.replicas, std::move(calls));
 
