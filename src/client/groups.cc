@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "client/ask_brokers.h"
 #include "client/consumer_protocol.h"
 #include "client/offset_commit_request.h"
 #include "client/share_groups.h"
@@ -110,10 +111,8 @@ task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, 
   co_return description_of(group);
 }
 
-}  // namespace
-
-task<client_result<std::vector<ListedGroup>>> list_groups(Cluster& cluster) {
-  MOLDAU_CO_TRY(const auto metadata, co_await cluster.metadata(std::vector<std::string>{}));
+task<client_result<std::vector<ListedGroup>>> list_groups_at(Cluster& cluster,
+                                                             const protocol::MetadataResponse& metadata) {
   std::vector<ListedGroup> groups;
   for (const auto& broker : metadata.brokers) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
@@ -130,6 +129,12 @@ task<client_result<std::vector<ListedGroup>>> list_groups(Cluster& cluster) {
   }
   std::ranges::sort(groups, {}, &ListedGroup::id);
   co_return groups;
+}
+
+}  // namespace
+
+task<client_result<std::vector<ListedGroup>>> list_groups(Cluster& cluster) {
+  return ask_brokers(cluster, std::vector<std::string>{}, list_groups_at);
 }
 
 namespace {

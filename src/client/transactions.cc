@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "client/ask_brokers.h"
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
 #include "protocol/messages/describe_transactions_request.h"
@@ -18,8 +19,8 @@ namespace moldau::client {
 
 using protocol::ErrorCode;
 
-task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& cluster) {
-  MOLDAU_CO_TRY(const auto metadata, co_await cluster.metadata(std::vector<std::string>{}));
+static task<client_result<std::vector<ListedTransaction>>> list_transactions_at(
+    Cluster& cluster, const protocol::MetadataResponse& metadata) {
   std::vector<ListedTransaction> transactions;
   for (const auto& broker : metadata.brokers) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
@@ -38,9 +39,14 @@ task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& c
   co_return transactions;
 }
 
+task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& cluster) {
+  return ask_brokers(cluster, std::vector<std::string>{}, list_transactions_at);
+}
+
 // FindCoordinator would create the topic of transactions, so this asks every broker.
-task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id) {
-  MOLDAU_CO_TRY(const auto metadata, co_await cluster.metadata(std::vector<std::string>{}));
+static task<client_result<TransactionDescription>> describe_transaction_at(Cluster& cluster,
+                                                                           const protocol::MetadataResponse& metadata,
+                                                                           std::string transactional_id) {
   protocol::DescribeTransactionsRequest request;
   request.transactional_ids = {transactional_id};
   for (const auto& broker : metadata.brokers) {
@@ -66,8 +72,15 @@ task<client_result<TransactionDescription>> describe_transaction(Cluster& cluste
   co_return fail(server_error(ErrorCode::transactional_id_not_found, "transactional id " + transactional_id));
 }
 
-task<client_result<std::vector<OpenTransaction>>> open_transactions(Cluster& cluster) {
-  MOLDAU_CO_TRY(const auto metadata, co_await cluster.metadata(std::nullopt));
+task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id) {
+  return ask_brokers(cluster, std::vector<std::string>{},
+                     [id = std::move(transactional_id)](Cluster& same, const auto& metadata) {
+                       return describe_transaction_at(same, metadata, id);
+                     });
+}
+
+static task<client_result<std::vector<OpenTransaction>>> open_transactions_at(
+    Cluster& cluster, const protocol::MetadataResponse& metadata) {
   std::map<int32_t, protocol::DescribeProducersRequest> by_leader;
   for (const auto& topic : metadata.topics)
     for (const auto& partition : topic.partitions) {
@@ -93,6 +106,10 @@ task<client_result<std::vector<OpenTransaction>>> open_transactions(Cluster& clu
   }
   std::ranges::sort(open, {}, &OpenTransaction::partition);
   co_return open;
+}
+
+task<client_result<std::vector<OpenTransaction>>> open_transactions(Cluster& cluster) {
+  return ask_brokers(cluster, std::nullopt, open_transactions_at);
 }
 
 task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transaction) {

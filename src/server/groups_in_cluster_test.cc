@@ -39,6 +39,24 @@ task<int> coordinator(Cluster& cluster) {
   co_return address.at(address.find(':') - 1) - '0';
 }
 
+TEST(GroupsInCluster, are_listed_although_a_dead_broker_is_not_fenced_yet) {
+  TestCluster cluster(3, 1, "offsets.topic.replication.factor=3\n");
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client(make_read_topic);
+  int other = 0;
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    co_await commit(client, 1);
+    other = co_await coordinator(client) == 3 ? 2 : 3;
+  });
+  cluster.world.wire().faults.off = 0;  // the machine refuses connections
+  cluster.world.wire().block_both(cluster.machine(other).host, cluster.machine(TestCluster::controller_id).host);
+  cluster.kill(other);
+  cluster.run_client([&](Cluster& client) -> task<void> {
+    const auto groups = co_await client::list_groups(client);
+    EXPECT_EQ(groups ? groups->at(0).id : groups.error().to_string(), group);
+  });
+}
+
 TEST(GroupsInCluster, keep_their_offsets_when_their_coordinator_is_killed) {
   TestCluster cluster(3, 1, "offsets.topic.replication.factor=3\n");
   ASSERT_TRUE(cluster.run_until_ready());
