@@ -10,11 +10,13 @@ using protocol::ErrorCode;
 
 static constexpr int16_t create_topics_version = 7;
 
-static CreateTopicsRequest::CreatableTopic describe_topic(const metadata::NodeConfig& config, const std::string& name,
+static CreateTopicsRequest::CreatableTopic describe_topic(const Broker& broker, const std::string& name,
                                                           bool is_for_coordinators) {
+  const metadata::NodeConfig& config = broker.config;
   CreateTopicsRequest::CreatableTopic topic;
   topic.name = name;
-  topic.num_partitions = config.topics.num_partitions;
+  // What this broker's file leaves open, the controller's decides.
+  topic.num_partitions = broker.replicas.given_config.contains("num.partitions") ? config.topics.num_partitions : -1;
   topic.replication_factor = config.topics.default_replication_factor;
   const auto set = [&topic](std::string key, std::string value) {
     auto& entry = topic.configs.emplace_back();
@@ -61,8 +63,7 @@ static std::string_view factor_setting(std::string_view topic) {
 runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::string> names,
                                           const controller::Requester* requester) {
   CreateTopicsRequest request;
-  for (const std::string& name : names)
-    request.topics.push_back(describe_topic(broker.config, name, requester == nullptr));
+  for (const std::string& name : names) request.topics.push_back(describe_topic(broker, name, requester == nullptr));
   const protocol::CreateTopicsResponse response = co_await broker.controller.ask(
       security::Authorized::as_node(), std::move(request), create_topics_version, requester);
   ApiShard& shard = broker.shards.of(runtime::Shard::current());

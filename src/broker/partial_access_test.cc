@@ -109,9 +109,11 @@ task<void> metadata_story(TestBroker& broker) {
   answer = co_await broker.ask<MetadataResponse>(named);
   std::vector<std::pair<std::string, ErrorCode>> seen;
   for (const auto& one : answer.topics) seen.emplace_back(*one.name, one.error_code);
-  EXPECT_THAT(seen, UnorderedElementsAre(std::pair("open", ErrorCode::none), std::pair("creatable", ErrorCode::none),
+  EXPECT_THAT(seen, UnorderedElementsAre(std::pair("open", ErrorCode::none),
+                                         std::pair("creatable", ErrorCode::unknown_topic_or_partition),
                                          std::pair("missing", denied_topic), std::pair("secret", denied_topic)));
   EXPECT_EQ(broker.broker().replicas.first_shard().image->find_topic("missing"), nullptr);
+  EXPECT_NE(broker.broker().replicas.first_shard().image->find_topic("creatable"), nullptr);
 
   DescribeTopicPartitionsRequest pages;
   pages.response_partition_limit = 100;

@@ -1,5 +1,5 @@
-// Metadata: brokers, topics and partitions. A topic that does not exist is made if client and node allow it; the answer
-// then has it at once, where Kafka lets the client ask again.
+// Metadata: brokers, topics and partitions. A topic that does not exist is created if client and node allow it. As in
+// Kafka, that response still says UNKNOWN_TOPIC_OR_PARTITION, and the client asks again.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/client_view.h"
@@ -18,7 +18,6 @@ runtime::task<Reply> handle_metadata(RequestContext& context, Gate<ApiKey::metad
   if (!answer.to_create.empty()) {
     const controller::Requester requester{context.connection.principal.name, context.client_id};
     co_await create_missing_topics(context.broker, std::move(answer.to_create), &requester);
-    answer = metadata::answer_metadata(request, *context.image(), view, may_create);
   }
   co_return make_reply(context, answer.response);
 }
