@@ -24,6 +24,11 @@ static Reply refuse(RefusalKind kind, std::string detail) {
   return reply;
 }
 
+// Changes of settings have a part that only this node can serve; see handlers/alter_configs.cc.
+static bool is_forwarded_whole(const protocol::ApiInfo& api) {
+  return api.is_forwarded && api.key != ApiKey::alter_configs && api.key != ApiKey::incremental_alter_configs;
+}
+
 // The controller checks the client's access, and answers with a header for the client (KIP-590).
 static task<Reply> forward(RequestContext& context, ByteView frame) {
   auto answer = co_await context.broker.controller.forward(
@@ -111,7 +116,7 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   context.body = reader.rest();
 
   const bool is_for_controller =
-      api.is_forwarded && connection.role == ListenerRole::broker && broker.controller.is_remote();
+      is_forwarded_whole(api) && connection.role == ListenerRole::broker && broker.controller.is_remote();
   task<Reply> answer = is_for_controller ? forward(context, frame) : handler.handle(context);
   // Strangers must neither use up a client's quota nor fill the memory with names of clients.
   const bool is_known = connection.sasl == nullptr || connection.sasl->is_authenticated();

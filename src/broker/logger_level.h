@@ -1,7 +1,7 @@
 // LoggerLevel: the log level of the process under Kafka's names. Clients change it through the resource BROKER_LOGGER
 // (KIP-412), whose only logger is "root".
 //
-// Set on the quorum's shard, read on any. It is not stored: after a restart the level is INFO.
+// Set and read on any shard. It is not stored: after a restart the level is INFO.
 #pragma once
 
 #include <atomic>

@@ -54,6 +54,7 @@ struct ClientConnection {
   std::shared_ptr<ConnectionWatch> watch;
   RequestMemory::Holder* memory = nullptr;  // null: its requests are not counted
   UnconfirmedBatches unconfirmed_batches;
+  bool is_forwarded = false;              // by a broker, in an Envelope
   bool needs_another_controller = false;  // this node does not decide what was asked last
   int64_t paused_until_us = 0;            // by a quota: the connection reads no further request before that
 };

@@ -142,7 +142,7 @@ class Controller {
                                                               const RequestContext&);
   [[nodiscard]] Answer<protocol::CreatePartitionsResponse> handle(const protocol::CreatePartitionsRequest&,
                                                                   const RequestContext&);
-  // The caller must also apply log level changes from these two.
+  // The node that got these two from the client has checked its own settings, and has applied log levels.
   [[nodiscard]] metadata::AlteredConfigs<protocol::AlterConfigsResponse> handle(const protocol::AlterConfigsRequest&,
                                                                                 const RequestContext&);
   [[nodiscard]] metadata::AlteredConfigs<protocol::IncrementalAlterConfigsResponse> handle(

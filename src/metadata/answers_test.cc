@@ -239,6 +239,15 @@ TEST(DescribeCluster, lists_fenced_brokers_only_on_request) {
   EXPECT_EQ(answer.cluster_authorized_operations, 8096);
 }
 
+TEST(DescribeCluster, a_controller_names_no_unregistered_one_but_an_unformatted_one_names_itself) {
+  protocol::DescribeClusterRequest request;
+  request.endpoint_type = 2;
+  ClientView view = view_of(1);
+  EXPECT_EQ(answer_describe_cluster(request, *cluster(), view, EndpointType::controller, 77).controller_id, -1);
+  view.cluster_id = "";
+  EXPECT_EQ(answer_describe_cluster(request, *cluster(), view, EndpointType::controller).controller_id, view.node_id);
+}
+
 TEST(DescribeCluster, a_broker_refuses_requests_for_controller_endpoints) {
   protocol::DescribeClusterRequest request;
   request.endpoint_type = 2;

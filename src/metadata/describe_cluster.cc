@@ -9,6 +9,7 @@
 namespace moldau::metadata {
 
 using protocol::ErrorCode;
+using DescribedNode = protocol::DescribeClusterResponse::DescribeClusterBroker;
 
 static std::string_view name_of(EndpointType type) { return type == EndpointType::broker ? "BROKER" : "CONTROLLER"; }
 
@@ -32,7 +33,7 @@ static void add_controllers(protocol::DescribeClusterResponse& response, const M
 
 protocol::DescribeClusterResponse answer_describe_cluster(const protocol::DescribeClusterRequest& request,
                                                           const MetadataImage& image, const ClientView& view,
-                                                          EndpointType asked) {
+                                                          EndpointType asked, int32_t active_controller) {
   protocol::DescribeClusterResponse response;
   const auto wanted = static_cast<EndpointType>(request.endpoint_type);
   if (wanted != asked) {
@@ -52,8 +53,12 @@ protocol::DescribeClusterResponse answer_describe_cluster(const protocol::Descri
   else
     add_controllers(response, image, view.listener);
   response.cluster_id = std::string(view.cluster_id);
-  // A controller reports the active controller. The quorum has only one member, so that is this node.
-  response.controller_id = asked == EndpointType::broker ? visible_controller(image, view) : view.node_id;
+  if (asked == EndpointType::broker)
+    response.controller_id = visible_controller(image, view);
+  else if (view.cluster_id.empty())
+    response.controller_id = view.node_id;  // the voters of a new cluster check whom they have reached
+  else if (std::ranges::count(response.brokers, active_controller, &DescribedNode::broker_id) > 0)
+    response.controller_id = active_controller;
   response.endpoint_type = request.endpoint_type;
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = view.access.cluster_operations();

@@ -12,8 +12,10 @@ namespace moldau::metadata {
 // controllers.
 enum class EndpointType : int8_t { broker = 1, controller = 2 };
 
+// `active_controller`: the id that a controller's listener reports; -1 if none is known.
 [[nodiscard]] protocol::DescribeClusterResponse answer_describe_cluster(const protocol::DescribeClusterRequest& request,
                                                                         const MetadataImage& image,
-                                                                        const ClientView& view, EndpointType asked);
+                                                                        const ClientView& view, EndpointType asked,
+                                                                        int32_t active_controller = -1);
 
 }  // namespace moldau::metadata

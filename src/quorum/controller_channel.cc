@@ -16,6 +16,13 @@ task<ErrorCode> ControllerChannel::change(int16_t version, Until until, const Ac
                           [this, version, until, &decide] { return controller_->change(version, until, decide); });
 }
 
+task<int32_t> ControllerChannel::active_controller_id() {
+  return runtime::call_on(shard_, [this] {
+    const auto leader = remote_ != nullptr ? remote_->leader() : voter_ != nullptr ? voter_->leader() : std::nullopt;
+    return runtime::ready(leader ? leader->id : -1);
+  });
+}
+
 task<ErrorCode> ControllerChannel::decide_here(int16_t version, ActiveController::Decide decide) {
   if (controller_ == nullptr) co_return ErrorCode::not_controller;
   co_return co_await change(version, Until::applied_here, decide);

@@ -3,7 +3,7 @@
 // Owned by the node, which connects it before anything is asked. A request has passed its gate: `access` proves that.
 #pragma once
 
-#include <functional>
+#include <algorithm>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -26,9 +26,7 @@ struct ForwardedRequest {
 
 class ControllerChannel {
  public:
-  // `set_log_level` gets the level that a request gives this process's logger (BROKER_LOGGER), on the quorum's shard.
-  ControllerChannel(runtime::Environment& environment, std::function<void(std::string_view)> set_log_level)
-      : shard_(environment.quorum_shard()), set_log_level_(std::move(set_log_level)) {}
+  explicit ControllerChannel(runtime::Environment& environment) : shard_(environment.quorum_shard()) {}
 
   // Of a controller; it may become the active one.
   void connect(ActiveController& controller, Voter& voter) {
@@ -41,6 +39,9 @@ class ControllerChannel {
   [[nodiscard]] bool is_remote() const {
     return remote_ != nullptr && (controller_ == nullptr || !controller_->is_active());
   }
+
+  // The leader of the metadata quorum as this node knows it; -1: none.
+  [[nodiscard]] runtime::task<int32_t> active_controller_id();
 
   // See ActiveController::missing_voters.
   [[nodiscard]] std::vector<int32_t> missing_voters() const {
@@ -129,8 +130,6 @@ class ControllerChannel {
                                                 controller::RequestContext context) {
       context.requester = requester;
       auto answer = controller.handle(request, context);
-      if constexpr (requires { answer.log_level; })
-        if (answer.log_level) set_log_level_(*answer.log_level);
       response = std::move(answer.response);
       return std::move(answer.records);
     };
@@ -191,18 +190,27 @@ class ControllerChannel {
     else
       for (auto& part : response.entries) visit(part);
   }
-  // Every part of the response reports the error.
+  // Every part of the response reports the error, and none what the decision would have done.
   template <class Response>
   static void refuse(Response& response, protocol::ErrorCode error, const std::string& message, bool keeps_reasons) {
-    each_part(response, [&](auto& part) {
+    const auto set_error = [&](auto& part) {
       if (keeps_reasons && part.error_code != protocol::ErrorCode::none) return;
       part.error_code = error;
       if constexpr (requires { part.error_message; }) part.error_message = message;
-    });
+      if constexpr (requires { part.matching_acls; }) part.matching_acls.clear();
+      if constexpr (requires { part.num_partitions; })
+        part = {.name = part.name, .error_code = error, .error_message = message};
+    };
+    each_part(response, set_error);
+    // Old versions have only the errors of the partitions.
+    if constexpr (std::is_same_v<Response, protocol::ElectLeadersResponse>)
+      for (auto& topic : response.replica_election_results) std::ranges::for_each(topic.partition_result, set_error);
+    if constexpr (std::is_same_v<Response, protocol::AlterPartitionReassignmentsResponse>)
+      for (auto& topic : response.responses) std::ranges::for_each(topic.partitions, set_error);
+    if constexpr (std::is_same_v<Response, protocol::UpdateFeaturesResponse>) response.results.clear();
   }
 
   runtime::Shard& shard_;
-  std::function<void(std::string_view)> set_log_level_;
   // A node that is alone has the first two, a broker only the last one.
   ActiveController* controller_ = nullptr;
   Voter* voter_ = nullptr;

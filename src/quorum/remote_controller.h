@@ -34,6 +34,8 @@ class RemoteController {
         leader_(std::move(leader)),
         lanes_{lane(environment), lane(environment), lane(environment)} {}
 
+  [[nodiscard]] std::optional<raft::Server> leader() const { return leader_(); }
+
   // Returns the first answer for which `is_from_leader` is true, or the last failure after the retry timeout. The
   // request may have taken effect even then.
   using IsFromLeader = std::function<bool(const client::Answer&)>;

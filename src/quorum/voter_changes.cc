@@ -146,6 +146,10 @@ task<UpdateRaftVoterResponse> VoterChanges::serve(UpdateRaftVoterRequest request
   const bool is_usable = is_reachable && levels.min_supported_version <= quorum_.kraft_version() &&
                          levels.max_supported_version >= quorum_.kraft_version();
   if (done && !is_usable) done = fail(VoterRefusal{ErrorCode::invalid_request, ""});
+  if (done && quorum_.elections().role() != raft::Elections::Role::leader)
+    done = fail(VoterRefusal{ErrorCode::not_leader_or_follower, ""});
+  if (done && std::ranges::count(quorum_.voters(), voter.id, &raft::Voter::id) == 0)
+    done = fail(VoterRefusal{ErrorCode::voter_not_found, ""});
   if (done && quorum_.kraft_version() > 0)
     done = co_await controller_.change_voters(
         [&voter](const std::vector<raft::Voter>& voters) { return raft::update_voter(voters, voter); }, false);

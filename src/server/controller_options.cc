@@ -65,8 +65,7 @@ controller::ControllerOptions controller_options(runtime::Environment& environme
   };
   options.mutation_quota_window = {.samples = number("controller.quota.window.num"),
                                    .sample_s = number("controller.quota.window.size.seconds")};
-  options.config = {
-      .node_id = node.node_id.value(), .fixed = &config.given, .serves_all_brokers = node.may_have_company()};
+  options.config = {.node_id = node.node_id.value(), .fixed = &config.given, .is_controller = true};
   options.random_uuid = [&environment] { return runtime::random_uuid(environment); };
   options.random = [&environment] { return environment.random(); };
   return options;

@@ -28,7 +28,7 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
       config_(std::move(config)),
       security_(environment, config_.node.network, [this] { return broker_.cluster_id; }),
       replicas_(environment, config_, security_.to_brokers()),
-      controller_(environment, [this](std::string_view level) { broker_.logger_level.set(level); }),
+      controller_(environment),
       quorum_(environment, config_, replicas_, controller_, security_.to_controllers(),
               [this](const std::string& why) { end(why); }),
       lifecycle_(replicas_, controller_),

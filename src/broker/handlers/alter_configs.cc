@@ -1,12 +1,190 @@
-// AlterConfigs: replaces all settings of a resource. Old; IncrementalAlterConfigs changes single ones.
-#include "broker/alter_configs_request.h"
+// AlterConfigs replaces all settings of a resource. IncrementalAlterConfigs (KIP-339) sets, deletes, appends to and
+// subtracts from single ones.
+//
+// The node that gets the request from the client changes its own log level (KIP-412), and checks its own settings
+// against its file. The active controller gets the rest.
+#include "metadata/config/alter_configs.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
 #include "broker/api_handlers.h"
+#include "broker/ask_controller.h"
+#include "broker/config_access.h"
+#include "broker/named_twice.h"
+#include "broker/refuse_unusable_configs.h"
+#include "broker/reply.h"
+#include "metadata/config/config_value.h"
 
 namespace moldau::broker {
 
-runtime::task<Reply> handle_alter_configs(RequestContext& context, Gate<ApiKey::alter_configs> gate) {
+using protocol::ErrorCode;
+using runtime::task;
+
+namespace {
+
+using ConfigResourceKey = std::pair<int8_t, std::string>;  // the type and the name of a resource
+constexpr auto config_key_of = [](const auto& resource) {
+  return ConfigResourceKey{resource.resource_type, resource.resource_name};
+};
+
+bool has_type(const auto& resource, metadata::ResourceType type) {
+  return resource.resource_type == static_cast<int8_t>(type);
+}
+
+void add_result(auto& response, const ConfigResourceKey& resource, ErrorCode error,
+                std::optional<std::string> message) {
+  auto& result = response.responses.emplace_back();
+  result.error_code = error;
+  result.error_message = std::move(message);
+  std::tie(result.resource_type, result.resource_name) = resource;
+}
+
+// Whether the resource is one that this node must judge.
+bool is_judged_here(const RequestContext& context, const auto& resource) {
+  if (has_type(resource, metadata::ResourceType::broker_logger)) return true;
+  if (!has_type(resource, metadata::ResourceType::broker) || context.connection.is_forwarded) return false;
+  return context.connection.role == ListenerRole::broker ||
+         resource.resource_name == std::to_string(context.broker.config.node_id.value());
+}
+
+// A controller does not know a broker's directories, so a client may ask it only to lift cordons (KIP-1066).
+bool cordons_unchecked(const RequestContext& context, const auto& resource) {
+  if (!has_type(resource, metadata::ResourceType::broker) || context.connection.is_forwarded ||
+      is_judged_here(context, resource) || context.broker.controller.is_remote())
+    return false;
+  const metadata::MetadataImagePtr image = context.image();
+  const metadata::ConfigMap& now = image->find_configs(metadata::ResourceType::broker, resource.resource_name);
+  const std::string* cordoned = metadata::find_given(now, "cordoned.log.dirs");
+  const std::vector<std::string> before = metadata::split_list(cordoned == nullptr ? "" : *cordoned);
+  return std::ranges::any_of(resource.configs, [&](const auto& config) {
+    return config.name == "cordoned.log.dirs" && config.value &&
+           std::ranges::any_of(metadata::split_list(*config.value),
+                               [&](const std::string& path) { return std::ranges::count(before, path) == 0; });
+  });
+}
+
+// Removes the resources from `request` that this node serves or rejects by itself, and adds their results.
+template <class Request, class Response>
+void serve_own_configs(const RequestContext& context, Request& request, Response& response) {
+  Request own;
+  own.validate_only = request.validate_only;
+  for (const auto& resource : request.resources)
+    if (is_judged_here(context, resource)) own.resources.push_back(resource);
+  if (own.resources.empty()) return;
+  const metadata::ConfigContext node{.node_id = context.broker.config.node_id.value(),
+                                     .fixed = &context.broker.replicas.given_config};
+  metadata::AlteredConfigs<Response> altered;
+  if constexpr (std::is_same_v<Request, protocol::AlterConfigsRequest>)
+    altered = metadata::alter_configs(own, node, *context.image());
+  else
+    altered = metadata::incremental_alter_configs(own, node, *context.image());
+  if (altered.log_level) context.broker.logger_level.set(*altered.log_level);
+  std::set<ConfigResourceKey> done;
+  for (auto& result : altered.response.responses) {
+    if (result.error_code == ErrorCode::none && has_type(result, metadata::ResourceType::broker)) continue;
+    done.insert(config_key_of(result));
+    response.responses.push_back(std::move(result));
+  }
+  std::erase_if(request.resources, [&](const auto& resource) { return done.contains(config_key_of(resource)); });
+}
+
+// Sends what is left of the request to a remote controller, in the client's name.
+template <class Response, class Request>
+task<Response> forward_configs(const RequestContext& context, const Request& request) {
+  const protocol::ApiInfo& api = protocol::api_info(static_cast<ApiKey>(context.api_key));
+  protocol::Writer writer;
+  writer.int16(context.api_key);
+  writer.int16(context.version);
+  writer.int32(context.correlation_id);
+  writer.string(context.client_id, false);
+  if (api.request_header_version(context.version) >= 2) writer.unsigned_varint(0);
+  protocol::encode(writer, request, context.version);
+  const Bytes frame = writer.take();
+  const auto forwarded = co_await context.broker.controller.forward(
+      {.frame = frame, .principal = &context.connection.principal, .client_host = context.connection.peer.host});
+  if (forwarded) {
+    protocol::Reader reader(*forwarded);
+    (void)reader.int32();  // the correlation id
+    std::vector<protocol::TaggedField> ignored;
+    if (api.response_header_version(context.version) >= 1) reader.unknown_tagged_fields(ignored);
+    if (auto decoded = protocol::decode<Response>(reader, context.version)) co_return *std::move(decoded);
+  }
+  const ErrorCode error = forwarded ? ErrorCode::unknown_server_error : forwarded.error();
+  Response response;
+  for (const auto& resource : request.resources)
+    add_result(response, config_key_of(resource), error,
+               fmt::format("Cannot forward the change to the controller: {}", protocol::error_message(error)));
+  co_return response;
+}
+
+// The results are in the order of the request.
+template <class Response, ApiKey api, class Request>
+task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request request) {
+  std::map<ConfigResourceKey, size_t> order;
+  for (const auto& resource : request.resources) order.emplace(config_key_of(resource), order.size());
+  Response response;
+  const auto reject = [&](ErrorCode error, const char* message, const auto& is_rejected) {
+    std::erase_if(request.resources, [&](const auto& resource) {
+      if (!is_rejected(resource)) return false;
+      add_result(response, config_key_of(resource), error, message);
+      return true;
+    });
+  };
+  // Rejected here: what is left of a request must be authorized to the last resource.
+  const NamedTwice<ConfigResourceKey> twice(request.resources, config_key_of);
+  reject(ErrorCode::invalid_request, "Each resource must appear at most once.",
+         [&](const auto& resource) { return twice.contains(config_key_of(resource)); });
+
+  // A remote controller checks the access to what it gets.
+  const bool forwards = context.connection.role == ListenerRole::broker && context.broker.controller.is_remote();
+  const auto sifted = gate.template sift<security::Operation::alter_configs>(request.resources, [&](const auto& one) {
+    return forwards && !is_judged_here(context, one) ? std::nullopt
+                                                     : owner_of_config(one.resource_type, one.resource_name);
+  });
+  for (const auto& resource : sifted.denied) {
+    const ErrorCode error = config_denial(resource.resource_type);
+    // Kafka has no message for loggers.
+    const bool is_logger = has_type(resource, metadata::ResourceType::broker_logger);
+    add_result(response, config_key_of(resource), error,
+               is_logger ? std::nullopt : std::optional(std::string(protocol::error_message(error))));
+  }
+
+  reject(ErrorCode::invalid_config,
+         "A controller can only remove directories from cordoned.log.dirs. To add some, send the change to the broker.",
+         [&](const auto& resource) { return cordons_unchecked(context, resource); });
+  serve_own_configs(context, request, response);
+  const std::vector<ConfigRefusal> unusable = co_await refuse_unusable(context, request);
+  for (const ConfigRefusal& refusal : unusable)
+    add_result(response, {static_cast<int8_t>(metadata::ResourceType::broker), refusal.resource_name},
+               ErrorCode::invalid_request, refusal.problem);
+
+  if (!request.resources.empty()) {
+    Response decided;
+    if (forwards)
+      decided = co_await forward_configs<Response>(context, request);
+    else
+      decided = co_await ask_controller(context, sifted.kept, std::move(request));
+    response.throttle_time_ms = decided.throttle_time_ms;
+    std::ranges::move(decided.responses, std::back_inserter(response.responses));
+  }
+  std::ranges::sort(response.responses, {}, [&](const auto& result) { return order[config_key_of(result)]; });
+  co_return make_reply(context, response);
+}
+
+}  // namespace
+
+task<Reply> handle_alter_configs(RequestContext& context, Gate<ApiKey::alter_configs> gate) {
   MOLDAU_DECODE(AlterConfigsRequest, request, context);
-  co_return co_await serve_alter_configs(context, gate, std::move(request));
+  co_return co_await serve_alter_configs<protocol::AlterConfigsResponse>(context, gate, std::move(request));
+}
+
+task<Reply> handle_incremental_alter_configs(RequestContext& context, Gate<ApiKey::incremental_alter_configs> gate) {
+  MOLDAU_DECODE(IncrementalAlterConfigsRequest, request, context);
+  co_return co_await serve_alter_configs<protocol::IncrementalAlterConfigsResponse>(context, gate, std::move(request));
 }
 
 }  // namespace moldau::broker

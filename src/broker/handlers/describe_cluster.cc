@@ -13,8 +13,10 @@ runtime::task<Reply> handle_describe_cluster(RequestContext& context, Gate<ApiKe
   const GatedAccess access(gate);
   const auto asked = context.connection.role == ListenerRole::broker ? metadata::EndpointType::broker
                                                                      : metadata::EndpointType::controller;
-  co_return make_reply(
-      context, metadata::answer_describe_cluster(request, *context.image(), client_view(context, access), asked));
+  const int32_t active_controller =
+      asked == metadata::EndpointType::controller ? co_await context.broker.controller.active_controller_id() : -1;
+  co_return make_reply(context, metadata::answer_describe_cluster(
+                                    request, *context.image(), client_view(context, access), asked, active_controller));
 }
 
 }  // namespace moldau::broker

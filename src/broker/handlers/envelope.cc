@@ -64,6 +64,7 @@ runtime::task<Reply> handle_envelope(RequestContext& context, Gate<ApiKey::envel
   client.principal = std::move(*principal);
   client.peer = {std::move(*host), 0};
   client.sasl = nullptr;  // that of the broker
+  client.is_forwarded = true;
   client.needs_another_controller = false;
   const auto bytes = std::make_shared<Bytes>(std::move(request.request_data));
   const Reply reply = co_await serve_request(context.broker, context.shard, client, *bytes, bytes);

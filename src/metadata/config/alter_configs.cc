@@ -115,6 +115,9 @@ class Alteration {
     if (auto error = check_resource(resource); !error.is_none()) return error;
     const auto& current = image_.find_configs(resource);
     ConfigMap next = replace_all ? ConfigMap{} : current;
+    // A key that an earlier release has stored, and that is gone since, must not prevent every change.
+    if (resource.type == ResourceType::topic || resource.type == ResourceType::group)
+      std::erase_if(next, [&](const auto& stored) { return find_key(resource.type, stored.first) == nullptr; });
     MetadataRecords own;
     for (const auto& each : changes) {
       const auto* before = find_given(current, each.name);
@@ -191,9 +194,10 @@ class Alteration {
   [[nodiscard]] ApiError check_resource(const ConfigResource& resource) const {
     if (resource.type != ResourceType::broker || resource.name.empty()) return {};
     const auto id = parse_integer(resource.name, 0, INT32_MAX);
-    if (!id || !context_.serves_all_brokers) return check_node(resource.name);
-    if (image_.find_broker(static_cast<int32_t>(*id)) != nullptr) return {};
-    return {ErrorCode::broker_id_not_registered, fmt::format("No broker with id {} found.", *id)};
+    if (!id || !context_.is_controller) return check_node(resource.name);
+    const auto node = static_cast<int32_t>(*id);
+    if (node == context_.node_id || image_.find_broker(node) != nullptr || image_.controllers.contains(node)) return {};
+    return {ErrorCode::broker_id_not_registered, fmt::format("No node with id {} found.", node)};
   }
 
   // With eligible leader replicas min.insync.replicas belongs to the cluster and to topics (KIP-966).
@@ -224,12 +228,11 @@ class Alteration {
         return {};
       case ResourceType::broker: {
         const bool one = !resource.name.empty();
-        const BrokerLayers now =
-            one ? broker_layers(*context_.fixed, image_, static_cast<int32_t>(std::stol(resource.name))) : layers_;
-        const auto then =
-            effective_broker_config(*context_.fixed, one ? now.dynamic_default : applicable_dynamic_values(next, false),
-                                    one ? applicable_dynamic_values(next, true) : now.dynamic_broker);
-        return check_broker_configs(next, one, now.effective, then);
+        if (auto error = check_broker_configs(next, one); !error.is_none() || context_.is_controller) return error;
+        const auto then = effective_broker_config(
+            *context_.fixed, one ? layers_.dynamic_default : applicable_dynamic_values(next, false),
+            one ? applicable_dynamic_values(next, true) : layers_.dynamic_broker);
+        return check_broker_change(layers_.effective, then);
       }
       case ResourceType::group:
         if (resource.name.empty()) return invalid_request("Default group resources are not allowed.");

@@ -2,8 +2,8 @@
 // functions; only replaying the records changes anything. Access is checked by the caller, resource by
 // resource.
 //
-// Kafka checks a broker's settings on that broker and again in the controller. Here both happen in the controller,
-// which knows the files of other brokers only as far as they equal its own.
+// As in Kafka, a broker's settings pass here twice: on that broker, which alone knows its file and drops the records,
+// and then on the active controller (ConfigContext::is_controller).
 #pragma once
 
 #include <optional>

@@ -137,8 +137,7 @@ ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker
   return {};
 }
 
-ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker, const ConfigMap& now,
-                              const ConfigMap& then) {
+ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker) {
   std::vector<std::string_view> fixed, without_prefix, of_one;
   for (const auto& [name, text] : dynamic) {
     if (is_read_only(name)) fixed.push_back(name);
@@ -161,6 +160,12 @@ ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker, cons
                     "specified: [{}]",
                     fmt::join(of_one, ", ")));
   if (auto error = check_standing(dynamic); !error.is_none()) return error;
+  std::vector<std::string> problems;
+  check_ranges_of_dynamic_keys(dynamic, problems);
+  return problems.empty() ? ApiError{} : invalid_request(fmt::format("{}", fmt::join(problems, "; ")));
+}
+
+ApiError check_broker_change(const ConfigMap& now, const ConfigMap& then) {
   std::vector<std::string> problems;
   check_rules_between_dynamic_keys(then, problems);
   if (!problems.empty()) return invalid_request(fmt::format("{}", fmt::join(problems, "; ")));

@@ -11,10 +11,12 @@ namespace moldau::metadata {
 // All overrides of a topic, existing and new. INVALID_CONFIG. `broker` is the effective configuration.
 [[nodiscard]] ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker);
 
-// All dynamic values of one broker, or of all if `of_one_broker` is false; `now` is what the broker goes by,
-// `then` what it would go by. INVALID_REQUEST.
-[[nodiscard]] ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker, const ConfigMap& now,
-                                            const ConfigMap& then);
+// All dynamic values of one broker, or of all if `of_one_broker` is false, as far as no broker's file matters.
+// INVALID_REQUEST.
+[[nodiscard]] ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker);
+
+// The rest: `now` is the broker's effective configuration, and `then` what it would be. INVALID_REQUEST.
+[[nodiscard]] ApiError check_broker_change(const ConfigMap& now, const ConfigMap& then);
 
 // All settings of a group; `broker` gives the bounds. INVALID_CONFIG.
 [[nodiscard]] ApiError check_group_configs(const ConfigMap& settings, const ConfigMap& broker);

@@ -214,7 +214,7 @@ TEST(AlterConfigs, a_controller_changes_the_settings_of_every_broker) {
   protocol::RegisterBrokerRecord registered;
   registered.broker_id = 7;
   cluster.replay({{registered, 0}});
-  ConfigContext controller{.node_id = 100, .fixed = &cluster.fixed, .serves_all_brokers = true};
+  ConfigContext controller{.node_id = 100, .fixed = &cluster.fixed, .is_controller = true};
   protocol::IncrementalAlterConfigsRequest request;
   for (const auto* name : {"7", "8", "100"}) {
     auto& resource = request.resources.emplace_back();
@@ -227,7 +227,28 @@ TEST(AlterConfigs, a_controller_changes_the_settings_of_every_broker) {
   EXPECT_EQ(altered.response.responses[0].error_code, ErrorCode::none)
       << altered.response.responses[0].error_message.value_or("");
   EXPECT_EQ(altered.response.responses[1].error_code, ErrorCode::broker_id_not_registered);
-  EXPECT_EQ(altered.response.responses[2].error_code, ErrorCode::broker_id_not_registered);
+  EXPECT_EQ(altered.response.responses[2].error_code, ErrorCode::none) << "its own";
+}
+
+TEST(AlterConfigs, a_controller_judges_no_broker_by_its_own_file) {
+  auto cluster = fresh_cluster();
+  const auto error_of = [&](bool is_controller, std::string name, std::string value) {
+    protocol::IncrementalAlterConfigsRequest request;
+    request.resources.push_back({.resource_type = broker, .resource_name = "1"});
+    request.resources[0].configs.push_back({.name = std::move(name), .value = std::move(value)});
+    const ConfigContext context{.node_id = 1, .fixed = &cluster.fixed, .is_controller = is_controller};
+    return incremental_alter_configs(request, context, *cluster.image).response.responses[0].error_code;
+  };
+  EXPECT_EQ(error_of(false, "num.io.threads", "40"), ErrorCode::invalid_request) << "more than double";
+  EXPECT_EQ(error_of(true, "num.io.threads", "40"), ErrorCode::none);
+  EXPECT_EQ(error_of(true, "log.retention.ms", "0"), ErrorCode::invalid_request) << "wrong with any file";
+}
+
+TEST(AlterConfigs, a_stored_key_that_kafka_4_has_removed_prevents_no_change) {
+  auto cluster = fresh_cluster();
+  cluster.replay({setting_record(ResourceType::topic, "plain", "message.format.version", "2.8")});
+  EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "retention.ms", "5"}}).records.size(), 1U);
+  EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "message.format.version", "3.0"}}).records.size(), 0U);
 }
 
 TEST(AlterConfigs, one_refused_setting_refuses_the_resource_and_leaves_the_others) {

@@ -18,7 +18,7 @@ namespace moldau::metadata {
 struct ConfigContext {
   int32_t node_id = 1;
   const ConfigMap* fixed = nullptr;     // LoadedConfig::given
-  bool serves_all_brokers = false;      // a controller that is no broker: it changes the settings of each of them
+  bool is_controller = false;           // it changes the settings of every node, and judges none of them by `fixed`
   std::string_view log_level = "INFO";  // of the one logger, "root": TRACE, DEBUG, INFO, WARN, ERROR, FATAL
 };
 

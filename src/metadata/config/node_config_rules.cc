@@ -115,17 +115,20 @@ std::vector<std::string> cordoned_log_dirs(const ConfigMap& given) {
   return cordoned == std::vector<std::string>{"*"} ? named_log_dirs(given) : cordoned;
 }
 
-void check_rules_between_dynamic_keys(const ConfigMap& given, std::vector<std::string>& problems) {
-  for (const auto& order : dynamic_orders) check_order(given, order, problems);
+void check_ranges_of_dynamic_keys(const ConfigMap& given, std::vector<std::string>& problems) {
   if (topic_default_integer("segment.ms", given) < 1) problems.push_back("log.roll.ms must be at least 1");
   if (topic_default_integer("segment.jitter.ms", given) < 0)
     problems.push_back("log.roll.jitter.ms must be at least 0");
   if (topic_default_integer("retention.ms", given) == 0)
     problems.push_back("log.retention.ms must be at least 1, or -1 for no limit");
+  if (node_integer(given, "log.cleaner.threads") < 1) problems.push_back("log.cleaner.threads must be at least 1");
+}
+
+void check_rules_between_dynamic_keys(const ConfigMap& given, std::vector<std::string>& problems) {
+  for (const auto& order : dynamic_orders) check_order(given, order, problems);
+  check_ranges_of_dynamic_keys(given, problems);
   const auto cleaners = node_integer(given, "log.cleaner.threads");
-  if (cleaners < 1)
-    problems.push_back("log.cleaner.threads must be at least 1");
-  else if (node_integer(given, "log.cleaner.dedupe.buffer.size") / cleaners <= 1024 * 1024)
+  if (cleaners >= 1 && node_integer(given, "log.cleaner.dedupe.buffer.size") / cleaners <= 1024 * 1024)
     problems.push_back(
         "log.cleaner.dedupe.buffer.size must be more than 1048576 bytes for each of log.cleaner.threads");
   check_connection_limits(given, problems);
