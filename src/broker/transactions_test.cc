@@ -211,7 +211,7 @@ task<void> markers_story(TestBroker& broker) {
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, 0, -1), ErrorCode::invalid_producer_epoch);
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, 1), ErrorCode::not_leader_or_follower)
       << "no coordinator has this epoch: it would fence the real one";
-  EXPECT_EQ(co_await end_transaction(broker, "t", 2, true), ErrorCode::not_leader_or_follower);
+  EXPECT_EQ(co_await end_transaction(broker, "t", 2, true), ErrorCode::unknown_topic_or_partition) << "no replica";
   EXPECT_EQ(co_await end_transaction(broker, "t", 9, true), ErrorCode::unknown_topic_or_partition);
   EXPECT_EQ(co_await end_transaction(broker, "none", 0, true), ErrorCode::unknown_topic_or_partition);
 }

@@ -94,7 +94,8 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
           {.access = topic->access,
            .key = {topic->topic->id, index},
            .answer = [&describe_all, &answer](Partition& partition) { return describe_all(partition, answer); },
-           .refuse = [&answer](ErrorCode error) { refuse(answer, error); }});
+           .refuse = [&answer](ErrorCode error) { refuse(answer, error); },
+           .takes_any_replica = group.empty()});  // only the leader knows what is in flight
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

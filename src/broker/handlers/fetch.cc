@@ -5,6 +5,7 @@
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/fetch_read.h"
+#include "broker/leader_hint.h"
 #include "broker/metered_request.h"
 #include "broker/reply.h"
 #include "replicas/other_replica.h"
@@ -21,6 +22,7 @@ using security::ResourceType;
 namespace {
 
 constexpr int16_t first_fetch_version_by_id = 13;
+constexpr int16_t first_fetch_version_with_leaders = 16;
 
 bool is_satisfied(const std::vector<FetchedPartition>& read, int32_t min_bytes) {
   uint64_t total_bytes = 0;
@@ -57,6 +59,15 @@ FetchResponse make_response(FetchContext& fetch, std::vector<FetchedPartition>& 
     if (has_records) with_records.push_back(&partition);
   }
   return response;
+}
+
+void add_leader_hints(const RequestContext& context, FetchResponse& response) {
+  if (context.version < first_fetch_version_with_leaders) return;
+  for (auto& topic : response.responses)
+    for (auto& result : topic.partitions)
+      if (result.error_code != ErrorCode::none)
+        add_leader_hint(context, context.image()->find_topic(topic.topic_id), result.partition_index, result.error_code,
+                        response, result);
 }
 
 // Fills the gaps that the writer left for records, one for each partition that has some.
@@ -169,7 +180,8 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   // The next request waits if this was too much.
   if (context.payer != nullptr) context.payer->fetch.take(static_cast<double>(total_bytes), shard.now_us());
   std::vector<FetchedPartition*> with_records;
-  const FetchResponse response = make_response(fetch, read, context.version, with_records);
+  FetchResponse response = make_response(fetch, read, context.version, with_records);
+  add_leader_hints(context, response);
   co_return make_fetch_reply(context, response, with_records);
 }
 

@@ -5,6 +5,7 @@
 #include "broker/reply.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
+#include "replicas/other_replica.h"
 
 namespace moldau::broker {
 
@@ -86,9 +87,10 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
 task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offsets> gate) {
   MOLDAU_DECODE(ListOffsetsRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
-  const Reader reader = request.replica_id >= 0        ? Reader::follower
-                        : request.isolation_level == 1 ? Reader::consumer_of_committed
-                                                       : Reader::consumer;
+  const bool is_debugging = request.replica_id == replicas::debugging_consumer_id;  // it may ask any replica
+  const Reader reader = request.replica_id >= 0 || is_debugging ? Reader::follower
+                        : request.isolation_level == 1          ? Reader::consumer_of_committed
+                                                                : Reader::consumer;
   const ErrorCode not_available = context.version >= first_version_with_not_available ? ErrorCode::offset_not_available
                                                                                       : ErrorCode::leader_not_available;
   ListOffsetsResponse response;
@@ -121,7 +123,8 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
            .key = {topic->topic->id, asked.partition_index},
            .answer = [&asked, &answer, reader, not_available](
                          Partition& partition) { return find_offset(partition, asked, reader, not_available, answer); },
-           .refuse = [&answer](ErrorCode error) { refuse(answer, error); }});
+           .refuse = [&answer](ErrorCode error) { refuse(answer, error); },
+           .takes_any_replica = is_debugging});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

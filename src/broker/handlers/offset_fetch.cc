@@ -65,13 +65,6 @@ void name_by_id(GroupAnswer& answer, const metadata::MetadataImage& image) {
   });
 }
 
-GroupAnswer refuse_group(const groups::OffsetFetchGroup& asked, ErrorCode error) {
-  GroupAnswer answer;
-  answer.group_id = asked.group.group_id;
-  answer.error_code = error;
-  return answer;
-}
-
 }  // namespace
 
 task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fetch> gate) {
@@ -92,7 +85,8 @@ task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fet
     settle_topics(asked, gate, *image, by_id, refused);
     auto answer = co_await ask_coordinator(context, *access, asked);
     GroupAnswer& group =
-        answers.emplace_back(answer ? std::get<GroupAnswer>(std::move(*answer)) : refuse_group(asked, answer.error()));
+        answers.emplace_back(answer ? std::get<GroupAnswer>(std::move(*answer))
+                                    : groups::refuse_offset_fetch(asked.group, context.version, answer.error()));
     if (group.error_code != ErrorCode::none) continue;
     // Where all topics were asked for, those that the caller may not describe are left out.
     if (!asked.group.topics)

@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
+#include "broker/leader_hint.h"
 #include "broker/metered_request.h"
 #include "broker/partition_requests.h"
 #include "broker/reply.h"
@@ -27,6 +28,7 @@ using security::ResourceType;
 
 namespace {
 
+constexpr int16_t first_produce_version_with_leaders = 10;
 constexpr int16_t first_produce_version_by_id = 13;
 
 struct Terms {
@@ -163,6 +165,18 @@ std::optional<ErrorCode> refusal_of(const ResolvedTopic& topic, int32_t partitio
   return std::nullopt;
 }
 
+void add_leader_hints(const RequestContext& context, ProduceResponse& response) {
+  if (context.version < first_produce_version_with_leaders) return;
+  for (auto& topic : response.responses)
+    for (auto& result : topic.partition_responses) {
+      if (result.error_code != ErrorCode::not_leader_or_follower) continue;
+      const metadata::MetadataImagePtr image = context.image();
+      const bool by_id = context.version >= first_produce_version_by_id;
+      add_leader_hint(context, by_id ? image->find_topic(topic.topic_id) : image->find_topic(topic.name), result.index,
+                      result.error_code, response, result);
+    }
+}
+
 // The only way to tell a client with acks=0 of an error is to close its connection, as Kafka does.
 Reply no_reply(const ProduceResponse& response) {
   Reply reply;
@@ -251,6 +265,7 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   co_await call_partitions(context.broker.replicas, std::move(calls), context.payer);
   for (const auto& [key, answer] : sequenced)
     if (answer->error_code == ErrorCode::none) unconfirmed.confirm(key);
+  add_leader_hints(context, response);
   co_return request.acks == 0 ? no_reply(response) : make_reply(context, response);
 }
 

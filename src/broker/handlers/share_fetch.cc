@@ -7,6 +7,7 @@
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/handlers/set_error.h"
+#include "broker/leader_hint.h"
 #include "broker/partition_requests.h"
 #include "broker/reply.h"
 #include "broker/share_groups.h"
@@ -170,25 +171,7 @@ task<std::vector<PlaceRead>> read_places(RequestContext& context, const Gate<Api
 template <class Response, class PartitionAnswer>
 void name_leader(const RequestContext& context, const SharePlace& place, ErrorCode error, Response& response,
                  PartitionAnswer& answer) {
-  if (error != ErrorCode::not_leader_or_follower && error != ErrorCode::fenced_leader_epoch) return;
-  const metadata::MetadataImagePtr image = context.image();
-  const metadata::Topic* topic = image->find_topic(place.topic_id);
-  const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(place.partition);
-  if (partition == nullptr) return;
-  answer.current_leader.leader_id = partition->leader;
-  answer.current_leader.leader_epoch = partition->leader_epoch;
-  const metadata::Endpoint* endpoint =
-      metadata::is_visible(*image, partition->leader, context.connection.listener_name)
-          ? metadata::visible_endpoint(*image, partition->leader, context.connection.listener_name)
-          : nullptr;
-  if (endpoint == nullptr || std::ranges::find(response.node_endpoints, partition->leader, [](const auto& one) {
-                               return one.node_id;
-                             }) != response.node_endpoints.end())
-    return;
-  auto& node = response.node_endpoints.emplace_back();
-  node.node_id = partition->leader;
-  node.host = endpoint->host;
-  node.port = endpoint->port;
+  add_leader_hint(context, context.image()->find_topic(place.topic_id), place.partition, error, response, answer);
 }
 
 // The entries of a response, by partition.

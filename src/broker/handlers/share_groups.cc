@@ -135,7 +135,9 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
       set_error(group, ErrorCode::group_authorization_failed);
       continue;
     }
-    const auto known = co_await ask_for_topics(context, *access, {.group = asked.group_id, .add = {}, .remove = {}});
+    result<groups::SharedTopicMap, ErrorCode> known;  // the group's coordinator is needed only for this
+    if (!asked.topics)
+      known = co_await ask_for_topics(context, *access, {.group = asked.group_id, .add = {}, .remove = {}});
     if (!known) {
       set_error(group, known.error());
       continue;

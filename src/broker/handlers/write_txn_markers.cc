@@ -118,7 +118,8 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
       for (size_t k = 0; k < answered.partitions.size(); ++k) {
         auto& answer = answered.partitions[k];
         answer.partition_index = asked.topics[j].partition_indexes[k];
-        if (topic == nullptr || topic->find(answer.partition_index) == nullptr)
+        const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(answer.partition_index);
+        if (partition == nullptr || !partition->has_replica(broker.config.node_id.value()))
           answer.error_code = ErrorCode::unknown_topic_or_partition;
         else if (!is_known_epoch(*image, asked.coordinator_epoch))
           answer.error_code = ErrorCode::not_leader_or_follower;
