@@ -9,5 +9,5 @@ class NoTools(Tools):
 
 
 @pytest.fixture
-def tools():
-    return NoTools()
+def tools(tools, pytestconfig):
+    return tools if pytestconfig.option.target == "kafka" else NoTools()

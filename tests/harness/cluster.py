@@ -18,6 +18,7 @@ from tests.harness.requests import create_topic, error_of_list_offsets, metadata
 
 NEWCOMER = 9
 NEW_CONTROLLER = 7
+STANDBY = 8
 NOT_LEADER_OR_FOLLOWER = 6
 
 INTERNAL_TOPICS = {
@@ -28,9 +29,9 @@ INTERNAL_TOPICS = {
 
 class Cluster:
     def __init__(self, folder, port, tools, *, peers=2, guests=1, guest="moldau", controller="kafka",
-                 static_quorum=False, features=None, shards=None, network=None):
+                 static_quorum=False, standby=False, features=None, shards=None, network=None):
         """`port` is the controller's; brokers follow in steps of ten. `tools` has the version of Apache Kafka.
-        `controller` is its kind, or None: then every broker is one too. `features` are levels that differ from that
+        `controller` is its kind, or None: then every broker is one too. `standby` adds a second one. `features` are levels that differ from that
         version's. `network` (see network.py) has a host for each broker; without one, all are on this machine."""
         self.folder, self.port, self.tools, self.shards, self.network = folder, port, tools, shards, network
         self.cluster_id = apache_kafka.CLUSTER_ID
@@ -40,11 +41,16 @@ class Cluster:
             static_quorum = True
             self.quorum = {"controller.quorum.voters": ",".join(
                 f"{n}@{self.host(n)}:{port + 10 * n + 1}" for n in range(1, peers + guests + 1))}
+        elif standby:
+            static_quorum = True
+            self.quorum = {"controller.quorum.voters": f"{CONTROLLER}@{at},{CONTROLLER + STANDBY}@127.0.0.1:{port + 10 * STANDBY}"}
         elif static_quorum:
             self.quorum = {"controller.quorum.voters": f"{CONTROLLER}@{at}"}
         levels = (word for name, level in (features or {}).items() for word in ("--feature", f"{name}={level}"))
         self.format_options = (*levels, *(() if static_quorum else ("--standalone",)))
         self.controllers = [ClusterNode(self, controller, CONTROLLER, "controller")] if controller else []
+        if standby:
+            self.controllers.append(ClusterNode(self, controller, CONTROLLER + STANDBY, "controller"))
         role = "broker" if controller else "broker,controller"
         self.peers = [ClusterNode(self, "kafka", n + 1, role) for n in range(peers)]
         self.guests = [ClusterNode(self, guest, peers + n + 1, role) for n in range(guests)]

@@ -1,0 +1,155 @@
+"""Encodes any request and decodes any response by its description in schema/. Messages are dicts with the schema's field names."""
+import functools
+import re
+import struct
+
+from tests.harness import raw
+from tests.harness.node import ROOT
+from tools.protocol_generator.notation import parse_message, snake_case
+
+FORMATS = {"int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": ">I", "int64": ">q", "bool": ">?",
+           "errorCode": ">h", "float64": ">d", "uuid": "16s"}
+ERROR_NAMES = {int(code): name.upper()
+               for code, name in re.findall(r"^ *(-?\d+) +(\w+)", (ROOT / "schema" / "errors.table").read_text(), re.M)}
+API_NAMES = {int(key): name for key, name in re.findall(r"^ *(\d+) +(\w+)", (ROOT / "schema" / "apis.table").read_text(), re.M)}
+
+
+@functools.cache
+def schema_of(api, kind):
+    """Returns the notation.Message of an API's "request" or "response"."""
+    return parse_message(ROOT / "schema" / "common" / f"{snake_case(api)}_{kind}.message")
+
+
+def default_of(field):
+    if field.default == "null":
+        return None
+    if field.is_array or field.is_struct:
+        return [] if field.is_array else {}
+    if field.base == "bool":
+        return field.default == "true"
+    if field.base == "string":
+        return (field.default or "").strip('"')
+    return {"uuid": bytes(16), "bytes": b"", "records": b""}.get(field.base, int(field.default or "0", 0))
+
+
+def unsigned_varint(number):
+    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + unsigned_varint(number >> 7)
+
+
+class Codec:
+    def __init__(self, api, kind, version):
+        self.message, self.version = schema_of(api, kind), version
+        self.is_flexible = self.message.is_flexible(version)
+
+    def fields(self, name=None):
+        """Returns this version's fields of the struct `name`, or of the message."""
+        return [f for f in (self.message.structs[name] if name else self.message).fields if self.version in f.versions]
+
+    def is_nullable(self, field):
+        return field.nullable is not None and self.version in field.nullable
+
+    def length_format(self, field, of_array):
+        """Returns the format of a length, or None for a varint."""
+        return None if self.is_flexible and not field.is_plain else ">h" if field.base == "string" and not of_array else ">i"
+
+
+class Encoder(Codec):
+    def struct(self, value, name=None):
+        fields = self.fields(name)
+        data = b"".join(self.field(f, value.get(f.name, default_of(f))) for f in fields if f.tag is None)
+        tagged = [(f.tag, self.field(f, value[f.name])) for f in fields if f.tag is not None and f.name in value]
+        if self.is_flexible:
+            data += unsigned_varint(len(tagged))
+        return data + b"".join(unsigned_varint(tag) + unsigned_varint(len(part)) + part for tag, part in tagged)
+
+    def length(self, field, value, of_array=False):
+        length, form = -1 if value is None else len(value), self.length_format(field, of_array)
+        return struct.pack(form, length) if form else unsigned_varint(length + 1)
+
+    def field(self, field, value):
+        if field.is_array:
+            return self.length(field, value, True) + b"".join(self.element(field, each) for each in value or ())
+        if field.is_struct and self.is_nullable(field):
+            return b"\xff" if value is None else b"\1" + self.element(field, value)
+        return self.element(field, value)
+
+    def element(self, field, value):
+        if field.is_struct:
+            return self.struct(value, field.base)
+        if field.base in FORMATS:
+            return struct.pack(FORMATS[field.base], value)
+        data = value.encode() if isinstance(value, str) else value
+        return self.length(field, data) + (data or b"")
+
+
+class Decoder(Codec):
+    """Leaves out the fields that have their defaults, and gives error codes as names."""
+
+    def __init__(self, api, version, data):
+        super().__init__(api, "response", version)
+        self.data, self.at = data, 0
+
+    def take(self, size):
+        assert self.at + size <= len(self.data), f"the {self.message.name} is too short"
+        self.at += size
+        return self.data[self.at - size:self.at]
+
+    def scalar(self, form):
+        return struct.unpack(form, self.take(struct.calcsize(form)))[0]
+
+    def varint(self):
+        byte = self.take(1)[0]
+        return byte if byte < 128 else byte & 127 | self.varint() << 7
+
+    def struct(self, name=None):
+        fields = self.fields(name)
+        values = [(f, self.field(f)) for f in fields if f.tag is None]
+        tagged = {f.tag: f for f in fields}
+        for _ in range(self.varint() if self.is_flexible else 0):
+            tag, size = self.varint(), self.varint()
+            if tag in tagged:
+                values.append((tagged[tag], self.field(tagged[tag])))
+            else:
+                self.take(size)
+        return {f.name: ERROR_NAMES[value] if f.base == "errorCode" else value for f, value in values if value != default_of(f)}
+
+    def length(self, field, of_array=False):
+        form = self.length_format(field, of_array)
+        return self.scalar(form) if form else self.varint() - 1
+
+    def field(self, field):
+        if field.is_array:
+            count = self.length(field, True)
+            return None if count < 0 else [self.element(field) for _ in range(count)]
+        if field.is_struct and self.is_nullable(field) and self.scalar(">b") < 0:
+            return None
+        return self.element(field)
+
+    def element(self, field):
+        if field.is_struct:
+            return self.struct(field.base)
+        if field.base in FORMATS:
+            return self.scalar(FORMATS[field.base])
+        size = self.length(field)
+        return None if size < 0 else self.take(size).decode() if field.base == "string" else self.take(size)
+
+
+def encode_request(api, version, request):
+    """Returns the frame of a request. Missing fields get their defaults; those of other versions are left out."""
+    encoder = Encoder(api, "request", version)
+    return raw.request(encoder.message.key, version, b"\0" * encoder.is_flexible + encoder.struct(request))
+
+
+def decode_response(api, version, frame):
+    """Decodes a response from its header on."""
+    decoder = Decoder(api, version, frame)
+    decoder.take(4 + (decoder.is_flexible and api != "ApiVersions"))  # that one always has the old header (KIP-511)
+    response = decoder.struct()
+    assert decoder.at == len(frame), f"bytes follow the {decoder.message.name}"
+    return response
+
+
+def call(port, api, version, request):
+    """Sends a request on a new connection. Returns the response, or None if the node closes the connection."""
+    frame = raw.ask(port, encode_request(api, version, request))
+    return None if frame is None else decode_response(api, version, frame)
