@@ -54,6 +54,9 @@ class AbortedProducers {
   std::set<int64_t> aborted_;
 };
 
+// Of a codec, in the console. A node with little memory accepts no batch that needs more.
+constexpr size_t preview_buffer_max_bytes = 24 << 20;
+
 bool is_abort_marker(const FetchedRecord& record) {
   return record.key && record.key->size() >= 4 && load_be<int16_t>(record.key->data() + 2) == abort_marker;
 }
@@ -133,7 +136,8 @@ struct PartitionDecoder::State {
       aborted.advance_to(header.last_offset().value());
       const bool is_void = options.isolation == Isolation::read_committed && header.is_transactional() &&
                            aborted.contains(header.producer_id.value());
-      if (!is_void || header.is_control()) stream.emplace(bytes);
+      if (!is_void || header.is_control())
+        stream.emplace(bytes, options.saves_memory ? preview_buffer_max_bytes : SIZE_MAX);
     }
     if (stream && !decode_stream()) return false;
     fetched.next_offset = header.next_offset().value();

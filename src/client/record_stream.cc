@@ -11,7 +11,8 @@ namespace moldau::client {
 static constexpr size_t varlong_max_bytes = 10;
 static constexpr size_t reserved_field_max_bytes = 16 << 20;  // beyond it, memory follows what came
 
-RecordStream::RecordStream(ByteView batch) : header_(protocol::read_batch_header(batch)), left_records_(header_.count) {
+RecordStream::RecordStream(ByteView batch, size_t max_buffer_bytes)
+    : header_(protocol::read_batch_header(batch)), left_records_(header_.count) {
   const ByteView records = batch.subspan(protocol::record_batch_header_bytes);
   const auto codec = header_.codec();
   if (header_.count < 0)
@@ -19,7 +20,7 @@ RecordStream::RecordStream(ByteView batch) : header_(protocol::read_batch_header
   else if (header_.count > 0 && !codec)
     set_damage(fmt::format("the batch has the unknown codec {}", header_.attributes & protocol::codec_mask));
   else if (header_.count > 0 && *codec != protocol::Codec::none)
-    decompressed_.emplace(*codec, records, size_t{INT32_MAX});
+    decompressed_.emplace(*codec, records, size_t{INT32_MAX}, max_buffer_bytes);
   else
     window_ = records;
 }

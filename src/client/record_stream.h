@@ -13,7 +13,8 @@ namespace moldau::client {
 class RecordStream {
  public:
   // `batch` must have a complete header, and outlive the stream. The caller checks the CRC.
-  explicit RecordStream(ByteView batch);
+  // `max_buffer_bytes`: see protocol::open_decompressor.
+  explicit RecordStream(ByteView batch, size_t max_buffer_bytes = SIZE_MAX);
 
   [[nodiscard]] const protocol::RecordBatchHeader& header() const { return header_; }
   [[nodiscard]] bool has_next() const { return !damage_ && left_records_ > 0; }
