@@ -138,6 +138,10 @@ ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker
 }
 
 ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker) {
+  // Unknown keys are stored too, for plugins. Each replayed record copies all settings of its resource.
+  constexpr size_t max_settings = 1000;
+  if (dynamic.size() > max_settings)
+    return invalid_request(fmt::format("A broker can have at most {} dynamic settings.", max_settings));
   std::vector<std::string_view> fixed, without_prefix, of_one;
   for (const auto& [name, text] : dynamic) {
     if (is_read_only(name)) fixed.push_back(name);
