@@ -9,6 +9,7 @@
 
 #include "base/letter_case.h"
 #include "metadata/config/host_port.h"
+#include "metadata/config/split_map.h"
 
 namespace moldau::metadata {
 namespace {
@@ -20,7 +21,7 @@ ProtocolMap read_protocol_map(const ConfigMap& given, const std::vector<std::str
                               const std::vector<std::string>& listeners, std::vector<std::string>& problems) {
   constexpr std::string_view key = "listener.security.protocol.map";
   ProtocolMap protocols;
-  for (const auto& entry : split_list(node_text(given, key))) {
+  for (const auto& entry : split_map(node_text(given, key))) {
     const auto colon = entry.rfind(':');
     const auto protocol = colon == std::string::npos
                               ? std::nullopt

@@ -273,6 +273,14 @@ TEST(LoadNodeConfig, listeners_keep_kafkas_rules) {
   EXPECT_EQ(load("listeners=PLAINTEXT://:9092\n")->node.network.advertised_listeners[0].host, "localhost");
 }
 
+TEST(LoadNodeConfig, a_map_may_end_with_a_comma) {
+  const auto loaded =
+      load("listener.security.protocol.map=PLAINTEXT:PLAINTEXT, \nmax.connections.per.ip.overrides=10.0.0.1:5,\n");
+  EXPECT_TRUE(loaded) << problems_of(loaded);
+  EXPECT_THAT(problems_of(load("listener.security.protocol.map=,PLAINTEXT:PLAINTEXT\n")),
+              HasSubstr("LISTENER:PROTOCOL"));
+}
+
 TEST(LoadNodeConfig, a_log_directory_that_is_named_twice_is_refused) {
   EXPECT_THAT(problems_of(load("log.dirs=/a,/b, /a\n")),
               HasSubstr("log.dirs names /a twice: name every directory once"));

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "metadata/config/host_port.h"
+#include "metadata/config/split_map.h"
 #include "metadata/config/topic_defaults.h"
 
 namespace moldau::metadata {
@@ -75,7 +76,7 @@ void check_order(const ConfigMap& given, const Order& order, std::vector<std::st
 
 void check_connection_limits(const ConfigMap& given, std::vector<std::string>& problems) {
   const auto overrides = node_text(given, "max.connections.per.ip.overrides");
-  for (const auto& entry : split_list(overrides)) {
+  for (const auto& entry : split_map(overrides)) {
     const auto colon = entry.rfind(':');
     const auto count = colon == std::string::npos
                            ? std::nullopt
@@ -83,7 +84,7 @@ void check_connection_limits(const ConfigMap& given, std::vector<std::string>& p
     if (!count || !is_host_text(trimmed(std::string_view(entry).substr(0, colon))))
       problems.push_back(fmt::format("max.connections.per.ip.overrides: {} is not of the form ADDRESS:COUNT", entry));
   }
-  if (node_integer(given, "max.connections.per.ip") == 0 && split_list(overrides).empty())
+  if (node_integer(given, "max.connections.per.ip") == 0 && split_map(overrides).empty())
     problems.push_back(
         "max.connections.per.ip may be 0 only if max.connections.per.ip.overrides names who may connect");
 }
