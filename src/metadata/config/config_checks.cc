@@ -91,7 +91,9 @@ constexpr Bounds group_bounds[] = {
     {"streams.heartbeat.interval.ms", "group.streams.min.heartbeat.interval.ms",
      "group.streams.max.heartbeat.interval.ms"},
     {"streams.num.standby.replicas", "", "group.streams.max.standby.replicas"},
+    {"streams.num.warmup.replicas", "", "group.streams.max.warmup.replicas"},
     {"streams.session.timeout.ms", "group.streams.min.session.timeout.ms", "group.streams.max.session.timeout.ms"},
+    {"streams.task.offset.interval.ms", "group.streams.min.task.offset.interval.ms", ""},
 };
 
 constexpr std::pair<std::string_view, std::string_view> heartbeats_and_sessions[] = {
@@ -181,13 +183,16 @@ ApiError check_group_configs(const ConfigMap& settings, const ConfigMap& broker)
   for (const auto& [key, least, most] : group_bounds) {
     if (!find_given(settings, key)) continue;
     const auto value = group_value(settings, broker, key);
-    if (!least.empty() && value < node_integer(broker, least))
-      return invalid_config(
-          fmt::format("{} must be greater than or equal to {} ({})", key, least, node_integer(broker, least)));
-    if (value > node_integer(broker, most))
-      return invalid_config(
-          fmt::format("{} must be less than or equal to {} ({})", key, most, node_integer(broker, most)));
+    const int64_t min = least.empty() ? INT64_MIN : node_integer(broker, least);
+    const int64_t max = most.empty() ? INT64_MAX : node_integer(broker, most);
+    if (min <= value && value <= max) continue;
+    if (least.empty()) return invalid_config(fmt::format("{} must be less than or equal to {}", key, max));
+    if (most.empty()) return invalid_config(fmt::format("{} must be greater than or equal to {}", key, min));
+    return invalid_config(fmt::format("{} must be in the range {} to {} inclusive.", key, min, max));
   }
+  if (const auto* name = find_given(settings, "streams.assignor.name"); name != nullptr && *name != "sticky")
+    return invalid_config(
+        fmt::format("streams.assignor.name: '{}' is not a registered task assignor. Use sticky.", *name));
   for (const auto& [heartbeat, session] : heartbeats_and_sessions) {
     if (!find_given(settings, heartbeat) && !find_given(settings, session)) continue;
     if (group_value(settings, broker, session) <= group_value(settings, broker, heartbeat))

@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "metadata/config/alter_configs.h"
+#include "metadata/config/config_checks.h"
 #include "metadata/config/describe_configs.h"
 #include "metadata/config/load_node_config.h"
 #include "metadata/delta.h"
@@ -363,6 +364,21 @@ TEST(CheckNewTopic, says_what_is_wrong_with_the_overrides) {
   EXPECT_EQ(error->code, ErrorCode::invalid_config);
   const auto configs = describe_new_topic({{"retention.ms", "5"}}, cluster.context(), *cluster.image);
   EXPECT_EQ(configs.size(), 37U);
+}
+
+TEST(GroupConfigs, stay_within_the_limits_of_the_broker) {
+  const auto error = [](const std::string& key, const std::string& value) {
+    ConfigMap settings;
+    settings.insert_or_assign(key, value);
+    return check_group_configs(settings, {}).message;
+  };
+  EXPECT_EQ(error("consumer.session.timeout.ms", "44999"),
+            "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.");
+  EXPECT_EQ(error("streams.num.warmup.replicas", "21"), "streams.num.warmup.replicas must be less than or equal to 20");
+  EXPECT_EQ(error("streams.task.offset.interval.ms", "14999"),
+            "streams.task.offset.interval.ms must be greater than or equal to 15000");
+  EXPECT_EQ(error("streams.assignor.name", "other"),
+            "streams.assignor.name: 'other' is not a registered task assignor. Use sticky.");
 }
 
 TEST(ListConfigResources, lists_what_there_is_by_type) {
