@@ -61,10 +61,23 @@ template <AsksPartition Call>
     return partition.may_serve_as_leader();
 }
 
+// Why a replica that may not answer does not. As in Kafka, a wrong leader epoch comes first: it tells the client
+// whether its own metadata is outdated or this node's (KIP-320).
+template <AsksPartition Call>
+[[nodiscard]] protocol::ErrorCode error_of_replica(const Call& call, const replicas::Partition& partition) {
+  const protocol::ErrorCode error = partition.refusal();
+  if constexpr (requires { call.current_leader_epoch; }) {
+    const protocol::ErrorCode of_epoch = partition.check_leader_epoch(call.current_leader_epoch);
+    if (error == protocol::ErrorCode::not_leader_or_follower && of_epoch != protocol::ErrorCode::none) return of_epoch;
+  }
+  return error;
+}
+
 // For requests where the cost of two std::functions does not matter.
 struct PartitionCall {
   security::Authorized access;  // to the topic
   replicas::PartitionKey key;
+  int32_t current_leader_epoch = -1;  // that the client knows; -1: none
   std::function<runtime::task<void>(replicas::Partition&)> answer;
   std::function<void(protocol::ErrorCode)> refuse;
   bool takes_any_replica = false;
@@ -97,7 +110,7 @@ runtime::task<void> call_partitions_here(replicas::ReplicaShard& shard, const st
     if (partition == nullptr)
       call.refuse(shard.absent_error(call.key));
     else if (!may_answer(call, *partition))
-      call.refuse(partition->refusal());
+      call.refuse(error_of_replica(call, *partition));
     else if (is_concurrent<Call> && is_excess(partition))
       call.refuse(protocol::ErrorCode::invalid_request);
     else if (is_concurrent<Call> && calls.size() > 1)

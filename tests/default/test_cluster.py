@@ -4,8 +4,10 @@ import subprocess
 from tests.harness.checks import TIMEOUT, eventually, settle
 from tests.harness.cluster import replicas_on
 from tests.harness.node import moldau_binary
+from tests.harness.requests import error_of_list_offsets
 from tests.harness.traffic import LIBRDKAFKA, Traffic
 
+UNKNOWN_LEADER_EPOCH = 75
 MEMBER = {"kind": "member", "name": "member", "group": "billing"}
 
 
@@ -34,3 +36,14 @@ def test_drain_beside_a_dead_and_a_cordoned_broker(world):
     settle(lambda: [b for b in cluster.awake() if set(cluster.look(b).brokers) != {1, 4, 5}])
     subprocess.run([moldau_binary(), "-b", cluster.bootstrap, "cluster", "drain", "3", "--yes"], check=True, timeout=TIMEOUT)
     eventually(lambda: cluster.look().topics["orders"][0].replicas == [1, 2, 5], "broker 5 has the replica")
+
+
+def test_follower_checks_the_leader_epoch(world):
+    """KIP-320: the error says whose metadata is outdated, the client's or the broker's."""
+    cluster = world.new_cluster(controller=None, peers=0, guests=3)
+    cluster.start()
+    cluster.create_topic("orders", replicas_on(cluster.brokers, 1))
+    state = cluster.look().topics["orders"][0]
+    follower = next(broker for broker in cluster.brokers if broker.number != state.leader)
+    eventually(lambda: error_of_list_offsets(follower.port, "orders", 0, state.epoch + 100) == UNKNOWN_LEADER_EPOCH,
+               "the follower says that it does not know the epoch")

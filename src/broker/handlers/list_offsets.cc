@@ -121,6 +121,7 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
       calls.push_back(
           {.access = topic->access,
            .key = {topic->topic->id, asked.partition_index},
+           .current_leader_epoch = asked.current_leader_epoch,
            .answer = [&asked, &answer, reader, not_available](
                          Partition& partition) { return find_offset(partition, asked, reader, not_available, answer); },
            .refuse = [&answer](ErrorCode error) { refuse(answer, error); },

@@ -57,6 +57,7 @@ task<Reply> handle_offset_for_leader_epoch(RequestContext& context, Gate<ApiKey:
       }
       calls.push_back({.access = *access,
                        .key = {topic->id, asked.partition},
+                       .current_leader_epoch = asked.current_leader_epoch,
                        .answer = [&asked, &answer](Partition& partition) { return find_end(partition, asked, answer); },
                        .refuse = [&answer](ErrorCode error) { answer.error_code = error; }});
     }
