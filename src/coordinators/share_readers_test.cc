@@ -105,6 +105,7 @@ struct Member {
     topic.partitions.emplace_back();
     const auto response = co_await broker.ask<ShareFetchResponse>(request);
     EXPECT_EQ(response.error_code, ErrorCode::none) << response.error_message.value_or("");
+    if (session_epoch == 0) EXPECT_EQ(response.responses.size(), 1U) << "the first response lists every partition";
     ++session_epoch;
     std::vector<std::vector<int64_t>> ranges;
     for (const auto& answered : response.responses)

@@ -3,6 +3,7 @@
 // Both first pass the acknowledgements on. Then ShareFetch asks the member's partitions one after the other until it
 // has records. If there are none it parks, and whoever fires its watch has the partitions asked again.
 #include <algorithm>
+#include <set>
 
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
@@ -122,6 +123,17 @@ struct PlaceRead {
   SharePlace place;
   ShareRead read;
 };
+
+// The first response of a session lists every partition, also those without records (KIP-932).
+void add_empty_reads(const ShareFetchRequest& request, std::vector<PlaceRead>& found) {
+  std::set<std::pair<Uuid, int32_t>> listed;
+  for (const PlaceRead& one : found) listed.emplace(one.place.topic_id, one.place.partition);
+  for (const auto& topic : request.topics)
+    for (const auto& partition : topic.partitions) {
+      const SharePlace place{topic.topic_id, partition.partition_index};
+      if (listed.emplace(place.topic_id, place.partition).second) found.push_back({.place = place, .read = {}});
+    }
+}
 
 // Asks each partition for what is still missing. Returns those that had records or an error.
 task<std::vector<PlaceRead>> read_places(RequestContext& context, const Gate<ApiKey::share_fetch>& gate,
@@ -285,6 +297,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
       if (!context.connection.watch->closed()) context.connection.watch->remove(watch.get());
     }
   }
+  if (request.share_session_epoch == ShareSessions::first_epoch) add_empty_reads(request, found);
 
   response.acquisition_lock_timeout_ms = share_lock_ms(context, group);
   PartitionEntries entries(response);
