@@ -6,6 +6,7 @@
 #include "broker/metered_request.h"
 #include "broker/reply.h"
 #include "broker/take_sasl_token.h"
+#include "protocol/messages/api_versions_response.h"
 
 namespace moldau::broker {
 
@@ -58,9 +59,18 @@ static task<Reply> answer_bare_token(Broker& broker, ApiShard& shard, ClientConn
   co_return reply;
 }
 
-static Reply refuse_before_login(const ClientConnection& connection, int16_t api_key, int64_t now_us) {
-  const std::string_view name = protocol::api_info(static_cast<ApiKey>(api_key)).name;
-  if (connection.sasl->is_expired(now_us))
+static Reply refuse_before_login(RequestContext& context) {
+  const ClientConnection& connection = context.connection;
+  const std::string_view name = protocol::api_info(static_cast<ApiKey>(context.api_key)).name;
+  if (context.api_key == static_cast<int16_t>(ApiKey::api_versions) && connection.sasl->is_exchanging()) {
+    protocol::ApiVersionsResponse response;
+    response.error_code = protocol::ErrorCode::illegal_sasl_state;
+    context.version = 0;  // the one form that every client can read
+    Reply reply = make_reply(context, response);
+    reply.closes = true;
+    return reply;
+  }
+  if (connection.sasl->is_expired(context.received_us))
     return refuse(RefusalKind::authentication,
                   fmt::format("{} came after its login had ended; clients must log in again before that", name));
   return refuse(RefusalKind::authentication,
@@ -95,7 +105,7 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
     co_return refuse(RefusalKind::unknown_api, fmt::format("unknown or unsupported API key {}", context.api_key));
   if (connection.sasl != nullptr &&
       !connection.sasl->may_send(static_cast<ApiKey>(context.api_key), context.received_us))
-    co_return refuse_before_login(connection, context.api_key, context.received_us);
+    co_return refuse_before_login(context);
   if (broker.is_unformatted && !is_served_unformatted(static_cast<ApiKey>(context.api_key)))
     co_return refuse(RefusalKind::unanswered, "this node has not joined a cluster yet");
   // ApiVersions answers every version, because clients use it to find out which versions are supported (KIP-511).

@@ -15,6 +15,7 @@ from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.node import API_VERSIONS_V0
 
 MiB = 1 << 20
+SASL_HANDSHAKE, ILLEGAL_SASL_STATE = 17, 34
 
 
 @pytest.fixture(autouse=True)
@@ -210,3 +211,17 @@ def test_creation_rate(world):
         check(taken > 2.5, f"260 connections at 20 a second with a burst of 200 took only {taken:.1f} s")
         check(node.metric("moldau_connections_held_total", bound="rate") > 0, "no metric says that the rate held")
         close_all(many)
+
+
+def test_api_versions_during_a_login(world):
+    """After SaslHandshake only SaslAuthenticate may come. As with Kafka, the client learns why its connection is closed."""
+    node = world.new_node()
+    node.properties["listeners"] += f",USERS://127.0.0.1:{node.port + 3}"
+    node.properties["advertised.listeners"] = node.properties["listeners"]
+    node.properties["listener.security.protocol.map"] += ",USERS:SASL_PLAINTEXT"
+    node.properties["listener.name.users.sasl.enabled.mechanisms"] = "SCRAM-SHA-256"
+    node.start()
+    with raw.Connection(node.port + 3) as connection:
+        connection.send(raw.request(SASL_HANDSHAKE, 1, raw.string("SCRAM-SHA-256")) + API_VERSIONS_V0)
+        errors = [response and struct.unpack_from(">h", response, 4)[0] for response in (connection.answer() for _ in range(3))]
+    equal(errors, [0, ILLEGAL_SASL_STATE, None], "the errors of the responses, and the end")
