@@ -58,7 +58,9 @@ void describe_share_groups(Turn& turn, const Call& call, const protocol::ShareGr
     auto& missing = response.groups.emplace_back();
     missing.group_id = id;
     missing.error_code = ErrorCode::group_id_not_found;
-    missing.error_message = fmt::format("Group {} is not a share group.", id);
+    const Group* other = find_group(turn.shard, id);
+    missing.error_message = other != nullptr && is_visible(*other) ? fmt::format("Group {} is not a share group.", id)
+                                                                   : fmt::format("Group {} not found.", id);
   }
   reply_when_settled(turn, call, std::move(response));
 }

@@ -42,7 +42,7 @@ struct ShareMember {
 using ShareMemberPtr = std::shared_ptr<const ShareMember>;
 
 struct ShareGroup {
-  int32_t epoch = 0;
+  int32_t epoch = 1;          // the first member gets 2, as in Kafka
   int64_t metadata_hash = 0;  // of the subscribed topics (KIP-1101)
   int32_t target_epoch = 0;
   int64_t target_computed_ms = 0;

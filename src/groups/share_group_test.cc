@@ -47,6 +47,7 @@ TEST(ShareGroup, AMemberGetsPartitionsOnceTheirStateExists) {
   world.is_silent = true;
   const auto joined = world.beat("a", 0, {"t"});
   EXPECT_EQ(joined.error_code, ErrorCode::none);
+  EXPECT_EQ(joined.member_epoch, 2);
   EXPECT_EQ(partitions_of(joined), 0U);
   EXPECT_LE(joined.heartbeat_interval_ms, 100);
   world.take(world.shard().on_initialized("g", {}, world.now_ms));  // the coordinator could not be asked
@@ -113,6 +114,7 @@ TEST(ShareGroup, MembersSharePartitions) {
   const auto described = world.ask<protocol::ShareGroupDescribeResponse>(request, 1).groups;
   ASSERT_THAT(described, SizeIs(2));
   EXPECT_EQ(described[0].group_state, "Stable");
+  EXPECT_EQ(described[1].error_message, "Group other not found.");
   ASSERT_THAT(described[0].members, SizeIs(5));
   std::map<int32_t, int> readers;
   for (const auto& member : described[0].members) {
