@@ -74,14 +74,14 @@ result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupReques
       group.find(request.member_id) != nullptr || group.find_static(request.group_instance_id) != nullptr;
   if (!is_known && std::cmp_greater_equal(group.members().size(), config.max_size))
     return fail(ErrorCode::group_max_size_reached);
-  const auto subscription =
-      supports(group, request) ? parse_subscription(request.protocols.front().metadata) : std::nullopt;
-  if (!subscription) return fail(ErrorCode::inconsistent_group_protocol);
+  if (!supports(group, request)) return fail(ErrorCode::inconsistent_group_protocol);
   const std::string member_id = request.member_id.empty() ? new_consumer_member_id(turn.shard) : request.member_id;
   if (call.version >= 4 && request.member_id.empty() && !request.group_instance_id) {
     reply_join(turn, {call.token, call.version}, join_error(member_id, ErrorCode::member_id_required));
     return {};
   }
+  const auto subscription = parse_subscription(request.protocols.front().metadata);
+  if (!subscription) return fail(ErrorCode::inconsistent_group_protocol);
 
   const std::string group_id = request.group_id;
   refresh_view(turn, group_id);

@@ -134,6 +134,16 @@ TEST_F(GroupMigrationTest, the_policy_may_forbid_it) {
   EXPECT_EQ(old.take_join().error_code, ErrorCode::inconsistent_group_protocol);
 }
 
+TEST_F(GroupMigrationTest, a_classic_member_gets_its_id_before_its_subscription_is_read) {
+  consumer.beat();
+  JoinGroupRequest request = classic.join_request();
+  request.protocols.front().metadata = {};
+  const auto first = world.ask<JoinGroupResponse>(request, 5);
+  EXPECT_EQ(first.error_code, ErrorCode::member_id_required);
+  request.member_id = first.member_id;
+  EXPECT_EQ(world.ask<JoinGroupResponse>(request, 5).error_code, ErrorCode::inconsistent_group_protocol);
+}
+
 TEST_F(GroupMigrationTest, a_failed_upgrade_leaves_the_classic_group) {
   classic.join();
   world.advance(3'000);
