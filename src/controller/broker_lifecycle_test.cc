@@ -119,7 +119,7 @@ TEST(BrokerLife, invalid_registrations_are_refused_as_in_kafka) {
   std::erase_if(request.features, [](const auto& one) { return one.name == "group.version"; });
   EXPECT_EQ(code_of(request), ErrorCode::unsupported_version);
   request = broker_registration(node, -1);
-  request.features = {};
+  std::erase_if(request.features, [](const auto& one) { return one.name == "metadata.version"; });
   EXPECT_EQ(code_of(request), ErrorCode::invalid_registration);
   node.node_id = 2;
   node.log_dirs = {id_of(-2)};

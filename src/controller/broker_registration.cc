@@ -38,7 +38,9 @@ ErrorCode check_directories(const MetadataImage& image, const BrokerRegistration
 
 // The broker must support the finalized level of every feature.
 ErrorCode check_features(const MetadataImage& image, const BrokerRegistrationRequest& request) {
-  if (request.features.empty()) return ErrorCode::invalid_registration;
+  if (std::ranges::count(request.features, metadata::metadata_version_feature,
+                         &BrokerRegistrationRequest::Feature::name) == 0)
+    return ErrorCode::invalid_registration;
   const auto supports = [&](std::string_view name, int16_t level) {
     const auto found = std::ranges::find(request.features, name, &BrokerRegistrationRequest::Feature::name);
     if (found == request.features.end()) return level == 0;
