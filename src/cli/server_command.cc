@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
 #include <optional>
 
@@ -33,6 +34,13 @@ void raise_open_file_limit() {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   limit.rlim_cur = limit.rlim_max;
   (void)setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+// Without a working directory the path stays, and opening it fails.
+void make_absolute(std::string& path) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  if (!error) path = absolute.string();
 }
 
 // What a client needs to know of a node that was set up by --secure.
@@ -72,6 +80,9 @@ int run(Arguments& arguments) {
         "TLS and with a password, or write the listeners into a file\n");
     return 2;
   }
+  // DescribeLogDirs and AlterReplicaLogDirs name a directory by its absolute path, as in Kafka.
+  for (std::string& path : config->node.logs.log_dirs) make_absolute(path);
+  make_absolute(config->node.logs.metadata_log_dir);
   for (const std::string& note : config->notes) log_warning("{}", note);
   raise_open_file_limit();
   server::RunOptions options;

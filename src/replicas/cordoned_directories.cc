@@ -9,9 +9,13 @@ namespace moldau::replicas {
 using runtime::task;
 
 task<void> CordonedDirectories::broker_settings_changed(const metadata::MetadataImage& image) {
-  const std::vector<std::string> named = image.metadata_version().has_cordoned_log_dirs()
-                                             ? metadata::cordoned_log_dirs(replicas_.effective_config(image))
-                                             : std::vector<std::string>{};
+  const metadata::ConfigMap config = replicas_.effective_config(image);
+  std::vector<std::string> named;
+  if (image.metadata_version().has_cordoned_log_dirs()) named = metadata::cordoned_log_dirs(config);
+  // The setting spells them as log.dirs does, where they may be relative.
+  const std::vector<std::string> spelled = metadata::named_log_dirs(config);
+  const std::vector<std::string>& paths = replicas_.config.logs.log_dirs;
+  for (size_t i = 0; i < std::min(spelled.size(), paths.size()); ++i) std::ranges::replace(named, spelled[i], paths[i]);
   bool has_changed = false;
   for (const auto& directory : replicas_.directories->directories()) {
     const bool is_cordoned = std::ranges::any_of(named, [&](std::string_view name) {

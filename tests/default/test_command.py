@@ -115,3 +115,12 @@ def test_dev(world):
     with contextlib.suppress(ProcessLookupError):
         os.killpg(script.pid, signal.SIGKILL)
     check("has ended" in said, f"it goes on: {said}")
+
+
+def test_relative_directories(world):
+    """Kafka's tools accept only absolute paths, so the node goes by those. cordoned.log.dirs is spelled as log.dirs is."""
+    node = world.node = world.start_node(log_dirs="first,second", cordoned_log_dirs="first")
+    world.create("orders")
+    first, second = (node.folder.resolve() / name for name in ("first", "second"))
+    equal([node.metric("moldau_log_directory_cordoned", directory=each) for each in (first, second)], [1, 0], "what is cordoned")
+    subprocess.run([moldau_binary(), "directory", "move", "-b", world.bootstrap, "orders", "0", second], check=True, timeout=TIMEOUT)
