@@ -45,6 +45,7 @@ moldau_check(format tools/format --check)
 moldau_check(configuration_page tools/generate_configs.py check-docs schema/configs docs/configuration.md)
 moldau_check(configuration_readers tools/check_config_readers.py schema/configs src)
 moldau_check(metrics_page tools/check_metrics_page.py src docs/metrics.md)
+moldau_check(upstream_counts tests/kafka/upstream/verdicts.py)
 
 # moldau_seeds(NAME FIRST COUNT FIRST_OF_FAULTS END COMMAND...): a test NAME.A-B for each COUNT seeds from FIRST until END.
 # The command has SEEDS in place of A..B.

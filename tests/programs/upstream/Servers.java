@@ -75,7 +75,10 @@ public final class Servers {
         Broker(Node node) { super(node); }
 
         void startup() throws Exception { start("/ready"); }
-        void shutdown() throws Exception { node.run(node.has("controller") ? Set.of("controller") : Set.of()); }
+        void shutdown() throws Exception {
+            node.run(node.has("controller") ? Set.of("controller") : Set.of());
+            if (node.has("controller")) node.await("/health");  // before that, SIGTERM would kill it
+        }
         void shutdown(Duration timeout) throws Exception { shutdown(); }
         void awaitShutdown() throws InterruptedException { if (node.has("broker")) node.awaitExit(); }
         boolean isShutdown() { return !node.has("broker"); }

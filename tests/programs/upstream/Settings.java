@@ -1,5 +1,5 @@
-// Turns the configuration that a kit has made for a node into Moldau's server.properties. It adds only what Kafka gets from
-// the JVM that it shares with the test: ports, the voters' addresses, and the JAAS file.
+// Turns the configuration that a kit has made for a node into Moldau's server.properties. It adds what Kafka gets from
+// the JVM that it shares with the test: ports, the voters' addresses, and the JAAS file. README.md lists the other changes.
 package moldau;
 
 import java.net.InetAddress;
@@ -17,12 +17,13 @@ final class Settings {
 
     /** Starts the relays that these settings rely on, and adds them to `relays`. */
     static Properties of(Node node, Set<String> roles, List<LoginRelay> relays) throws Exception {
-        if (node.config.getString("group.share.persister.class.name").isEmpty())
-            throw new StandIn.NeedsInternals("share groups without a persister");
         Properties settings = new Properties();
         node.config.originals().forEach((key, value) -> { if (value != null) settings.put(key, text(value)); });
         settings.put("process.roles", String.join(",", roles));
         if (!settings.containsKey("log.dir")) settings.putIfAbsent("log.dirs", node.config.metadataLogDir());  // not /tmp/kafka-logs
+        if (settings.remove("group.share.persister.class.name", ""))  // Moldau always stores the state of share groups
+            for (String key : List.of("replication.factor", "min.isr", "num.partitions"))
+                settings.putIfAbsent("share.coordinator.state.topic." + key, "1");
         String voters = node.shared.controllerQuorumVotersFuture().get().entrySet().stream()
             .map(voter -> voter.getKey() + "@" + voter.getValue().getHostString() + ":" + voter.getValue().getPort())
             .collect(Collectors.joining(","));
