@@ -51,16 +51,19 @@ protocol::Reader body_reader(const RequestContext& context) {
 }
 
 bool charge_request(RequestContext& context, const protocol::Reader& reader) {
-  // For each element, a handler has a call or a record, a larger result, and the encoded result.
-  constexpr size_t copies = 8;
-  if (context.api_key != static_cast<int16_t>(protocol::ApiKey::produce)) {  // it may wait for a long time
+  // For each element, a handler has a call or a record, a larger result, and the encoded result. Of strings and byte
+  // arrays it has few copies.
+  const bool is_produce = context.api_key == static_cast<int16_t>(protocol::ApiKey::produce);
+  const size_t copied_bytes = is_produce ? 0 : std::min(reader.position(), reader.weight_bytes());
+  const size_t bytes = 8 * (reader.weight_bytes() - copied_bytes) + 3 * copied_bytes;
+  if (!is_produce) {  // it may wait for a long time
     context.body = {};
     context.bytes = nullptr;
   }
   RequestMemory::Holder* const holder = context.connection.memory;
   if (holder == nullptr) return true;
   const bool was_closed = holder->is_closed();
-  context.memory = RequestMemory::Charge(*holder, copies * reader.weight_bytes());
+  context.memory = RequestMemory::Charge(*holder, bytes, is_produce);
   return was_closed || !holder->is_closed();
 }
 

@@ -1,6 +1,7 @@
 #include "broker/request_memory.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "base/assert.h"
 #include "base/mutant.h"
@@ -19,7 +20,9 @@ bool RequestMemory::Holder::may_hold_more() const {
   return bytes_ <= (memory_.used_bytes_ > memory_.limit_bytes_ ? allowance_bytes / 2 : memory_.limit_bytes_ / 4);
 }
 
-RequestMemory::Charge::Charge(Holder& holder, size_t bytes) : holder_(&holder), bytes_(bytes) {
+RequestMemory::Charge::Charge(Holder& holder, size_t bytes, bool is_protected)
+    : holder_(&holder), bytes_(bytes), is_protected_(is_protected) {
+  if (is_protected) holder.protected_bytes_ += bytes;
   holder.bytes_ += bytes;
   holder.memory_.used_bytes_ += bytes;
   if (!MOLDAU_MUTANT("request-memory-unbounded")) holder.memory_.make_room(holder);
@@ -28,20 +31,31 @@ RequestMemory::Charge::Charge(Holder& holder, size_t bytes) : holder_(&holder), 
 RequestMemory::Charge::~Charge() {
   if (holder_ == nullptr) return;
   holder_->bytes_ -= bytes_;
+  if (is_protected_) holder_->protected_bytes_ -= bytes_;
   holder_->memory_.used_bytes_ -= bytes_;
 }
 
-// One victim is enough, because it holds at least as much as was added.
 void RequestMemory::make_room(Holder& growing) {
-  if (used_bytes_ <= limit_bytes_ || growing.bytes_ <= allowance_bytes || growing.is_closed_) return;
-  Holder* largest = &growing;
-  for (Holder* holder : holders_)
-    if (!holder->is_closed_ && holder->bytes_ > largest->bytes_) largest = holder;
-  const size_t others_bytes = used_bytes_ - largest->bytes_;
-  if (others_bytes <= limit_bytes_) return;
-  largest->evict_();
-  // Earlier victims still hold their memory, such as members that wait for a rebalance.
-  if (others_bytes > 2 * limit_bytes_ && largest != &growing) growing.evict_();
+  const size_t others_bytes = used_bytes_ - growing.bytes_;
+  if (others_bytes <= limit_bytes_ || growing.bytes_ <= allowance_bytes || growing.is_closed_) return;
+  size_t open_bytes = 0;
+  size_t largest_bytes = 0;
+  std::vector<Holder*> victims;
+  for (Holder* holder : holders_) {
+    if (holder == &growing) continue;
+    largest_bytes = std::max(largest_bytes, holder->bytes_);
+    if (holder->is_closed_) continue;
+    open_bytes += holder->bytes_;
+    if (holder->bytes_ - holder->protected_bytes_ > allowance_bytes) victims.push_back(holder);
+  }
+  // Earlier victims may still hold their memory, such as members that wait for a rebalance.
+  if (others_bytes - largest_bytes > limit_bytes_ * 3 / 2) return growing.evict_();
+  std::ranges::sort(victims, std::greater(), &Holder::bytes_);
+  for (Holder* victim : victims) {
+    open_bytes -= victim->bytes_;
+    if (open_bytes <= limit_bytes_) break;
+    victim->evict_();
+  }
 }
 
 }  // namespace moldau::broker

@@ -2,8 +2,8 @@
 // it, and its response until that is sent.
 //
 // Requests cannot wait for this memory, because those that hold it may wait for ever: a fetch for records, a response
-// for a client that does not read. So at the limit the connection that holds the most is closed, and clients with
-// ordinary requests notice nothing. The largest holder is not counted, so that one response may exceed the limit.
+// for a client that does not read. So at the limit a new request closes the connections that hold the most. The largest
+// holder is not counted, so that one response may exceed the limit.
 //
 // Owned by the ApiShard, and used on its shard only.
 #pragma once
@@ -42,6 +42,7 @@ class RequestMemory {
     std::function<void()> evict_;
     std::list<Holder*>::iterator position_;
     size_t bytes_ = 0;
+    size_t protected_bytes_ = 0;  // among them
     bool is_closed_ = false;
   };
 
@@ -49,12 +50,15 @@ class RequestMemory {
   class Charge {
    public:
     Charge() = default;
-    // May evict any holder, also this one.
-    Charge(Holder& holder, size_t bytes);
-    Charge(Charge&& other) noexcept : holder_(std::exchange(other.holder_, nullptr)), bytes_(other.bytes_) {}
+    // May evict other holders, and this one if evicted ones still hold too much. A charge that `is_protected` makes
+    // its holder no victim: a closed connection would lose the records that a producer has sent with acks=0.
+    Charge(Holder& holder, size_t bytes, bool is_protected = false);
+    Charge(Charge&& other) noexcept
+        : holder_(std::exchange(other.holder_, nullptr)), bytes_(other.bytes_), is_protected_(other.is_protected_) {}
     Charge& operator=(Charge other) noexcept {
       std::swap(holder_, other.holder_);
       std::swap(bytes_, other.bytes_);
+      std::swap(is_protected_, other.is_protected_);
       return *this;
     }
     ~Charge();
@@ -62,6 +66,7 @@ class RequestMemory {
    private:
     Holder* holder_ = nullptr;
     size_t bytes_ = 0;
+    bool is_protected_ = false;
   };
 
   explicit RequestMemory(size_t limit_bytes) : limit_bytes_(limit_bytes) {}

@@ -16,9 +16,9 @@ struct Holding {
 };
 
 struct RequestMemoryTest : testing::Test {
-  Holding& hold(size_t bytes) {
+  Holding& hold(size_t bytes, bool is_protected = false) {
     Holding& holding = holdings.emplace_back(memory);
-    holding.charge = RequestMemory::Charge(holding.holder, bytes);
+    holding.charge = RequestMemory::Charge(holding.holder, bytes, is_protected);
     return holding;
   }
   RequestMemory memory{10 * mib};
@@ -28,10 +28,18 @@ struct RequestMemoryTest : testing::Test {
 TEST_F(RequestMemoryTest, closes_the_connection_that_holds_the_most) {
   const Holding& huge = hold(50 * mib);
   const Holding& large = hold(9 * mib);
+  const Holding& small = hold(2 * mib);
   EXPECT_FALSE(huge.holder.is_closed()) << "one response may exceed the limit";
-  const Holding& last = hold(2 * mib);
+  const Holding& last = hold(20 * mib);
   EXPECT_TRUE(huge.holder.is_closed());
-  EXPECT_FALSE(large.holder.is_closed() || last.holder.is_closed());
+  EXPECT_FALSE(large.holder.is_closed() || small.holder.is_closed() || last.holder.is_closed());
+}
+
+TEST_F(RequestMemoryTest, closes_no_producer_for_others) {
+  const Holding& producer = hold(5 * mib, true);
+  for (int i = 0; i < 13; ++i) hold(mib);
+  EXPECT_FALSE(producer.holder.is_closed());
+  EXPECT_TRUE(holdings[1].holder.is_closed());
 }
 
 TEST_F(RequestMemoryTest, rejects_large_requests_while_closed_connections_hold_too_much) {

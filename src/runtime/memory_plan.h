@@ -38,7 +38,7 @@ struct MemoryPlan {
             .replicas = limit_bytes / 6 / replica_bytes,
             .frames_bytes = std::min(limit_bytes / 16, 512 * mib),
             .offset_map_bytes = limit_bytes / 16,
-            .requests_bytes = shard_bytes / 16,
+            .requests_bytes = shard_bytes / 8,
             .sessions_bytes = shard_bytes / 64,
             .max_frame_bytes = std::max(shard_bytes / 5, 16 * mib),
             .max_request_weight_bytes = std::clamp(shard_bytes / 64, 2 * mib, 16 * mib),

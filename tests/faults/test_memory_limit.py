@@ -71,3 +71,15 @@ def test_pressed_from_all_sides(world):
     peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) * 1024
     print(f"    the node took {peak // MiB} MiB")
     check(peak < LIMIT, f"the node took {peak // MiB} MiB")
+
+
+def test_idle_consumers_are_not_disturbed(world):
+    world.shards = 1
+    node = world.node = world.start_node(moldau_memory_limit_bytes=256 * MiB)
+    world.create("idle", 500)
+    world.create("busy")
+    with contextlib.ExitStack() as stack:
+        for _ in range(150):
+            stack.enter_context(raw.Connection(node.port)).send(fetch("idle", range(500), -1))
+            equal(raw.produce(node.port, "busy", raw.batch()).error, 0, "the error for a record beside waiting consumers")
+        equal(node.metric("moldau_refused_total", reason="memory"), 0.0, "connections that were closed for their memory")

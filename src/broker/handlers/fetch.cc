@@ -83,6 +83,18 @@ Reply make_fetch_reply(const RequestContext& context, const FetchResponse& respo
   return reply;
 }
 
+// Most consumers wait most of the time, so a waiting fetch holds as little as it can.
+void keep_only_items(RequestContext& context, FetchRequest& request, const FetchContext& fetch) {
+  constexpr size_t watch_bytes = 64;  // for each partition
+  request.topics = decltype(request.topics)();
+  request.forgotten_topics_data = decltype(request.forgotten_topics_data)();
+  if (context.connection.memory == nullptr) return;
+  size_t bytes = fetch.items.size() * watch_bytes;
+  for (const FetchItem& item : fetch.own_items) bytes += sizeof item + item.topic.size();
+  context.memory = {};
+  context.memory = RequestMemory::Charge(*context.connection.memory, bytes);
+}
+
 // A client that claims to be a follower but lacks CLUSTER_ACTION: refuse every partition.
 Reply refuse_follower(const RequestContext& context, FetchContext& fetch) {
   std::vector<FetchedPartition> refused(fetch.items.size());
@@ -166,7 +178,12 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
       watch->abandon();
       break;
     }
-    context.connection.watch->on_close(watch.get(), [watch] { watch->fire(); });
+    read = std::vector<FetchedPartition>();
+    keep_only_items(context, request, fetch);
+    if (context.connection.watch->closed())
+      watch->fire();
+    else
+      context.connection.watch->on_close(watch.get(), [watch] { watch->fire(); });
     co_await watch->wait_until(deadline_us);
     watch->abandon();
     if (!context.connection.watch->closed()) context.connection.watch->remove(watch.get());
