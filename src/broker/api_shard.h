@@ -7,6 +7,7 @@
 #include <memory>
 #include <unordered_map>
 
+#include "broker/description_turns.h"
 #include "broker/fetch_session.h"
 #include "broker/metered_client.h"
 #include "broker/notable_writers.h"
@@ -33,6 +34,7 @@ class ApiShard {
   Refusals refusals;
   const runtime::MemoryPlan memory_plan;
   RequestMemory request_memory;
+  DescriptionTurns description_turns;
   FetchSessionCache fetch_sessions;
   ShareSessions share_sessions;
   NotableWriters notable_writers;

@@ -127,7 +127,9 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
 
   const bool is_for_controller =
       is_forwarded_whole(api) && connection.role == ListenerRole::broker && broker.controller.is_remote();
-  task<Reply> answer = is_for_controller ? forward(context, frame) : handler.handle(context);
+  task<Reply> answer = is_for_controller                 ? forward(context, frame)
+                       : describes_stored_state(api.key) ? shard.description_turns.run(handler.handle(context))
+                                                         : handler.handle(context);
   // Strangers must neither use up a client's quota nor fill the memory with names of clients.
   const bool is_known = connection.sasl == nullptr || connection.sasl->is_authenticated();
   const bool has_quotas = is_known && !shard.image()->client_quotas.empty() && !api.is_cluster_action;

@@ -13,10 +13,12 @@ namespace moldau::broker {
 template <class Key>
 class Repeats {
  public:
+  // Allow fewer where one mention is a whole group.
+  explicit Repeats(size_t max_repeats = 16) : max_repeats_(max_repeats) {}
+
   // Notes a mention, and returns whether it is one too many.
   [[nodiscard]] bool is_excess(Key key) {
-    constexpr size_t max_repeats = 16;
-    return !seen_.insert(std::move(key)).second && ++repeats_ > max_repeats && !MOLDAU_MUTANT("repeats-answered");
+    return !seen_.insert(std::move(key)).second && ++repeats_ > max_repeats_ && !MOLDAU_MUTANT("repeats-answered");
   }
 
   // Removes the excess mentions from `things`.
@@ -26,6 +28,7 @@ class Repeats {
   }
 
  private:
+  size_t max_repeats_;
   std::set<Key> seen_;
   size_t repeats_ = 0;
 };

@@ -30,6 +30,21 @@ def describe_configs(count):
     return raw.request(32, 3, struct.pack(">i", count) + (b"\4" + raw.string("1") + struct.pack(">i", -1)) * count + b"\1\1")
 
 
+def commit(node, group, partitions, metadata=""):
+    """Returns the error codes."""
+    raw.ask(node.port, raw.request(10, 0, raw.string("group")))
+    offsets = b"".join(struct.pack(">iq", index, 0) + raw.string(metadata) for index in partitions)
+    response = raw.ask(node.port, raw.request(8, 2, raw.string(group) + struct.pack(">i", -1) + raw.string("") + struct.pack(">qi", -1, 1) +
+                                              raw.string("topic") + struct.pack(">i", len(partitions)) + offsets))
+    return {error for _, error in struct.iter_unpack(">ih", response[-6 * len(partitions):])}
+
+
+def check_peak(node):
+    peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) * 1024
+    print(f"    the node took {peak // MiB} MiB")
+    check(peak < LIMIT, f"the node took {peak // MiB} MiB")
+
+
 def test_pressed_from_all_sides(world):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     world.shards = None
@@ -68,9 +83,23 @@ def test_pressed_from_all_sides(world):
         equal(raw.produce(node.port, topic, many_headers).error, 0, f"the error for 14 MB of headers in {topic}")
         equal(raw.produce(node.port, topic, too_large).error, MESSAGE_TOO_LARGE, f"the error for 100 MiB in {topic}")
     equal(raw.produce(node.port, "plain", too_large).error, 0, "the error for 100 MiB in a topic that only stores them")
-    peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) * 1024
-    print(f"    the node took {peak // MiB} MiB")
-    check(peak < LIMIT, f"the node took {peak // MiB} MiB")
+    check_peak(node)
+
+
+def test_many_read_one_large_group_at_once(world):
+    world.shards = None
+    node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT)
+    world.create("topic", 250)
+    eventually(lambda: not any(commit(node, "group", range(250), "m" * 4000)), "the offsets are committed")
+    with contextlib.ExitStack() as stack:
+        readers = [stack.enter_context(raw.Connection(node.port)) for _ in range(600)]
+        eventually(lambda: node.metric("moldau_connections") >= 600, "all are connected")
+        node.freeze()
+        for reader in readers:
+            reader.send(raw.request(9, 2, raw.string("group") + struct.pack(">i", -1)))
+        node.thaw()
+        eventually(lambda: node.metric("moldau_requests_total", api="OffsetFetch") == 600, "all are served")
+    check_peak(node)
 
 
 def test_idle_consumers_are_not_disturbed(world):

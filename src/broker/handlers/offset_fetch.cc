@@ -72,7 +72,7 @@ task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fet
   const metadata::MetadataImagePtr image = context.image();
   const bool by_id = context.version >= first_offset_fetch_version_by_id;
   std::vector<GroupAnswer> answers;
-  Repeats<std::string>().drop_from(request.groups, [](const auto& group) { return group.group_id; });
+  Repeats<std::string>(1).drop_from(request.groups, [](const auto& group) { return group.group_id; });
   for (groups::OffsetFetchGroup& asked : groups::offset_fetch_groups(request, context.version)) {
     if (context.shard.shard.is_turn_long()) co_await runtime::yield();
     const auto access = gate.may<Operation::describe, ResourceType::group>(asked.group.group_id);

@@ -122,7 +122,7 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
   MOLDAU_DECODE(DescribeShareGroupOffsetsRequest, request, context);
   protocol::DescribeShareGroupOffsetsResponse response;
   const metadata::MetadataImagePtr image = context.image();
-  Repeats<std::string>().drop_from(request.groups, [](const auto& group) { return group.group_id; });
+  Repeats<std::string>(1).drop_from(request.groups, [](const auto& group) { return group.group_id; });
   for (const auto& asked : request.groups) {
     auto& group = response.groups.emplace_back();
     group.group_id = asked.group_id;

@@ -1,0 +1,50 @@
+// DescriptionTurns: lets only a few requests of a shard describe stored state at once.
+//
+// Such a request is small, its response may be large, and RequestMemory learns that only when the response is made. A
+// thousand that arrive together would all be made first. A turn ends by itself after a moment: a request that takes
+// longer waits for something, such as a commit, and must not hold up others.
+//
+// Owned by the ApiShard, and used on its shard only.
+#pragma once
+
+#include <algorithm>
+#include <array>
+
+#include "protocol/api_key.h"
+#include "runtime/signal.h"
+
+namespace moldau::broker {
+
+[[nodiscard]] inline bool describes_stored_state(protocol::ApiKey key) {
+  using enum protocol::ApiKey;
+  return key == offset_fetch || key == describe_groups || key == consumer_group_describe ||
+         key == share_group_describe || key == streams_group_describe || key == describe_share_group_offsets ||
+         key == list_groups || key == describe_producers || key == list_transactions || key == describe_log_dirs;
+}
+
+class DescriptionTurns {
+ public:
+  template <class Result>
+  [[nodiscard]] runtime::task<Result> run(runtime::task<Result> work) {
+    const runtime::Shard& shard = runtime::Shard::current();
+    auto turn = ends_us_.begin();
+    {
+      const runtime::Mutex::Held first = co_await queue_.lock();
+      while (turn = std::ranges::min_element(ends_us_), *turn > shard.now_us()) (void)co_await ended_.wait_until(*turn);
+    }
+    const int64_t end_us = *turn = shard.now_us() + turn_us;
+    Result result = co_await std::move(work);
+    if (*turn == end_us) *turn = 0;
+    ended_.notify_one();
+    co_return result;
+  }
+
+ private:
+  static constexpr int64_t turn_us = 100'000;
+
+  std::array<int64_t, 3> ends_us_{};
+  runtime::Mutex queue_;
+  runtime::Signal ended_;
+};
+
+}  // namespace moldau::broker
