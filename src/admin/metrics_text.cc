@@ -5,6 +5,8 @@
 
 #include <limits>
 
+#include "base/readable.h"
+
 namespace moldau::admin {
 
 namespace {
@@ -56,7 +58,8 @@ std::string metrics_text(const std::vector<MetricFamily>& families) {
     target.metric.reserve(family.samples.size());
     for (const MetricSample& sample : family.samples) {
       auto& metric = target.metric.emplace_back();
-      for (const auto& [name, value] : sample.labels) metric.label.push_back({name, value});
+      for (const auto& [name, value] : sample.labels)
+        metric.label.push_back({name, is_utf8(value) ? value : printable(value)});
       switch (family.kind) {
         case MetricKind::counter:
           metric.counter.value = sample.value;

@@ -21,6 +21,7 @@ struct ShardFacts {
   std::vector<LogFacts> logs;
   std::vector<GroupOffset> offsets;
   std::vector<std::pair<std::string, uint64_t>> members;
+  size_t omitted_group_series = 0;
   groups::GroupStats groups;
   TransactionFacts transactions;
 };
@@ -81,16 +82,25 @@ std::vector<int32_t> partitions_of(const Hosts& hosts) {
 
 task<void> look_at_groups(const Broker& broker, const runtime::Shard& shard, ShardFacts& facts) {
   const auto& hosts = broker.groups.hosts_of(shard);
+  // Each offset becomes five samples, which are copied several times on their way into text.
+  size_t left_bytes = broker.replicas.environment.memory_limit_bytes() / 4 / broker.shards.size();
+  const auto fits = [&](size_t label_bytes, size_t samples) {
+    const size_t bytes = samples * (1000 + 4 * label_bytes);
+    facts.omitted_group_series += bytes > left_bytes ? 1 : 0;
+    return bytes <= left_bytes && (left_bytes -= bytes, true);
+  };
   for (const int32_t partition : partitions_of(hosts)) {
     const auto host = hosts.find(partition);
     if (host == hosts.end()) continue;
     const groups::CoordinatorShard& machine = host->second->machine();
     machine.for_each_offset([&](const std::string& group, const std::string& topic, int32_t index,
                                 const groups::CommittedOffset& committed) {
-      facts.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
+      if (fits(group.size() + topic.size(), 5))
+        facts.offsets.push_back({.group = group, .topic = topic, .partition = index, .offset = committed.offset});
     });
-    machine.for_each_group(
-        [&](const std::string& group, size_t members) { facts.members.emplace_back(group, members); });
+    machine.for_each_group([&](const std::string& group, size_t members) {
+      if (fits(group.size(), 2)) facts.members.emplace_back(group, members);
+    });
     add_up(facts.groups, machine.stats());
     co_await runtime::yield();
   }
@@ -184,6 +194,7 @@ task<BrokerFacts> measure_broker(Broker& broker) {
     facts.logs.push_back(std::move(part.logs));
     append(facts.offsets, std::move(part.offsets));
     append(facts.members, std::move(part.members));
+    facts.omitted_group_series += part.omitted_group_series;
     add_up(facts.groups, part.groups);
     for (const auto& [state, count] : part.transactions.by_state) facts.transactions.by_state[state] += count;
     facts.transactions.oldest_start_ms =

@@ -66,6 +66,7 @@ struct BrokerFacts {
   std::vector<std::vector<LogFacts>> logs;  // of each shard: to copy them into one list would keep shard 0 too long
   std::vector<GroupOffset> offsets;
   std::vector<std::pair<std::string, uint64_t>> members;  // of each group
+  size_t omitted_group_series = 0;                        // offsets and groups for which there was no memory
   groups::GroupStats groups;
   TransactionFacts transactions;
   std::vector<DirectoryFacts> directories;

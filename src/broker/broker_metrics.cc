@@ -99,6 +99,8 @@ void add_groups(std::vector<MetricFamily>& all, const BrokerFacts& facts) {
   MetricFamily& members = family(all, "moldau_group_members", "Members of a group.");
   for (const auto& [group, count] : facts.members)
     members.samples.push_back({.labels = {{"group", group}}, .value = static_cast<double>(count)});
+  add_one(all, "moldau_group_series_omitted", "Offsets and groups that this scrape had no memory for.",
+          facts.omitted_group_series);
   add_one(all, "moldau_group_rebalances", "Rebalances since this node coordinates the groups.",
           facts.groups.rebalances);
 }

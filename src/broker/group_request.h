@@ -12,6 +12,9 @@ namespace moldau::broker {
       .version = context.version, .client_id = context.client_id, .client_host = "/" + context.connection.peer.host};
 }
 
+// Each stored offset, its tombstone and its metrics repeat the id of its group. Kafka has no such limit.
+inline constexpr size_t max_committing_group_id_bytes = 1000;
+
 // For Gate::sift.
 [[nodiscard]] inline std::optional<security::Resource> group_resource(const std::string& group_id) {
   return security::Resource{security::ResourceType::group, group_id};

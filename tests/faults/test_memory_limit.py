@@ -12,7 +12,7 @@ from tests.harness.checks import check, equal, eventually
 
 MiB = 1 << 20
 LIMIT = 512 * MiB
-MESSAGE_TOO_LARGE = 10
+MESSAGE_TOO_LARGE, INVALID_GROUP_ID = 10, 24
 
 
 def compressed(record):
@@ -99,6 +99,17 @@ def test_many_read_one_large_group_at_once(world):
             reader.send(raw.request(9, 2, raw.string("group") + struct.pack(">i", -1)))
         node.thaw()
         eventually(lambda: node.metric("moldau_requests_total", api="OffsetFetch") == 600, "all are served")
+    check_peak(node)
+
+
+def test_a_scrape_of_many_offsets(world):
+    world.shards = None
+    node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT)
+    world.create("topic", 500)
+    for number in range(250):
+        eventually(lambda: not any(commit(node, f"billing-enrichment-service-{number}", range(500))), "the offsets are committed")
+    equal(commit(node, "g" * 1001, range(1)), {INVALID_GROUP_ID}, "the error for a long group id")
+    check(node.metric("moldau_group_series_omitted") > 0, "no metric says that offsets are left out")
     check_peak(node)
 
 

@@ -19,9 +19,9 @@ runtime::task<Reply> handle_offset_commit(RequestContext& context, Gate<ApiKey::
   MOLDAU_DECODE(OffsetCommitRequest, request, context);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
-  if (!access) {
-    const groups::Response refused =
-        groups::refuse(groups::Request(std::move(request)), context.version, ErrorCode::group_authorization_failed);
+  if (!access || group_id.size() > max_committing_group_id_bytes) {
+    const ErrorCode error = access ? ErrorCode::invalid_group_id : ErrorCode::group_authorization_failed;
+    const groups::Response refused = groups::refuse(groups::Request(std::move(request)), context.version, error);
     co_return make_reply(context, std::get<OffsetCommitResponse>(refused));
   }
   const metadata::MetadataImagePtr image = context.image();

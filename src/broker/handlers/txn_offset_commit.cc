@@ -62,6 +62,8 @@ runtime::task<Reply> handle_txn_offset_commit(RequestContext& context, Gate<ApiK
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access) co_return make_reply(context, refuse(std::move(request), ErrorCode::group_authorization_failed));
+  if (group_id.size() > max_committing_group_id_bytes)
+    co_return make_reply(context, refuse(std::move(request), ErrorCode::invalid_group_id));
   const metadata::MetadataImagePtr image = context.image();
   TxnOffsetCommitResponse response;
   request.topics =
