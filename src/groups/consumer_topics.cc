@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "groups/topic_hash.h"
+#include "metadata/client_regex.h"
 
 namespace moldau::groups {
 namespace {
@@ -18,14 +19,6 @@ bool have_same_names(const MetadataImage& a, const MetadataImage& b) {
          std::ranges::equal(
              a.topics_by_name, b.topics_by_name, {}, [](const auto& one) { return one.second->id; },
              [](const auto& one) { return one.second->id; });
-}
-
-// All topics' names are matched in the coordinator's turn, so an expression must not be too large. This is enough to
-// list a thousand topics.
-re2::RE2::Options regex_options() {
-  re2::RE2::Options options(re2::RE2::Quiet);
-  options.set_max_mem(1 << 20);
-  return options;
 }
 
 HashedTopic to_hash(const Topic& topic, const MetadataImage& image) {
@@ -75,14 +68,14 @@ std::set<Uuid> TopicView::ids_of(const std::vector<std::string>& topics) const {
 ResolvedRegex TopicView::resolve(const std::string& regex, const std::function<bool(const std::string&)>& may_know,
                                  int64_t now_ms) const {
   ResolvedRegex resolved{.topics = {}, .version = image_->offset.value(), .timestamp_ms = now_ms};
-  const re2::RE2 expression(regex, regex_options());
-  if (!expression.ok()) return resolved;
+  const auto expression = metadata::compile_client_regex(regex);
+  if (expression == nullptr) return resolved;
   for (const auto& [name, topic] : image_->topics_by_name)
-    if (re2::RE2::FullMatch(name, expression) && (!may_know || may_know(name))) resolved.topics.push_back(name);
+    if (re2::RE2::FullMatch(name, *expression) && (!may_know || may_know(name))) resolved.topics.push_back(name);
   return resolved;
 }
 
-bool is_valid_regex(const std::string& regex) { return re2::RE2(regex, regex_options()).ok(); }
+bool is_valid_regex(const std::string& regex) { return metadata::compile_client_regex(regex) != nullptr; }
 
 std::map<std::string, PartitionsPtr> compute_target(const ConsumerGroup& group, const TopicView& topics,
                                                     Assignor assignor) {

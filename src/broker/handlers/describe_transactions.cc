@@ -7,6 +7,7 @@
 #include "broker/broker.h"
 #include "broker/repeats.h"
 #include "broker/reply.h"
+#include "metadata/client_regex.h"
 #include "protocol/messages/describe_transactions_request.h"
 #include "protocol/messages/describe_transactions_response.h"
 #include "protocol/messages/list_transactions_request.h"
@@ -65,8 +66,8 @@ task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_
   MOLDAU_DECODE(ListTransactionsRequest, request, context);
   protocol::ListTransactionsResponse response;
   const std::string pattern = request.transactional_id_pattern.value_or("");
-  const re2::RE2 expression(pattern, re2::RE2::Quiet);
-  if (!expression.ok()) {
+  const auto expression = metadata::compile_client_regex(pattern);
+  if (expression == nullptr) {
     response.error_code = ErrorCode::invalid_regular_expression;
     co_return make_reply(context, response);
   }
@@ -82,7 +83,7 @@ task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_
     return contains(request.state_filters, name_of(transaction.state)) &&
            contains(request.producer_id_filters, transaction.producer.id.value()) &&
            (request.duration_filter < 0 || now_ms - transaction.start_ms > request.duration_filter) &&
-           (pattern.empty() || re2::RE2::FullMatch(id, expression)) &&
+           (pattern.empty() || re2::RE2::FullMatch(id, *expression)) &&
            gate.may<Operation::describe, ResourceType::transactional_id>(id, false);
   };
   for (const transactions::Response& answer : co_await context.broker.transactions.ask_all(transactions::List{})) {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "metadata/client_regex.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/java_classes.h"
 #include "metadata/config/node_config_rules.h"
@@ -115,7 +116,7 @@ constexpr std::string_view match_keys[] = {"client_id",
                                            "client_source_address",
                                            "client_source_port"};
 
-bool is_pattern(std::string_view text) { return RE2(std::string(text), RE2::Quiet).ok(); }
+bool is_pattern(std::string_view text) { return compile_client_regex(text) != nullptr; }
 
 }  // namespace
 
