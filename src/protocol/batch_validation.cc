@@ -230,7 +230,9 @@ result<ValidatedBatch, BatchRejection> validate_batch(MutableByteView batch, App
                                                       LeaderEpoch epoch, int64_t clock_ms) {
   const Append append{origin, first_offset, epoch, clock_ms};
   MOLDAU_TRY(const Plan plan, check_header(batch, append, settings));
-  return validate_records(batch, plan, append, settings, decompressed_max_bytes, nullptr);
+  // A node with little memory has few threads for this, so one batch must not keep a thread for long.
+  return validate_records(batch, plan, append, settings,
+                          std::min(decompressed_max_bytes, 16 * settings.batch_memory_bytes), nullptr);
 }
 
 }  // namespace moldau::protocol

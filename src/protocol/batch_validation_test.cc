@@ -219,6 +219,8 @@ TEST(BatchValidation, a_zstd_window_is_limited_only_as_far_as_it_is_used) {
   Bytes large = batch_with(8 << 20);
   EXPECT_EQ(check(large, {.batch_memory_bytes = 1 << 20}).error().code, ErrorCode::message_too_large);
   EXPECT_TRUE(check(large, {.batch_memory_bytes = 4 << 20}).has_value());
+  Bytes huge = batch_with(70 << 20);
+  EXPECT_EQ(check(huge, {.batch_memory_bytes = 4 << 20}).error().code, ErrorCode::message_too_large);
   Bytes small = batch_with(1000);
   EXPECT_TRUE(check(small, {.batch_memory_bytes = 2000}).has_value());
 }

@@ -27,7 +27,7 @@ struct MemoryPlan {
   // Of one thing:
   size_t max_frame_bytes = 0;
   size_t max_request_weight_bytes = 0;  // see protocol::Reader
-  size_t max_batch_bytes = 0;           // decompressed. Work on it takes a few times this; one such job runs per shard
+  size_t max_batch_bytes = 0;           // decompressed. Work on it takes a few times this
 
   [[nodiscard]] static constexpr MemoryPlan of(size_t limit_bytes, size_t shards) {
     constexpr size_t mib = 1 << 20;

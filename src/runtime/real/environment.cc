@@ -60,11 +60,18 @@ void pin_to(const cpu_set_t& allowed, int n) {
   }
 }
 
+// One for each shard; more where there is memory for them, so that a few long jobs do not hold up the short ones.
+int compute_threads(const RealOptions& options) {
+  const MemoryPlan plan = MemoryPlan::of(options.memory_limit_bytes, static_cast<size_t>(options.shards));
+  const size_t affordable = options.memory_limit_bytes / 12 / plan.max_batch_bytes;
+  return std::max({options.shards, 2, static_cast<int>(std::min<size_t>(affordable, 8))});
+}
+
 class LinuxEnvironment final : public RealEnvironment {
  public:
   explicit LinuxEnvironment(RealOptions options)
       : options_(std::move(options)),
-        pool_(options_.io_threads, std::max(options_.shards, 2)),
+        pool_(options_.io_threads, compute_threads(options_)),
         files_(pool_, options_.is_private),
         network_(event_shards_, pool_) {
     MOLDAU_ASSERT(options_.shards >= 1);

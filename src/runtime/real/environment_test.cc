@@ -77,13 +77,13 @@ TEST(RealEnvironment, jobs_handed_to_the_pool_in_one_turn_run_concurrently) {
   });
 }
 
-TEST(RealEnvironment, runs_no_more_computations_at_once_than_it_has_shards) {
+TEST(RealEnvironment, runs_no_more_computations_at_once_than_it_has_memory_for) {
   std::atomic<int> running{0};
   run_in_environment(2, [&](Environment& environment) -> task<void> {
     Scope jobs;
     for (int i = 0; i < 20; ++i)
       jobs.spawn(environment.run_off_shard([&running] {
-        EXPECT_LE(++running, 2);
+        EXPECT_LE(++running, 5) << "16 GiB, and 768 MiB for each";
         std::this_thread::sleep_for(std::chrono::milliseconds(2));
         --running;
       }));
