@@ -188,6 +188,21 @@ task<void> ClientSession::wait_out_pause() {
   client_.paused_until_us = 0;
 }
 
+// Requests take the most memory while they are worked on. So where many large ones arrive together, the later ones wait
+// a moment before they start to evict others. Produce requests have waited for their frames' memory already.
+static bool is_crowded(const broker::RequestMemory& memory) {
+  return memory.used_bytes() > memory.limit_bytes() / 4 * 3;
+}
+
+static bool is_burst(const broker::RequestMemory& memory, ByteView frame) {
+  return is_crowded(memory) && frame.size() > 1024 &&
+         load_be<int16_t>(frame.data()) != static_cast<int16_t>(protocol::ApiKey::produce);
+}
+
+static task<void> wait_out_burst(const broker::RequestMemory& memory) {
+  for (int round = 0; round < 10 && is_crowded(memory); ++round) co_await runtime::sleep_ms(5);
+}
+
 task<void> ClientSession::read_requests() {
   while (!closed_ && !ends_) {
     if (client_.paused_until_us > 0) co_await wait_out_pause();
@@ -202,6 +217,7 @@ task<void> ClientSession::read_requests() {
     }
     if (next->has_value()) {
       timers_.note_incomplete(false);
+      if (is_burst(shard_.request_memory, (*next)->bytes)) co_await wait_out_burst(shard_.request_memory);
       bool overlaps = broker::may_overlap((*next)->bytes);
       if (!co_await wait_for_turn(overlaps)) break;
       if (overlaps && is_logging_in()) {  // a token may look like any request
@@ -248,12 +264,14 @@ task<void> ClientSession::serve(Frame frame, Slot& slot) {
   --under_way_;
   if (!slot.overlaps) --exclusive_;
   if (!awaits_login()) end_login();
-  if (closed_) {
-    slot.reply = {};
-  } else {
+  if (!closed_) {
     slot.memory = broker::RequestMemory::Charge(memory_, memory_of(slot.reply));
     unconfirmed_memory_ = {};
     unconfirmed_memory_ = broker::RequestMemory::Charge(memory_, client_.unconfirmed_batches.size_bytes());
+  }
+  if (closed_) {  // at once, because further requests may be served before this session ends
+    slot.reply = {};
+    slot.memory = {};
   }
   changed_.notify_all();
   answers_.notify_all();
