@@ -1,5 +1,6 @@
 #include "runtime/real/environment.h"
 
+#include <malloc.h>
 #include <pthread.h>
 #include <sched.h>
 #include <sys/random.h>
@@ -67,6 +68,13 @@ int compute_threads(const RealOptions& options) {
   return std::max({options.shards, 2, static_cast<int>(std::min<size_t>(affordable, 8))});
 }
 
+// By default glibc gives each thread an arena, and after some time keeps even blocks of 32 MiB there for reuse
+// (mallopt(3)). A node with little memory cannot afford that in every thread that has once held a large batch.
+void return_large_blocks_to_the_kernel() {
+  mallopt(M_MMAP_THRESHOLD, 2 << 20);
+  mallopt(M_TRIM_THRESHOLD, 4 << 20);
+}
+
 class LinuxEnvironment final : public RealEnvironment {
  public:
   explicit LinuxEnvironment(RealOptions options)
@@ -76,6 +84,7 @@ class LinuxEnvironment final : public RealEnvironment {
         network_(event_shards_, pool_) {
     MOLDAU_ASSERT(options_.shards >= 1);
     std::signal(SIGPIPE, SIG_IGN);
+    if (options_.memory_limit_bytes < size_t{4} << 30) return_large_blocks_to_the_kernel();
     if (options_.on_signal) block_stop_signals();
     for (int i = 0; i < options_.shards; ++i) {
       event_shards_.push_back(std::make_unique<EventShard>(i));
