@@ -45,8 +45,9 @@ namespace moldau::sim::fuzz {
 
 using runtime::task;
 
-// One client must not take more; the rest of the limit is for what the others make the node hold meanwhile.
-static constexpr size_t max_growth_bytes = WatchedNode::memory_limit_bytes / 3;
+// One connection must not make the node take more than a third of its limit. With many, each shard holds its budget for
+// requests, the largest holder and the newest request, which are an eighth each (broker::RequestMemory).
+static size_t max_growth_bytes(bool is_flooded) { return WatchedNode::memory_limit_bytes / (is_flooded ? 2 : 3); }
 
 static int64_t cpu_us() {
   timespec now{};
@@ -154,12 +155,13 @@ bool WatchedNode::run_until(const std::function<bool()>& done, int64_t limit_ms)
     const size_t others_bytes = baseline_bytes_ + client_bytes_ + flooded_frame_.size();
     if (heap_peak_bytes <= others_bytes + peak_bytes_) continue;
     peak_bytes_ = heap_peak_bytes - others_bytes;
-    if (peak_bytes_ <= max_growth_bytes) continue;
+    const size_t budget_bytes = max_growth_bytes(!flooded_frame_.empty());
+    if (peak_bytes_ <= budget_bytes) continue;
     size_t disk_bytes = 0;
     for (const auto& file : machine_.disk.every_file()) disk_bytes += file->seen.capacity() + file->kept.capacity();
-    if (peak_bytes_ > max_growth_bytes + disk_bytes)
+    if (peak_bytes_ > budget_bytes + disk_bytes)
       fail_round(fmt::format("the node takes {} MiB of memory; the budget is {} MiB", (peak_bytes_ - disk_bytes) >> 20,
-                             max_growth_bytes >> 20));
+                             budget_bytes >> 20));
   }
   return true;
 }
