@@ -23,7 +23,7 @@ struct HttpAnswer {
 // What a request for /metrics asks for; null for every other request.
 [[nodiscard]] std::optional<Detail> scrape_detail(std::string_view method, std::string_view target);
 
-// /health returns 200, or 503 with a line for each failure; then a line for each problem that an operator should mend.
+// /health returns 200, or 503 with a line for each failure; then a line for each problem that an operator should fix.
 // /ready returns 200 while the node serves clients, otherwise 503 and the reason. /metrics returns all metrics, which
 // may take seconds. Other paths return 404 with a list of these three, and methods other than GET and HEAD return 405.
 [[nodiscard]] HttpAnswer answer_http(std::string_view method, std::string_view target, MetricsSource& source,

@@ -269,7 +269,7 @@ task<void> ClientSession::serve(Frame frame, Slot& slot) {
     unconfirmed_memory_ = {};
     unconfirmed_memory_ = broker::RequestMemory::Charge(memory_, client_.unconfirmed_batches.size_bytes());
   }
-  if (closed_) {  // at once, because further requests may be served before this session ends
+  if (closed_) {  // at once, because further requests may be served before the connection is gone
     slot.reply = {};
     slot.memory = {};
   }

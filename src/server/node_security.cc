@@ -85,7 +85,7 @@ Done NodeSecurity::load_credentials(Peers& peers, const metadata::ConfigMap& fil
   return {};
 }
 
-// Makes a listener's security anew, but keeps the certificates that it has.
+// Rebuilds a listener's security, but keeps the certificates that it has.
 task<Done> NodeSecurity::set_listener(ListenerEndpoint listener, const metadata::EffectiveConfig& config) {
   MOLDAU_CO_TRY(ListenerSecurity made, make_authentication(environment_, config, listener, cluster_id_));
   if (const ListenerSecurityPtr existing = of(listener.name)) {
