@@ -100,6 +100,14 @@ groups:
           summary: "Compacted partitions of {{ $labels.instance }} that grow without end: {{ $value }}"
           runbook_url: https://moldau.example/docs/operations.md#a-compacted-log-grows
 
+      - alert: MoldauMemoryLow
+        expr: moldau_memory_alarm > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is low on memory and rejects new producers, group members and offsets"
+          runbook_url: https://moldau.example/docs/operations.md#memory-is-low
+
       - alert: MoldauClockJumped
         expr: moldau_clock_ahead_seconds > 0
         for: 5m

@@ -60,6 +60,7 @@ struct BrokerFacts {
   metadata::MetadataImagePtr image;
   bool is_controller = false;
   bool is_active_controller = false;
+  bool is_memory_low = false;
   size_t missing_voters = 0;
   int64_t clock_ahead_ms = 0;
   int64_t wall_clock_ms = 0;

@@ -8,8 +8,10 @@
 namespace moldau::broker {
 
 [[nodiscard]] inline groups::Call call_of(const RequestContext& context) {
-  return {
-      .version = context.version, .client_id = context.client_id, .client_host = "/" + context.connection.peer.host};
+  return {.version = context.version,
+          .client_id = context.client_id,
+          .client_host = "/" + context.connection.peer.host,
+          .is_memory_low = context.broker.replicas.environment.is_memory_low()};
 }
 
 // Each stored offset, its tombstone and its metrics repeat the id of its group. Kafka has no such limit.

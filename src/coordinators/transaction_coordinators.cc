@@ -108,6 +108,8 @@ task<TransactionAnswer> TransactionCoordinators::ask_for(std::string transaction
     TransactionAnswer answer = co_await hosts_.at_home(*image, index, [&] { return ask_here(index, call, request); });
     const auto* outcome = answer ? std::get_if<transactions::Answer>(&*answer) : nullptr;
     if (outcome == nullptr || !outcome->needs_producer_id) co_return answer;
+    if (std::holds_alternative<transactions::InitProducer>(request) && replicas_.environment.is_memory_low())
+      co_return fail(ErrorCode::coordinator_load_in_progress);  // every client retries
     MOLDAU_CO_TRY(call.fresh_id, co_await services_.new_producer_id());
   }
 }

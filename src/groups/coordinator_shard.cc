@@ -10,6 +10,7 @@
 #include "groups/consumer_rebalance.h"
 #include "groups/error_replies.h"
 #include "groups/group_kinds.h"
+#include "groups/growth.h"
 #include "groups/operations.h"
 #include "groups/rebalance.h"
 #include "groups/shard_state.h"
@@ -155,13 +156,12 @@ Output CoordinatorShard::unload() {
 
 Output CoordinatorShard::step(const Call& call, const Request& request, int64_t now_ms) {
   Turn turn{*state_, now_ms};
-  if (state_->phase == Phase::running) {
+  if (state_->phase == Phase::unloaded)
+    reply(turn, call.token, refuse(request, call.version, ErrorCode::not_coordinator));
+  else if (state_->phase == Phase::loading || (call.is_memory_low && may_grow(*state_, request)))
+    reply(turn, call.token, refuse(request, call.version, ErrorCode::coordinator_load_in_progress));
+  else
     dispatch(turn, call, request);
-  } else {
-    const ErrorCode error =
-        state_->phase == Phase::loading ? ErrorCode::coordinator_load_in_progress : ErrorCode::not_coordinator;
-    reply(turn, call.token, refuse(request, call.version, error));
-  }
   return std::move(turn.output);
 }
 

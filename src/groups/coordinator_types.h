@@ -88,6 +88,7 @@ struct Call {
   int16_t version = 0;
   std::string client_id;
   std::string client_host;
+  bool is_memory_low = false;  // on this node; see groups/growth.h
 };
 
 // One group of an OffsetFetch request (see offset_fetch_shape.h). Topics are given by name; an additional id must match

@@ -21,6 +21,7 @@ struct MemoryPlan {
   size_t replicas = 0;          // a number
   size_t frames_bytes = 0;      // requests as they arrive
   size_t offset_map_bytes = 0;  // compaction
+  size_t alarm_bytes = 0;       // the whole heap; see Environment::is_memory_low()
   // Of each shard:
   size_t requests_bytes = 0;  // decoded requests, the work on them, and responses that are not sent yet
   size_t sessions_bytes = 0;  // fetch sessions; share sessions have as much
@@ -38,6 +39,7 @@ struct MemoryPlan {
             .replicas = limit_bytes / 6 / replica_bytes,
             .frames_bytes = std::min(limit_bytes / 16, 512 * mib),
             .offset_map_bytes = limit_bytes / 16,
+            .alarm_bytes = limit_bytes / 8 * 5,
             .requests_bytes = shard_bytes / 8,
             .sessions_bytes = shard_bytes / 64,
             .max_frame_bytes = std::max(shard_bytes / 5, 16 * mib),

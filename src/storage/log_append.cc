@@ -69,6 +69,19 @@ log_result<> take_batches(ByteView records, AppendOrigin origin, LeaderEpoch epo
   return {};
 }
 
+// For a batch of a producer that the log does not know.
+log_result<> admit_producer(const LeaderAppend& append, const RecordBatchHeader& header,
+                            runtime::Environment& environment) {
+  if (append.needs_known_producer)
+    return fail(Error(ErrorCode::out_of_order_sequence_number,
+                      fmt::format("the batch of producer {} before sequence {} was not appended", header.producer_id,
+                                  header.base_sequence)));
+  // Every producer retries after this error.
+  if (append.origin == AppendOrigin::client && environment.is_memory_low())
+    return fail(Error(ErrorCode::not_enough_replicas, "the broker accepts no new producers during a memory alarm"));
+  return {};
+}
+
 }  // namespace
 
 task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
@@ -91,10 +104,8 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
       MOLDAU_CO_CHECK(take_batches(batch, append.origin, append.leader_epoch, prepared));
     } else {
       const RecordBatchHeader header = protocol::read_batch_header(batch);
-      if (append.needs_known_producer && state_.producers.find(header.producer_id) == nullptr)
-        co_return fail(Error(ErrorCode::out_of_order_sequence_number,
-                             fmt::format("the batch of producer {} before sequence {} was not appended",
-                                         header.producer_id, header.base_sequence)));
+      if (header.has_producer_id() && state_.producers.find(header.producer_id) == nullptr)
+        MOLDAU_CO_CHECK(admit_producer(append, header, *state_.options.environment));
       const LeaderCheck check(batch, append, config(), end_.offset, now_ms(),
                               state_.options.environment->memory_plan().max_batch_bytes);
       // One request may have thousands of small batches that each take a millisecond.

@@ -12,7 +12,7 @@ from tests.harness.checks import check, equal, eventually
 
 MiB = 1 << 20
 LIMIT = 512 * MiB
-MESSAGE_TOO_LARGE, INVALID_GROUP_ID = 10, 24
+MESSAGE_TOO_LARGE, COORDINATOR_LOAD_IN_PROGRESS, NOT_ENOUGH_REPLICAS, INVALID_GROUP_ID = 10, 14, 19, 24
 
 
 def compressed(record):
@@ -110,6 +110,40 @@ def test_a_scrape_of_many_offsets(world):
         eventually(lambda: not any(commit(node, f"billing-enrichment-service-{number}", range(500))), "the offsets are committed")
     equal(commit(node, "g" * 1001, range(1)), {INVALID_GROUP_ID}, "the error for a long group id")
     check(node.metric("moldau_group_series_omitted") > 0, "no metric says that offsets are left out")
+    check_peak(node)
+
+
+def init_producer(node, transactional_id):
+    """Returns the error code."""
+    raw.ask(node.port, raw.request(10, 1, raw.string(transactional_id) + b"\1"))
+    return struct.unpack(">h", raw.ask(node.port, raw.request(22, 0, raw.string(transactional_id) + struct.pack(">i", 1000)))[-12:-10])[0]
+
+
+def test_stored_offsets_raise_the_memory_alarm(world):
+    world.shards = None
+    node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT)
+    world.create("topic", 200)
+
+    def produce(producer_id, sequence):
+        return raw.produce(node.port, "topic", raw.batch(producer=(producer_id, 0, sequence))).error
+
+    eventually(lambda: not any(commit(node, "running", range(200))), "the offsets are committed")
+    eventually(lambda: init_producer(node, "running") == 0, "the producer is initialized")
+    equal(produce(1, 0), 0, "the error for a producer")
+    groups = [f"group-{number}" for number in range(800)]  # with 640 MB
+    for group in groups:
+        commit(node, group, range(200), "m" * 4000)
+    equal(node.metric("moldau_memory_alarm"), 1.0, "the metric")
+    check("memory alarm" in node.http("/health"), "/health does not name the alarm")
+    equal(commit(node, "new", range(1)), {COORDINATOR_LOAD_IN_PROGRESS}, "the error for a new offset")
+    equal(commit(node, "running", range(200), "m" * 4000), {COORDINATOR_LOAD_IN_PROGRESS}, "the error for longer metadata")
+    equal(init_producer(node, "new"), COORDINATOR_LOAD_IN_PROGRESS, "the error for a new transactional id")
+    equal(produce(2, 0), NOT_ENOUGH_REPLICAS, "the error for a new producer")
+    equal((commit(node, "running", range(200)), init_producer(node, "running"), produce(1, 1)), ({0}, 0, 0), "the errors for known clients")
+
+    raw.ask(node.port, raw.request(42, 0, struct.pack(">i", 100) + b"".join(map(raw.string, groups[:100]))))  # DeleteGroups
+    eventually(lambda: node.metric("moldau_memory_alarm") == 0, "the alarm is cleared")
+    equal((commit(node, "new", range(1)), init_producer(node, "new"), produce(2, 0)), ({0}, 0, 0), "the errors for new clients")
     check_peak(node)
 
 

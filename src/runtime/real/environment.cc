@@ -17,6 +17,7 @@
 #include "runtime/real/disk_file_system.h"
 #include "runtime/real/event_shard.h"
 #include "runtime/real/io_pool.h"
+#include "runtime/real/memory_alarm.h"
 #include "runtime/real/signals.h"
 #include "runtime/real/socket_network.h"
 #include "runtime/real/web_client.h"
@@ -81,7 +82,8 @@ class LinuxEnvironment final : public RealEnvironment {
       : options_(std::move(options)),
         pool_(options_.io_threads, compute_threads(options_)),
         files_(pool_, options_.is_private),
-        network_(event_shards_, pool_) {
+        network_(event_shards_, pool_),
+        memory_alarm_(MemoryPlan::of(options_.memory_limit_bytes, 1).alarm_bytes) {
     MOLDAU_ASSERT(options_.shards >= 1);
     std::signal(SIGPIPE, SIG_IGN);
     if (options_.memory_limit_bytes < size_t{4} << 30) return_large_blocks_to_the_kernel();
@@ -129,6 +131,7 @@ class LinuxEnvironment final : public RealEnvironment {
   }
   [[nodiscard]] size_t descriptor_limit() const override { return open_file_limit(); }
   [[nodiscard]] size_t memory_limit_bytes() const override { return options_.memory_limit_bytes; }
+  [[nodiscard]] bool is_memory_low() override { return memory_alarm_.is_raised(); }
   task<void> run_off_shard(Job work) override { co_await on_io_thread(pool_, Lane::compute, std::move(work)); }
   task<result<WebAnswer, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
 
@@ -174,6 +177,7 @@ class LinuxEnvironment final : public RealEnvironment {
   DiskFileSystem files_;
   SocketNetwork network_;
   WebClient web_;
+  MemoryAlarm memory_alarm_;
 };
 
 }  // namespace
