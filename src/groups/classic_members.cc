@@ -88,11 +88,9 @@ result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupReques
   GroupChange change(group_id, group);
   MOLDAU_TRY(const ConsumerMember before, find_or_make_member(change, request, member_id));
   const ConsumerMember after = joined(before, request, call, *subscription);
-  const auto updated = update_member(turn, change,
-                                     {.before = before,
-                                      .after = after,
-                                      .may_know = nullptr,
-                                      .owned = owned_partitions(*subscription, turn.shard.topics.image())});
+  const auto updated = update_member(
+      turn, change,
+      {.before = before, .after = after, .owned = owned_partitions(*subscription, turn.shard.topics.image())});
   if (!updated) return fail(updated.error().error);
   if (!is_known) log_info("group {}: member {} joined with the classic protocol", group_id, member_id);
   turn.shard.deadlines.cancel({DeadlineKind::rejoin, group_id, member_id});

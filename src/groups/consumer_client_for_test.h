@@ -52,7 +52,7 @@ struct ConsumerClient {
     }
     return request;
   }
-  ReplyToken send() { return world.send(ConsumerHeartbeat{request(), nullptr}, 1, "client"); }
+  ReplyToken send() { return world.send(ConsumerHeartbeat{request()}, 1, "client"); }
   // Acts on a response. After an error that fences it, the client gives up everything and will join anew.
   void take(const Response& response) {
     must_report = false;
@@ -82,7 +82,7 @@ struct ConsumerClient {
     leaving.member_id = id;
     leaving.member_epoch = with_epoch;
     leaving.instance_id = instance_id;
-    const auto response = world.ask<Response>(ConsumerHeartbeat{leaving, nullptr}, 1);
+    const auto response = world.ask<Response>(ConsumerHeartbeat{leaving}, 1);
     leave_behind();
     return response;
   }

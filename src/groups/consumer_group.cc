@@ -103,13 +103,6 @@ int32_t ConsumerGroup::subscribers_of(std::string_view regex) const {
   return members;
 }
 
-std::set<std::string> ConsumerGroup::regexes() const {
-  std::set<std::string> all;
-  for (const auto& [subscription, count] : subscriptions_)
-    if (!subscription->regex.empty()) all.insert(subscription->regex);
-  return all;
-}
-
 std::set<std::string> ConsumerGroup::subscribed_topics() const {
   std::set<std::string> all;
   for (const auto& [subscription, count] : subscriptions_)

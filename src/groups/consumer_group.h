@@ -114,8 +114,6 @@ class ConsumerGroup {
   [[nodiscard]] bool is_subscribed(std::string_view topic) const;
   // Number of members that subscribe with this regular expression.
   [[nodiscard]] int32_t subscribers_of(std::string_view regex) const;
-  // The regular expressions that members subscribe with.
-  [[nodiscard]] std::set<std::string> regexes() const;
   // All topics that members subscribe to, existing or not.
   [[nodiscard]] std::set<std::string> subscribed_topics() const;
   // Those of one subscription.

@@ -108,7 +108,7 @@ class ConsumerStory {
       request.subscribed_topic_names = client.consumer.topics;
       request.subscribed_topic_regex = client.consumer.regex;
     }
-    client.waiting = world_.send(ConsumerHeartbeat{request, nullptr}, 1, "client");
+    client.waiting = world_.send(ConsumerHeartbeat{request}, 1, "client");
   }
   void take_answers() {
     for (Client& client : clients_) {

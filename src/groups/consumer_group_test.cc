@@ -97,7 +97,7 @@ TEST_F(ConsumerGroupTest, a_member_that_keeps_what_it_must_give_up_is_removed) {
   b.beat();
   auto stubborn = a.request();
   for (int i = 0; i < 5; ++i) {
-    world.ask<ConsumerClient::Response>(ConsumerHeartbeat{stubborn, nullptr}, 1);
+    world.ask<ConsumerClient::Response>(ConsumerHeartbeat{stubborn}, 1);
     b.beat();
     world.advance(5'000);
   }
@@ -114,7 +114,7 @@ TEST_F(ConsumerGroupTest, a_lost_response_can_be_asked_for_again) {
   const auto confirmation = a.request();
   a.beat();
   EXPECT_EQ(a.epoch, 3);
-  const auto repeated = world.ask<ConsumerClient::Response>(ConsumerHeartbeat{confirmation, nullptr}, 1);
+  const auto repeated = world.ask<ConsumerClient::Response>(ConsumerHeartbeat{confirmation}, 1);
   EXPECT_EQ(repeated.error_code, ErrorCode::none);
   EXPECT_EQ(repeated.member_epoch, 3);
 }
@@ -151,22 +151,16 @@ TEST_F(ConsumerGroupTest, a_regular_expression_follows_the_topics) {
   world.put_topic("orders-us", 2);
   beat_on(world, {&a}, 2);
   EXPECT_EQ(a.owned.size(), 3u);
-  ConsumerClient wrong{world, "wrong"};
-  wrong.regex = "orders-(";
-  EXPECT_EQ(wrong.beat().error_code, ErrorCode::invalid_regular_expression);
-  std::string expensive;
-  for (int i = 0; i < 50; ++i) expensive += "a{0,999}";
-  wrong.regex = expensive;
-  EXPECT_EQ(wrong.beat().error_code, ErrorCode::invalid_regular_expression) << "it would stop all other groups";
 }
 
-TEST_F(ConsumerGroupTest, a_regular_expression_finds_no_topic_that_the_member_may_not_know) {
-  a.topics = {};
-  a.regex = ".*";
-  world.put_topic("secret", 3);
-  const auto may_know = [](const std::string& topic) { return topic != "secret"; };
-  a.take(world.ask<ConsumerClient::Response>(ConsumerHeartbeat{a.request(), may_know}, 1));
-  EXPECT_EQ(a.owned.size(), 6u);
+TEST_F(ConsumerGroupTest, a_memory_alarm_stops_new_members_only) {
+  beat_on(world, {&a});
+  world.is_memory_low = true;
+  EXPECT_EQ(b.beat().error_code, ErrorCode::coordinator_load_in_progress);
+  EXPECT_EQ(a.beat().error_code, ErrorCode::none);
+  EXPECT_EQ(a.leave().error_code, ErrorCode::none);
+  world.is_memory_low = false;
+  EXPECT_EQ(b.beat().error_code, ErrorCode::none);
 }
 
 TEST_F(ConsumerGroupTest, a_static_member_returns_to_its_partitions) {
@@ -198,7 +192,7 @@ TEST_F(ConsumerGroupTest, invalid_requests_are_refused_with_their_reason) {
   const auto refusal = [this](auto change) {
     auto request = a.request();
     change(request);
-    const auto response = world.ask<ConsumerClient::Response>(ConsumerHeartbeat{request, nullptr}, 1);
+    const auto response = world.ask<ConsumerClient::Response>(ConsumerHeartbeat{request}, 1);
     EXPECT_EQ(response.error_code, ErrorCode::invalid_request);
     return *response.error_message;
   };

@@ -223,8 +223,16 @@ result<void, Refusal> serve(Turn& turn, const Call& call, const ConsumerHeartbea
 
   MOLDAU_TRY(const ConsumerMember before, find_or_make_member(change, request, member_id));
   const ConsumerMember after = updated(before, request, call);
-  MOLDAU_CHECK(update_member(
-      turn, change, {.before = before, .after = after, .may_know = heartbeat.may_know, .owned = owned_by(request)}));
+  const MatchedTopics* matched = nullptr;
+  if (const std::string& regex = after.subscription->regex; must_match(turn, change.group(), regex)) {
+    if (!heartbeat.matched || heartbeat.matched->regex != regex) {
+      reply(turn, call.token, RegexToMatch{regex});
+      return {};
+    }
+    matched = &*heartbeat.matched;
+  }
+  MOLDAU_CHECK(
+      update_member(turn, change, {.before = before, .after = after, .matched = matched, .owned = owned_by(request)}));
   if (!is_known) log_info("group {}: member {} joined", request.group_id, member_id);
   release_classic_members(turn, request.group_id);
   restart_consumer_session(turn, request.group_id, member_id, settings.session_timeout_ms);

@@ -15,17 +15,6 @@ namespace {
 // New topics are matched against regular expressions at the next heartbeat, but in a group only so often.
 constexpr int64_t regex_pause_ms = 5'000;
 
-bool must_resolve(const Turn& turn, const ConsumerGroup& group, const std::set<std::string>& regexes) {
-  const ShardState& shard = turn.shard;
-  return std::ranges::any_of(regexes, [&](const std::string& regex) {
-    const ResolvedRegexPtr* known = group.resolved_regexes.find(regex);
-    if (known == nullptr) return true;
-    const int64_t age_ms = turn.now_ms - (*known)->timestamp_ms;
-    return (age_ms >= regex_pause_ms && (*known)->version < shard.topics.names_changed_at()) ||
-           age_ms >= shard.config.consumer.regex_refresh_interval_ms;
-  });
-}
-
 // Forgets the regular expressions that no member has any more.
 void drop_unused_regexes(GroupChange& change) {
   const auto resolved = change.group().resolved_regexes;
@@ -33,18 +22,11 @@ void drop_unused_regexes(GroupChange& change) {
     if (change.group().subscribers_of(regex) == 0) change.delete_regex(regex);
 }
 
-// Matches the group's regular expressions against the topics, if that is due. Returns whether the result has changed.
-bool resolve_regexes(Turn& turn, GroupChange& change, const std::function<bool(const std::string&)>& may_know) {
-  const auto resolved_before = change.group().resolved_regexes;
-  const std::set<std::string> regexes = change.group().regexes();
-  if (!must_resolve(turn, change.group(), regexes)) return false;
-  bool has_changed = false;
-  for (const std::string& regex : regexes) {
-    const ResolvedRegex resolved = turn.shard.topics.resolve(regex, may_know, turn.now_ms);
-    const ResolvedRegexPtr* before = resolved_before.find(regex);
-    has_changed |= before == nullptr || (*before)->topics != resolved.topics;
-    change.write_regex(regex, resolved);
-  }
+// Returns whether the topics have changed.
+bool store_matched(const Turn& turn, GroupChange& change, const MatchedTopics& matched) {
+  const ResolvedRegexPtr* before = change.group().resolved_regexes.find(matched.regex);
+  const bool has_changed = before == nullptr || (*before)->topics != matched.topics;
+  change.write_regex(matched.regex, {matched.topics, matched.metadata_offset, turn.now_ms});
   return has_changed;
 }
 
@@ -136,6 +118,15 @@ ConsumerSettings refresh_view(Turn& turn, const std::string& group_id) {
   return consumer_settings(turn.shard.config, turn.shard.topics.image(), group_id);
 }
 
+bool must_match(const Turn& turn, const ConsumerGroup& group, const std::string& regex) {
+  if (regex.empty()) return false;
+  const ResolvedRegexPtr* known = group.resolved_regexes.find(regex);
+  if (known == nullptr) return true;
+  const int64_t age_ms = turn.now_ms - (*known)->timestamp_ms;
+  return (age_ms >= regex_pause_ms && (*known)->version < turn.shard.topics.names_changed_at()) ||
+         age_ms >= turn.shard.config.consumer.regex_refresh_interval_ms;
+}
+
 ConsumerMember take_over(GroupChange& change, const ConsumerMember& replaced, const std::string& member_id) {
   const PartitionsPtr target = change.group().target_of(replaced.id);
   ConsumerMember joining = replaced;
@@ -151,20 +142,15 @@ ConsumerMember take_over(GroupChange& change, const ConsumerMember& replaced, co
 result<void, Refusal> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update) {
   const ConsumerMember& before = update.before;
   const ConsumerMember& after = update.after;
-  if (!after.subscription->regex.empty() && after.subscription->regex != before.subscription->regex &&
-      !is_valid_regex(after.subscription->regex))
-    return fail(Refusal{
-        ErrorCode::invalid_regular_expression,
-        fmt::format("'{}' is not a regular expression in RE2 syntax, or too large.", after.subscription->regex)});
   const std::string& default_assignor = turn.shard.config.consumer.assignors.front();
-  const bool votes_anew = before.assignor != after.assignor;
+  const bool has_changed_vote = before.assignor != after.assignor;
   const auto preferred = [&] { return change.group().preferred_assignor().value_or(default_assignor); };
-  const std::string preferred_before = votes_anew ? preferred() : "";
+  const std::string preferred_before = has_changed_vote ? preferred() : "";
   if (change.group().find(after.id) == nullptr || !is_same_metadata(before, after)) change.write_member(after);
   const bool has_subscription_changed = *before.subscription != *after.subscription;
   drop_unused_regexes(change);
-  const bool has_other_topics = resolve_regexes(turn, change, update.may_know);
-  const bool has_other_assignor = votes_anew && preferred_before != preferred();
+  const bool has_other_topics = update.matched != nullptr && store_matched(turn, change, *update.matched);
+  const bool has_other_assignor = has_changed_vote && preferred_before != preferred();
   update_epoch(turn, change, has_subscription_changed || has_other_topics || has_other_assignor);
   update_target(turn, change, refresh_view(turn, change.id()).assignment_interval_ms);
   return reconcile_member(turn, change, after.id, has_subscription_changed, update.owned);

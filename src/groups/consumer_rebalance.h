@@ -3,7 +3,6 @@
 // to it. Each step adds its records to a GroupChange.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,14 +22,17 @@ struct Refusal {
 // Lets the coordinator see the current topics, and returns the group's settings.
 ConsumerSettings refresh_view(Turn& turn, const std::string& group_id);
 
+// Whether the topics of a regular expression are unknown or outdated.
+[[nodiscard]] bool must_match(const Turn& turn, const ConsumerGroup& group, const std::string& regex);
+
 // Puts a joining member in the place of the one with the same instance id. It gets the partitions. Returns it.
 ConsumerMember take_over(GroupChange& change, const ConsumerMember& replaced, const std::string& member_id);
 
 struct MemberUpdate {
   const ConsumerMember& before;
   const ConsumerMember& after;
-  std::function<bool(const std::string&)> may_know;  // see ConsumerHeartbeat
-  std::optional<Partitions> owned;                   // by the member, as it says
+  const MatchedTopics* matched = nullptr;  // for the regular expression of `after`, if must_match()
+  std::optional<Partitions> owned;         // by the member, as it says
 };
 // All steps, for a member that joins or reports. `change` must not contain `after` yet.
 [[nodiscard]] result<void, Refusal> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update);

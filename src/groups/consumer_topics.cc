@@ -1,11 +1,8 @@
 #include "groups/consumer_topics.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 
 #include "groups/topic_hash.h"
-#include "metadata/client_regex.h"
 
 namespace moldau::groups {
 namespace {
@@ -64,18 +61,6 @@ std::set<Uuid> TopicView::ids_of(const std::vector<std::string>& topics) const {
     if (const Topic* topic = image_->find_topic(name)) ids.insert(topic->id);
   return ids;
 }
-
-ResolvedRegex TopicView::resolve(const std::string& regex, const std::function<bool(const std::string&)>& may_know,
-                                 int64_t now_ms) const {
-  ResolvedRegex resolved{.topics = {}, .version = image_->offset.value(), .timestamp_ms = now_ms};
-  const auto expression = metadata::compile_client_regex(regex);
-  if (expression == nullptr) return resolved;
-  for (const auto& [name, topic] : image_->topics_by_name)
-    if (re2::RE2::FullMatch(name, *expression) && (!may_know || may_know(name))) resolved.topics.push_back(name);
-  return resolved;
-}
-
-bool is_valid_regex(const std::string& regex) { return metadata::compile_client_regex(regex) != nullptr; }
 
 std::map<std::string, PartitionsPtr> compute_target(const ConsumerGroup& group, const TopicView& topics,
                                                     Assignor assignor) {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -31,9 +30,6 @@ class TopicView {
   [[nodiscard]] int64_t hash_of(const std::set<std::string>& topics);
   // The ids of those that exist.
   [[nodiscard]] std::set<Uuid> ids_of(const std::vector<std::string>& topics) const;
-  // The existing topics that match one of the expressions and that the member may know of.
-  [[nodiscard]] ResolvedRegex resolve(const std::string& regex, const std::function<bool(const std::string&)>& may_know,
-                                      int64_t now_ms) const;
 
  private:
   struct Hashed {
@@ -45,8 +41,6 @@ class TopicView {
   int64_t names_changed_at_ = 0;
   std::map<std::string, Hashed> hashes_;
 };
-
-[[nodiscard]] bool is_valid_regex(const std::string& regex);
 
 // Computes the target assignment of all members. Returns one entry for each member.
 [[nodiscard]] std::map<std::string, PartitionsPtr> compute_target(const ConsumerGroup& group, const TopicView& topics,

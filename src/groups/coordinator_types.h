@@ -104,11 +104,21 @@ struct TransactionalCommit {
   uint64_t verification_guard = 0;
 };
 
-// ConsumerGroupHeartbeat, with the topics that the member may know of; null: all. A regular expression matches no
-// other.
+// The topics that match a member's regular expression and that the member may describe.
+struct MatchedTopics {
+  std::string regex;
+  std::vector<std::string> topics;  // ascending
+  int64_t metadata_offset = 0;
+};
+// ConsumerGroupHeartbeat. Matching may take long, so the coordinator never does it. When the topics of the member's
+// regular expression are unknown or outdated, it changes nothing and responds with RegexToMatch. The broker then sends
+// the heartbeat again, with `matched`.
 struct ConsumerHeartbeat {
   protocol::ConsumerGroupHeartbeatRequest request;
-  std::function<bool(const std::string& topic)> may_know;
+  std::optional<MatchedTopics> matched{};
+};
+struct RegexToMatch {
+  std::string regex;
 };
 
 // The partitions that a share group reads or has read, of one topic.
@@ -158,7 +168,7 @@ using Response = std::variant<protocol::JoinGroupResponse, protocol::SyncGroupRe
                               protocol::OffsetDeleteResponse, protocol::TxnOffsetCommitResponse, MarkerWritten,
                               protocol::ConsumerGroupHeartbeatResponse, protocol::ConsumerGroupDescribeResponse,
                               protocol::ShareGroupHeartbeatResponse, protocol::ShareGroupDescribeResponse, SharedTopics,
-                              StreamsHeartbeatAnswer, protocol::StreamsGroupDescribeResponse>;
+                              StreamsHeartbeatAnswer, protocol::StreamsGroupDescribeResponse, RegexToMatch>;
 
 struct Reply {
   ReplyToken token = 0;

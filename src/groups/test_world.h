@@ -2,6 +2,8 @@
 // restart replays the log. For tests and the fuzzer only.
 #pragma once
 
+#include <re2/re2.h>
+
 #include <algorithm>
 #include <deque>
 #include <map>
@@ -59,9 +61,14 @@ class TestWorld {
 
   // Sends a request and returns its token, which identifies the response. That may arrive later.
   ReplyToken send(const Request& request, int16_t version, const std::string& client = "client") {
-    const Call call{++last_token_, version, client, "/127.0.0.1"};
+    const Call call{++last_token_, version, client, "/127.0.0.1", is_memory_low};
     take(shard_->step(call, request, now_ms));
-    return call.token;
+    if (!answered(call.token) || !std::holds_alternative<RegexToMatch>(answers_.at(call.token))) return call.token;
+    MatchedTopics matched{answer<RegexToMatch>(call.token).regex, {}, image_->offset.value()};
+    const re2::RE2 expression(matched.regex, re2::RE2::Quiet);
+    for (const auto& [name, topic] : image_->topics_by_name)
+      if (re2::RE2::FullMatch(name, expression)) matched.topics.push_back(name);
+    return send(ConsumerHeartbeat{std::get<ConsumerHeartbeat>(request).request, matched}, version, client);
   }
   [[nodiscard]] bool answered(ReplyToken token) const { return answers_.contains(token); }
   template <class Wanted>
@@ -158,6 +165,7 @@ class TestWorld {
   }
 
   int64_t now_ms = 1'750'000'000'000;
+  bool is_memory_low = false;
   std::vector<LoggedRecord> log;
 
  private:

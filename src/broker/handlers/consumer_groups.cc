@@ -4,6 +4,7 @@
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 #include "broker/handlers/set_error.h"
+#include "broker/match_names.h"
 #include "broker/reply.h"
 #include "protocol/messages/consumer_group_describe_request.h"
 #include "protocol/messages/consumer_group_describe_response.h"
@@ -30,6 +31,24 @@ static bool is_enabled(const RequestContext& context) {
   return context.image()->feature_level("group.version") >= 1 && context.broker.config.groups.consumer.is_enabled;
 }
 
+static task<std::optional<groups::MatchedTopics>> match_topics(const RequestContext& context,
+                                                               Gate<ApiKey::consumer_group_heartbeat> gate,
+                                                               const std::string& regex) {
+  const metadata::MetadataImagePtr image = context.image();
+  auto next = image->topics_by_name.begin();
+  auto topics = co_await match_names(context, regex, [&]() -> const std::string* {
+    if (next == image->topics_by_name.end()) return nullptr;
+    const std::string* const name = &next->second->name;
+    ++next;
+    return name;
+  });
+  if (!topics) co_return std::nullopt;
+  std::erase_if(*topics, [&](const std::string& topic) {
+    return !gate.may<Operation::describe, ResourceType::topic>(topic, false);
+  });
+  co_return groups::MatchedTopics{regex, *std::move(topics), image->offset.value()};
+}
+
 task<Reply> handle_consumer_group_heartbeat(RequestContext& context, Gate<ApiKey::consumer_group_heartbeat> gate) {
   MOLDAU_DECODE(ConsumerGroupHeartbeatRequest, request, context);
   const auto refuse = [&context](ErrorCode error, std::optional<std::string> reason) {
@@ -42,17 +61,22 @@ task<Reply> handle_consumer_group_heartbeat(RequestContext& context, Gate<ApiKey
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access) co_return refuse(ErrorCode::group_authorization_failed, std::nullopt);
-  const auto may_know = [gate](const std::string& topic) {
-    return gate.may<Operation::describe, ResourceType::topic>(topic, false).has_value();
-  };
   if (request.subscribed_topic_names)
     for (const std::string& topic : *request.subscribed_topic_names)
       if (!gate.may<Operation::describe, ResourceType::topic>(topic))
         co_return refuse(ErrorCode::topic_authorization_failed, "Not authorized to describe the topic " + topic + ".");
 
-  auto answer = co_await ask_coordinator(context, *access, groups::ConsumerHeartbeat{std::move(request), may_know});
-  if (!answer) co_return refuse(answer.error(), std::nullopt);
-  co_return make_reply(context, std::get<ConsumerGroupHeartbeatResponse>(*answer));
+  groups::ConsumerHeartbeat heartbeat{std::move(request)};
+  while (true) {
+    const auto response = co_await ask_coordinator(context, *access, heartbeat);
+    if (!response) co_return refuse(response.error(), std::nullopt);
+    const auto* const wanted = std::get_if<groups::RegexToMatch>(&*response);
+    if (wanted == nullptr) co_return make_reply(context, std::get<ConsumerGroupHeartbeatResponse>(*response));
+    heartbeat.matched = co_await match_topics(context, gate, wanted->regex);
+    if (!heartbeat.matched)
+      co_return refuse(ErrorCode::invalid_regular_expression,
+                       fmt::format("'{}' is not a regular expression in RE2 syntax, or too large.", wanted->regex));
+  }
 }
 
 // A group whose topics the caller may not know is described by an error only.

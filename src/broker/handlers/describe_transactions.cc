@@ -1,13 +1,11 @@
 // DescribeTransactions and ListTransactions (KIP-664): the transactions that this node coordinates.
-#include <re2/re2.h>
-
 #include <algorithm>
 
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
+#include "broker/match_names.h"
 #include "broker/repeats.h"
 #include "broker/reply.h"
-#include "metadata/client_regex.h"
 #include "protocol/messages/describe_transactions_request.h"
 #include "protocol/messages/describe_transactions_response.h"
 #include "protocol/messages/list_transactions_request.h"
@@ -62,15 +60,21 @@ static std::optional<std::string_view> known_state(const std::string& name) {
   return std::nullopt;
 }
 
+// False if the pattern is invalid.
+static task<bool> keep_matching(const RequestContext& context, const std::string& pattern,
+                                std::vector<protocol::ListTransactionsResponse::TransactionState>& listed) {
+  auto next = listed.begin();
+  auto ids = co_await match_names(context, pattern,
+                                  [&] { return next == listed.end() ? nullptr : &(next++)->transactional_id; });
+  if (!ids) co_return false;
+  std::ranges::sort(*ids);
+  std::erase_if(listed, [&](const auto& one) { return !std::ranges::binary_search(*ids, one.transactional_id); });
+  co_return true;
+}
+
 task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_transactions> gate) {
   MOLDAU_DECODE(ListTransactionsRequest, request, context);
   protocol::ListTransactionsResponse response;
-  const std::string pattern = request.transactional_id_pattern.value_or("");
-  const auto expression = metadata::compile_client_regex(pattern);
-  if (expression == nullptr) {
-    response.error_code = ErrorCode::invalid_regular_expression;
-    co_return make_reply(context, response);
-  }
   for (const std::string& filter : request.state_filters)
     if (!known_state(filter)) response.unknown_state_filters.push_back(filter);
   std::ranges::sort(request.state_filters);
@@ -83,7 +87,6 @@ task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_
     return contains(request.state_filters, name_of(transaction.state)) &&
            contains(request.producer_id_filters, transaction.producer.id.value()) &&
            (request.duration_filter < 0 || now_ms - transaction.start_ms > request.duration_filter) &&
-           (pattern.empty() || re2::RE2::FullMatch(id, *expression)) &&
            gate.may<Operation::describe, ResourceType::transactional_id>(id, false);
   };
   for (const transactions::Response& answer : co_await context.broker.transactions.ask_all(transactions::List{})) {
@@ -95,6 +98,9 @@ task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_
                                                .producer_id = transaction.producer.id.value(),
                                                .transaction_state = std::string(name_of(transaction.state))});
   }
+  const std::string pattern = request.transactional_id_pattern.value_or("");
+  if (!pattern.empty() && !co_await keep_matching(context, pattern, response.transaction_states))
+    response.error_code = ErrorCode::invalid_regular_expression;
   if (response.error_code != ErrorCode::none) response.transaction_states.clear();
   co_return make_reply(context, response);
 }

@@ -1,0 +1,44 @@
+#include "broker/match_names.h"
+
+#include "broker/broker.h"
+#include "metadata/client_regex.h"
+
+namespace moldau::broker {
+
+// A step is one instruction for one character. Most patterns need far fewer than they are charged with.
+static constexpr size_t steps_of_slice = size_t{1} << 22;
+static constexpr size_t max_steps_of_name = size_t{1} << 25;  // enough for any pattern and the name of a topic
+
+runtime::task<std::optional<std::vector<std::string>>> match_names(const RequestContext& context,
+                                                                   std::string_view pattern, NextName next) {
+  std::unique_ptr<const re2::RE2> expression;
+  std::optional<std::vector<std::string>> matches(std::in_place);
+  // Returns whether names are left.
+  const auto match_slice = [&] {
+    if (expression == nullptr) expression = metadata::compile_client_regex(pattern);
+    for (size_t steps = 0; expression != nullptr;) {
+      if (steps >= steps_of_slice) return true;
+      const std::string* const name = next();
+      if (name == nullptr) return false;
+      const size_t steps_of_name = name->size() * static_cast<size_t>(expression->ProgramSize());
+      if (steps_of_name > max_steps_of_name) break;
+      steps += steps_of_name;
+      if (re2::RE2::FullMatch(*name, *expression)) matches->push_back(*name);
+    }
+    matches.reset();
+    return false;
+  };
+  const ClientConnection& connection = context.connection;
+  RequestMemory::Charge memory;
+  for (bool is_first = true; connection.watch == nullptr || !connection.watch->closed(); is_first = false) {
+    co_await context.broker.replicas.environment.run_off_shard([&] {
+      if (!match_slice()) expression = nullptr;
+    });
+    if (expression == nullptr) co_return matches;
+    if (is_first && connection.memory != nullptr)
+      memory = RequestMemory::Charge(*connection.memory, metadata::max_client_regex_bytes);
+  }
+  co_return std::nullopt;
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,77 @@
+// Regular expressions of consumers, from the heartbeat to the assignment.
+#include "protocol/messages/consumer_group_heartbeat_request.h"
+#include "protocol/messages/consumer_group_heartbeat_response.h"
+#include "protocol/messages/find_coordinator_request.h"
+#include "protocol/messages/find_coordinator_response.h"
+#include "replicas/log_directories_for_test.h"
+#include "security/rule_authorizer_for_test.h"
+
+namespace moldau::broker {
+namespace {
+
+using protocol::ErrorCode;
+using runtime::task;
+using server::TestBroker;
+using Subscribed = result<size_t, ErrorCode>;
+
+// Joins a new group, and returns the number of topics in the assignment.
+task<Subscribed> subscribe(TestBroker& broker, std::string regex, std::string group = "g") {
+  protocol::ConsumerGroupHeartbeatRequest request;
+  request.group_id = request.member_id = std::move(group);
+  request.rebalance_timeout_ms = 1000;
+  request.subscribed_topic_regex = std::move(regex);
+  request.topic_partitions.emplace();
+  protocol::FindCoordinatorRequest finding;
+  finding.coordinator_keys = {request.group_id};
+  (void)co_await broker.ask<protocol::FindCoordinatorResponse>(finding);
+  co_await runtime::sleep_ms(1000);
+  const auto response = co_await broker.ask<protocol::ConsumerGroupHeartbeatResponse>(request);
+  if (response.error_code != ErrorCode::none) co_return fail(response.error_code);
+  co_return response.assignment->topic_partitions.size();
+}
+
+std::string repeat(const std::string& text, int count) {
+  std::string repeated;
+  for (int i = 0; i < count; ++i) repeated += text;
+  return repeated;
+}
+
+TEST(MatchNames, rejects_invalid_and_expensive_patterns) {
+  server::with_broker([](TestBroker& broker) -> task<void> {
+    EXPECT_EQ(co_await subscribe(broker, "orders-("), fail(ErrorCode::invalid_regular_expression));
+    EXPECT_EQ(co_await subscribe(broker, repeat("a{0,999}", 50)), fail(ErrorCode::invalid_regular_expression));
+  });
+}
+
+TEST(MatchNames, finds_no_topic_that_the_member_may_not_describe) {
+  server::with_broker([](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "public", 1);
+    co_await replicas::create(broker, "private", 1);
+    EXPECT_EQ(co_await subscribe(broker, "p.*"), 2u);
+    auto rules = std::make_unique<security::RuleAuthorizer>();
+    rules->allow(security::Operation::read, security::ResourceType::group, "restricted");
+    rules->allow(security::Operation::describe, security::ResourceType::topic, "public");
+    broker.broker().shards.first().authorizer = std::move(rules);
+    EXPECT_EQ(co_await subscribe(broker, "p.*", "restricted"), 1u);
+  });
+}
+
+TEST(MatchNames, leaves_the_shard_and_takes_turns_with_other_jobs) {
+  replicas::Machine machine;
+  machine.run([&machine](TestBroker& broker) -> task<void> {
+    constexpr size_t topics = 20;
+    for (size_t i = 0; i < topics; ++i) co_await replicas::create(broker, repeat("a", 240) + std::to_string(i), 1);
+    EXPECT_EQ(co_await subscribe(broker, "b", "first"), 0u);
+    size_t jobs = 0;
+    machine.world.off_shard = [&jobs](runtime::Job& work) {
+      ++jobs;
+      work();
+    };
+    EXPECT_EQ(co_await subscribe(broker, "a.*|" + repeat("b", 20'000)), topics);
+    machine.world.off_shard = nullptr;
+    EXPECT_GE(jobs, topics);
+  });
+}
+
+}  // namespace
+}  // namespace moldau::broker
