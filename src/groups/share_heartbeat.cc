@@ -202,8 +202,14 @@ result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareG
     turn.output.initialize.push_back(ask_for_state(change, std::move(missing)));
   }
   update_share_target(turn, change, partitions);
-  const PartitionsPtr target = change.group().target_of(member.id);
+  PartitionsPtr target = change.group().target_of(member.id);
   const int32_t target_epoch = change.group().target_epoch;
+  if (target_epoch < change.group().epoch) {  // the target may have topics that are deleted or unsubscribed
+    Partitions left = *target;
+    const std::set<Uuid> subscribed = turn.shard.topics.ids_of(member.topics);
+    std::erase_if(left, [&](const auto& topic) { return !subscribed.contains(topic.first); });
+    target = std::make_shared<const Partitions>(std::move(left));
+  }
   const bool gets_others = *target != *member.assigned;
   if (gets_others || member.epoch != target_epoch) {
     member.previous_epoch = member.epoch;
@@ -219,7 +225,8 @@ result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareG
       setting(turn, request.group_id, "heartbeat.interval.ms", turn.shard.config.share.heartbeat_interval_ms);
   if (is_waiting || change.group().epoch > target_epoch)
     response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, soon_ms);
-  if (gets_others || request.member_epoch != member.epoch) {
+  const bool has_missed_response = known != nullptr && request.member_epoch != known->epoch;
+  if (gets_others || request.subscribed_topic_names || has_missed_response) {
     response.assignment.emplace();
     for (const auto& [topic_id, assigned] : *member.assigned) {
       auto& topic = response.assignment->topic_partitions.emplace_back();
@@ -278,7 +285,7 @@ void note_initialized(Turn& turn, const std::string& group_id, const Partitions&
   }
   if (!topics.shares_all_with(share->initialized)) {
     change.write_initialized(topics);
-    change.write_epoch(share->epoch + 1, share->metadata_hash);
+    if (share->target_epoch >= share->epoch) change.write_epoch(share->epoch + 1, share->metadata_hash);
     change.write_target_epoch(share->target_epoch, 0);  // the members need not wait for the next assignment
   }
   commit_share(turn, std::move(change));
