@@ -25,7 +25,7 @@ inline void add(std::vector<AcquiredRange>& ranges, AcquiredRange range) {
 // A record that cannot be processed often takes those around it down. So records that failed in half of their
 // deliveries go out with fewer and fewer others, and alone in the end. `limit`: share.delivery.count.limit.
 inline bool is_suspect(int16_t deliveries, int32_t limit) { return deliveries >= std::max(2, (limit + 1) / 2); }
-inline int64_t most_together(int64_t length, int16_t deliveries, int32_t limit) {
+inline int64_t max_together(int64_t length, int16_t deliveries, int32_t limit) {
   if (!is_suspect(deliveries, limit)) return length;
   if (deliveries >= limit - 1) return 1;
   return std::max<int64_t>(1, length >> std::min(deliveries - std::max(2, (limit + 1) / 2) + 1, 62));

@@ -172,7 +172,9 @@ std::vector<AcquiredRange> SharePartition::acquire(const HolderPtr& holder, std:
     if (run->second.last > last) (void)split(last + 1);
     const bool goes_apart = is_suspect(run->second.deliveries, limits.delivery_count);
     if (goes_apart && !acquired.empty()) return acquired;
-    const int64_t taken = std::min(left, most_together(length_of(*run), run->second.deliveries, limits.delivery_count));
+    const int64_t first_length = std::max(run->second.first_length, length_of(*run));
+    const int64_t taken =
+        std::min({left, length_of(*run), max_together(first_length, run->second.deliveries, limits.delivery_count)});
     if (taken < length_of(*run)) (void)split(run->first + taken);
     lock(run->second, holder, limits, now_ms);
     add(acquired, {run->first, run->second.last, run->second.deliveries});
@@ -188,7 +190,7 @@ std::vector<AcquiredRange> SharePartition::acquire(const HolderPtr& holder, std:
   if (!wish.is_strict)
     for (const ReadBatch& batch : batches)
       if (batch.first_offset <= to && to < batch.last_offset) to = batch.last_offset;
-  Run& run = runs_.emplace(first, Run{.last = to}).first->second;
+  Run& run = runs_.emplace(first, Run{.last = to, .first_length = to - first + 1}).first->second;
   lock(run, holder, limits, now_ms);
   end_ = to + 1;
   int64_t from = first;

@@ -171,6 +171,7 @@ class SharePartition {
     int64_t last = 0;
     RecordState state = RecordState::available;
     int16_t deliveries = 0;
+    int64_t first_length = 0;     // of the run in which these records were delivered first; 0: unknown
     HolderPtr holder;             // while acquired
     int64_t locked_until_ms = 0;  // while available: when it may go out again; 0: now
     int64_t pause_ms = 0;         // after `write`

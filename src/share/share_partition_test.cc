@@ -204,6 +204,20 @@ TEST(SharePartition, SuspectsGoOutWithFewerNeighbours) {
   EXPECT_THAT(sizes, ElementsAre(80, 80, 80, 40, 1));
 }
 
+TEST(SharePartition, SuspectsAreHalvedOncePerDelivery) {
+  World world;
+  world.limits.delivery_count = 10;
+  const HolderPtr reader = member("a");
+  std::vector<int64_t> sizes;
+  for (int attempt = 0; attempt < 10; ++attempt) {
+    const auto got = world.fetch(reader, 500, 160);
+    sizes.push_back(got.back().last_offset - got.front().first_offset + 1);
+    (void)world.acknowledge("a", got.front().first_offset, got.back().last_offset, {release});
+    world.store();
+  }
+  EXPECT_THAT(sizes, ElementsAre(160, 160, 160, 160, 160, 80, 40, 20, 10, 1));
+}
+
 TEST(SharePartition, RejectedRecordsWaitUntilTheyAreDeadLettered) {
   World world;
   world.limits.has_dead_letters = true;
