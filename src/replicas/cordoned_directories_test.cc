@@ -12,7 +12,7 @@ struct Changed {
   std::string message;
 };
 
-// Sets cordoned.log.dirs, or deletes it if `value` is null, and waits until all shards have applied the change.
+// Sets cordoned.log.dirs, or deletes it if `value` is null. The change is in force with the response.
 task<Changed> cordon(TestBroker& broker, std::optional<std::string> value, std::string node = "1") {
   protocol::IncrementalAlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
@@ -23,7 +23,6 @@ task<Changed> cordon(TestBroker& broker, std::optional<std::string> value, std::
   config.config_operation = value ? 0 : 1;
   config.value = value;
   const auto response = co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(std::move(request));
-  co_await runtime::sleep_ms(100);
   co_return Changed{response.responses.at(0).error_code, response.responses.at(0).error_message.value_or("")};
 }
 

@@ -18,6 +18,7 @@
 #include "broker/refuse_unusable_configs.h"
 #include "broker/reply.h"
 #include "metadata/config/config_value.h"
+#include "replicas/directory_set.h"
 
 namespace moldau::broker {
 
@@ -121,6 +122,42 @@ task<Response> forward_configs(const RequestContext& context, const Request& req
   co_return response;
 }
 
+// This broker's dynamic value of cordoned.log.dirs.
+std::optional<std::string> own_cordons(const RequestContext& context) {
+  const metadata::MetadataImagePtr image = context.image();
+  const std::string id = std::to_string(context.broker.config.node_id.value());
+  const std::string* value =
+      metadata::find_given(image->find_configs(metadata::ResourceType::broker, id), "cordoned.log.dirs");
+  return value == nullptr ? std::nullopt : std::optional(*value);
+}
+
+// The key of this broker if the request changes its cordons.
+std::optional<ConfigResourceKey> find_change_of_cordons(const RequestContext& context, const auto& request) {
+  if (request.validate_only || context.connection.role != ListenerRole::broker) return std::nullopt;
+  for (const auto& resource : request.resources)
+    for (const auto& config : resource.configs)
+      if (config.name == "cordoned.log.dirs" && has_type(resource, metadata::ResourceType::broker) &&
+          !resource.resource_name.empty() && config.value != own_cordons(context))
+        return config_key_of(resource);
+  return std::nullopt;
+}
+
+// The controller learns of cordons from the broker's heartbeat. The client's next request shall find them in force.
+task<void> await_cordons(const RequestContext& context, std::optional<std::string> before) {
+  const replicas::Replicas& replicas = context.broker.replicas;
+  const auto is_in_force = [&] {
+    const metadata::MetadataImagePtr image = context.image();
+    const metadata::Broker* self = image->find_broker(replicas.config.node_id.value());
+    if (self == nullptr || own_cordons(context) == before || replicas.applied_offset < image->offset.value())
+      return false;
+    const std::vector<Uuid> reported = self->cordoned_log_dirs.value_or(std::vector<Uuid>{});
+    return std::ranges::all_of(replicas.directories->directories(), [&](const auto& directory) {
+      return directory->is_cordoned == (std::ranges::count(reported, directory->id) > 0);
+    });
+  };
+  for (int64_t pause_ms = 1; pause_ms < 2000 && !is_in_force(); pause_ms *= 2) co_await runtime::sleep_ms(pause_ms);
+}
+
 // The results are in the order of the request.
 template <class Response, ApiKey api, class Request>
 task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request request) {
@@ -163,11 +200,17 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
                ErrorCode::invalid_request, refusal.problem);
 
   if (!request.resources.empty()) {
+    const std::optional<ConfigResourceKey> cordoned = find_change_of_cordons(context, request);
+    const std::optional<std::string> cordons_before = own_cordons(context);
     Response decided;
     if (forwards)
       decided = co_await forward_configs<Response>(context, request);
     else
       decided = co_await ask_controller(context, sifted.kept, std::move(request));
+    const auto is_done = [&](const auto& one) {
+      return config_key_of(one) == cordoned && one.error_code == ErrorCode::none;
+    };
+    if (std::ranges::any_of(decided.responses, is_done)) co_await await_cordons(context, cordons_before);
     response.throttle_time_ms = decided.throttle_time_ms;
     std::ranges::move(decided.responses, std::back_inserter(response.responses));
   }
