@@ -77,7 +77,7 @@ task<Found> ask_for_cluster(runtime::Environment& environment, const raft::Serve
     } else if (reply->message.error_code == protocol::ErrorCode::mismatched_endpoint_type) {
       found.problem = fmt::format("{}:{} is the listener of a broker, not of a controller", server.host, server.port);
       found.may_pass = false;
-    } else if (reply->message.error_code != protocol::ErrorCode::none) {
+    } else if (reply->message.error_code != protocol::ErrorCode::none && reply->message.cluster_id.empty()) {
       found.problem = std::string(protocol::error_message(reply->message.error_code));
     } else if (reply->message.cluster_id.empty() && server.id >= 0 && reply->message.controller_id != server.id &&
                !MOLDAU_MUTANT("any-unformatted-node-counts-as-the-voter")) {
