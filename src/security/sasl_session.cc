@@ -32,6 +32,8 @@ bool SaslSession::may_send(ApiKey api, int64_t clock_us) const {
 }
 
 ErrorCode SaslSession::begin(const std::string& mechanism, int16_t version, metadata::MetadataImagePtr users) {
+  if (SaslListenerPtr current = current_listener && !is_exchanging() ? current_listener() : nullptr)
+    listener_ = std::move(current);
   const SaslMechanism* found = listener_->find(mechanism);
   if (is_authenticated()) {
     if (!expires_us_) return ErrorCode::illegal_sasl_state;

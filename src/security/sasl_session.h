@@ -27,6 +27,10 @@ class SaslSession {
 
   explicit SaslSession(SaslListenerPtr listener) : listener_(std::move(listener)) {}
 
+  // Returns the listener's settings as they are now, or null. Each login begins with them, so that a removed user or
+  // key does not outlive re-authentication.
+  std::function<SaslListenerPtr()> current_listener;
+
   [[nodiscard]] const SaslListener& listener() const { return *listener_; }
   [[nodiscard]] bool is_authenticated() const { return principal_.has_value(); }
   [[nodiscard]] bool is_expired(int64_t clock_us) const { return expires_us_ && clock_us >= *expires_us_; }

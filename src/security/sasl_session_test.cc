@@ -105,6 +105,19 @@ TEST(SaslSession, a_limited_login_must_be_repeated_as_the_same_principal) {
   EXPECT_EQ(login.session.principal().name, "alice");
 }
 
+TEST(SaslSession, a_user_who_was_removed_from_the_settings_cannot_re_authenticate) {
+  metadata::ConfigMap config = plain_config();
+  config["listener.name.clients.plain.connections.max.reauth.ms"] = "1000";
+  Login login(config);
+  login.session.current_listener = [&config] { return listener_of(config); };
+  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::none);
+  EXPECT_EQ(login.take("\0alice\0a"sv), "1000");
+  config["listener.name.clients.plain.sasl.jaas.config"] =
+      "org.apache.kafka.common.security.plain.PlainLoginModule required user_bob=\"b\";";
+  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::none);
+  EXPECT_THAT(login.take("\0alice\0a"sv), HasSubstr("Invalid username or password"));
+}
+
 TEST(SaslSession, ends_with_the_credential) {
   class Expiring final : public sasl::ServerExchange {
     result<sasl::ServerStep, sasl::Failure> step(ByteView) override {

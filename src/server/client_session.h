@@ -58,6 +58,8 @@ class ClientSession {
   void close(std::string_view reason);
 
   [[nodiscard]] const std::string& listener_name() const { return client_.listener_name; }
+  // Null on a listener without SASL.
+  [[nodiscard]] security::SaslSession* sasl() const { return client_.sasl.get(); }
   [[nodiscard]] bool is_closed() const { return closed_; }
   [[nodiscard]] int64_t last_activity_us() const { return timers_.last_activity_us(); }
 

@@ -38,8 +38,13 @@ void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::
     return;
   }
   MemoryBudget& budget = listener_name == reserved_listener_ ? reserved_ : budget_;
-  auto session = std::make_unique<ClientSession>(broker_, shard_, std::move(connection), std::move(listener_name),
-                                                 *security, budget, logins_, limits_, counters_);
+  auto session = std::make_unique<ClientSession>(broker_, shard_, std::move(connection), listener_name, *security,
+                                                 budget, logins_, limits_, counters_);
+  if (security::SaslSession* const sasl = session->sasl())
+    sasl->current_listener = [this, listener_name] {
+      const ListenerSecurityPtr current = security_.of(listener_name);
+      return current == nullptr ? nullptr : current->sasl;
+    };
   const uint64_t number = next_number_++;
   open_.emplace(number, session.get());
   sessions_.spawn(run(std::move(session), number, std::move(security)));
