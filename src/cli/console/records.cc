@@ -27,9 +27,9 @@ using client::FetchedRecord;
 using client::TopicPartition;
 
 constexpr int64_t longest_reading_us = 3'000'000;
-constexpr int64_t most_bytes = 32 << 20;     // of keys and values that are searched at once
-constexpr size_t reply_max_bytes = 2 << 20;  // of the records' memory; one record is always returned
-constexpr size_t preview_headers = 100;      // ten times as many if the page asks for all of the record
+constexpr int64_t max_searched_bytes = 32 << 20;  // of keys and values that are searched at once
+constexpr size_t reply_max_bytes = 2 << 20;       // of the records' memory; one record is always returned
+constexpr size_t preview_headers = 100;           // ten times as many if the page asks for all of the record
 constexpr int64_t follow_interval_ms = 200;
 constexpr size_t preview_bytes = 8 * 1024;  // of a key or value, unless the page asks for all of it
 constexpr int64_t longest_step = 20'000;    // records of a partition that are read at once when going back
@@ -165,9 +165,9 @@ class Reading {
   task<client_result<Positions>> find(int64_t timestamp, const std::string& partitions);
 
  private:
-  // Reads into `found_` until each range has nothing more for the reply, or, unless it `must_finish`, until much was
+  // Reads into `found_` until each range has nothing more for the reply, or until much was
   // searched or time is up. Returns whether it has read all that.
-  task<client_result<bool>> read(Ranges& ranges, bool must_finish);
+  task<client_result<bool>> read(Ranges& ranges);
   // Returns whether the range may have more for the reply.
   bool visit(Ranges& ranges, int32_t partition, const FetchedRecord& record);
   // Sorts `found_` in the direction of reading, and gives what the reply has no room for back to its ranges.
@@ -201,7 +201,7 @@ boost::json::object Reading::take_json() {
   return json;
 }
 
-task<client_result<bool>> Reading::read(Ranges& ranges, bool must_finish) {
+task<client_result<bool>> Reading::read(Ranges& ranges) {
   const auto share = (4 << 20) / static_cast<int32_t>(std::max<size_t>(1, ranges.size()));
   client::Fetcher fetcher(cluster_, client::for_preview({.isolation = isolation_,
                                                          .partition_max_bytes = std::clamp(share, 16 << 10, 1 << 20)}));
@@ -211,7 +211,7 @@ task<client_result<bool>> Reading::read(Ranges& ranges, bool must_finish) {
   // The first poll is made in any case, so that each request gets on.
   for (bool is_first = true; !fetcher.positions().empty(); is_first = false) {
     if (cancelled_.stop_requested()) co_return fail(invalid_question("the client has closed the connection"));
-    if (!must_finish && !is_first && (bytes_ >= most_bytes || is_out_of_time())) co_return false;
+    if (!is_first && (bytes_ >= max_searched_bytes || is_out_of_time())) co_return false;
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(100));
     for (const client::FetchedPartition& one : fetched) {
       Range& range = ranges.at(one.partition.partition);
@@ -284,7 +284,7 @@ task<Reply> Reading::forward(Positions from) {
   for (const auto& [partition, offset] : from)
     if (const auto end = ends.find(partition); end != ends.end())
       ranges[partition] = {offset, std::max(offset, end->second)};
-  MOLDAU_CO_CHECK(co_await read(ranges, false));
+  MOLDAU_CO_CHECK(co_await read(ranges));
   accept(ranges);
   bool is_at_end = true;
   for (const auto& [partition, range] : ranges) {
@@ -318,8 +318,8 @@ task<Reply> Reading::back(Positions before) {
     }
     is_at_start = ranges.empty();
     if (is_at_start) break;
-    MOLDAU_CO_TRY(const bool is_done, co_await read(ranges, step == 1));
-    if (!is_done) {
+    MOLDAU_CO_TRY(const bool is_done, co_await read(ranges));
+    if (!is_done && step > 1) {
       // Large records: what was read is the older part of the step, and the newer one must come first.
       found_.clear();
       found_bytes_ = 0;
@@ -329,8 +329,12 @@ task<Reply> Reading::back(Positions before) {
     }
     accept(ranges);
     for (const auto& [partition, range] : ranges)
-      if (range.resume) reached[partition] = *range.resume;
+      if (range.next < range.end)
+        reached[partition] = range.end;  // its one record is left for the next page
+      else if (range.resume)
+        reached[partition] = *range.resume;
     before = std::move(reached);
+    if (!is_done) break;
     has_moved = true;
     step = std::min(step * 4, longest_step);
   }
