@@ -82,6 +82,17 @@ std::string printable(std::string_view text) {
   return shown;
 }
 
+std::string to_utf8(std::string text) {
+  if (is_utf8(text)) return text;
+  std::string valid;
+  for (std::string_view rest = text; !rest.empty();) {
+    const size_t length = first_character_bytes(rest);
+    valid += length == 0 ? "\uFFFD" : rest.substr(0, length);
+    rest.remove_prefix(std::max<size_t>(length, 1));
+  }
+  return valid;
+}
+
 bool is_utf8(std::string_view text) {
   for (size_t i = 0; i < text.size();) {
     const auto lead = static_cast<unsigned char>(text[i]);

@@ -20,5 +20,7 @@ namespace moldau {
 // Replaces control characters and bytes that are not UTF-8 by \n, \t or \xNN.
 [[nodiscard]] std::string printable(std::string_view text);
 [[nodiscard]] bool is_utf8(std::string_view text);
+// Replaces each byte that is not UTF-8 with U+FFFD.
+[[nodiscard]] std::string to_utf8(std::string text);
 
 }  // namespace moldau

@@ -23,6 +23,7 @@ TEST(Readable, only_valid_utf8_counts_as_text) {
   for (const char* text : {"", "a", "größer", "€", "\U0001F600"}) EXPECT_TRUE(is_utf8(text)) << text;
   for (const char* text : {"\xff", "\xc3", "\xc0\x80", "\xe0\x80\x80", "\xed\xa0\x80", "\xf5\x80\x80\x80", "a\x80"})
     EXPECT_FALSE(is_utf8(text));
+  EXPECT_EQ(to_utf8("ö\xFF\xC3"), "ö\uFFFD\uFFFD");
 }
 
 TEST(Readable, printable_text_is_valid_utf8_whatever_the_bytes_are) {

@@ -18,7 +18,7 @@ namespace moldau::cli {
 void print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
 
 void print_json(const boost::json::value& v) {
-  print(boost::json::serialize(v));
+  print(to_utf8(boost::json::serialize(v)));
   print("\n");
 }
 
@@ -51,7 +51,7 @@ void say(const Context& context, std::string_view message, std::string_view advi
   if (context.is_json) {
     json["message"] = message;
     if (!advice.empty()) json["advice"] = advice;
-    fmt::print(stderr, "{}\n", boost::json::serialize(boost::json::object{{severity, std::move(json)}}));
+    fmt::print(stderr, "{}\n", to_utf8(boost::json::serialize(boost::json::object{{severity, std::move(json)}})));
     return;
   }
   fmt::print(stderr, "moldau: {}\n", printable(message));

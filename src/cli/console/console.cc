@@ -7,6 +7,7 @@
 #include <set>
 #include <thread>
 
+#include "base/readable.h"
 #include "base/version.h"
 #include "cli/console/access.h"
 #include "cli/console/handlers.h"
@@ -30,7 +31,7 @@ constexpr size_t json_expansion =
     32;  // parsed, the two bytes of `0,` take 24 on the parser's stack and 24 in their array
 
 HttpAnswer json_answer(int status, const boost::json::value& body) {
-  return {.status = status, .content_type = "application/json", .body = boost::json::serialize(body)};
+  return {.status = status, .content_type = "application/json", .body = to_utf8(boost::json::serialize(body))};
 }
 
 HttpAnswer error_answer(int status, std::string_view message, std::string_view advice = {}) {
