@@ -451,8 +451,7 @@ task<void> Node::stop() {
   if (!started_) co_return;
   is_ready_ = false;
   set_obstacle("the node is stopping");
-  co_await listeners_.stop_updates();
-  co_await security_.stop();
+  listeners_.stop_updates();
   co_await directory_failures_.stop();
   co_await mover_.stop();
   co_await withdrawals_.stop();
@@ -468,6 +467,8 @@ task<void> Node::stop() {
   co_await isr_updates_.stop();
   co_await fetchers_.stop();
   co_await quorum_.hand_over();
+  co_await listeners_.join();  // only now, because a certificate may be on a mount that hangs
+  co_await security_.stop();
   broker_.ready = false;
   serves_nodes_ = false;
   listeners_.close();

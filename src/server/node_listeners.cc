@@ -166,8 +166,7 @@ void NodeListeners::warn_of_expiry() {
   }
 }
 
-task<void> NodeListeners::stop_updates() {
-  is_stopping_ = true;
+task<void> NodeListeners::join() {
   co_await settle();
   co_await watch_.stop();
 }

@@ -49,7 +49,9 @@ class NodeListeners {
   [[nodiscard]] runtime::task<void> update(metadata::EffectiveConfig effective, quotas::ClientQuotas quotas);
   // Returns once the updates that have begun are done.
   [[nodiscard]] runtime::task<void> settle();
-  [[nodiscard]] runtime::task<void> stop_updates();
+  // No further update begins. join() waits for the one that may be under way.
+  void stop_updates() { is_stopping_ = true; }
+  [[nodiscard]] runtime::task<void> join();
   void close();
 
   // From any thread.
