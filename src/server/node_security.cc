@@ -111,10 +111,7 @@ task<void> NodeSecurity::replace(std::string listener_name, ListenerSecurityPtr 
   if (former != nullptr && former->provider_keys != nullptr) co_await former->provider_keys->stop();
 }
 
-task<void> NodeSecurity::remove(std::string listener_name) {
-  if (const ListenerSecurityPtr existing = of(listener_name)) last_reloads_.erase(existing->tls.get());
-  return replace(std::move(listener_name), nullptr);
-}
+task<void> NodeSecurity::remove(std::string listener_name) { return replace(std::move(listener_name), nullptr); }
 
 task<Done> NodeSecurity::load(const metadata::ConfigMap& file) {
   const metadata::EffectiveConfig config(file);
@@ -171,16 +168,15 @@ task<Done> NodeSecurity::check(std::vector<ListenerEndpoint> listeners, metadata
   co_return Done{};
 }
 
-// A load that has failed is not repeated until a setting or a file changes. `purpose` is for messages.
+// A load that has failed is repeated, because a certificate may become valid. `purpose` is for messages.
 task<Done> NodeSecurity::reload_certificates(tls::Context& context, tls::Settings settings, std::string listener_name,
                                              std::string_view purpose) {
-  if (co_await context.is_current(environment_.files(), settings)) co_return last_reloads_[&context];
-  Done loaded = co_await context.load(environment_, std::move(settings));
-  if (loaded)
-    log_info("listener {} has new certificates {}", listener_name, purpose);
-  else
-    loaded = fail(fmt::format("listener {} keeps its old certificates {}: {}", listener_name, purpose, loaded.error()));
-  co_return last_reloads_[&context] = loaded;
+  if (co_await context.is_current(environment_.files(), settings)) co_return Done{};
+  if (const Done loaded = co_await context.load(environment_, std::move(settings)); !loaded)
+    co_return fail(
+        fmt::format("listener {} keeps its old certificates {}: {}", listener_name, purpose, loaded.error()));
+  log_info("listener {} has new certificates {}", listener_name, purpose);
+  co_return Done{};
 }
 
 task<std::vector<std::string>> NodeSecurity::update(std::vector<ListenerEndpoint> listeners,

@@ -79,7 +79,6 @@ class NodeSecurity {
   std::atomic<std::shared_ptr<const ByName>> listeners_{std::make_shared<const ByName>()};
   Peers to_brokers_;
   Peers to_controllers_;
-  std::map<const tls::Context*, Done> last_reloads_;
 };
 
 }  // namespace moldau::server

@@ -335,6 +335,21 @@ std::string load_problem(Side side, const Given& given) {
   return problem;
 }
 
+TEST(TlsContext, a_failed_load_is_not_current) {
+  runtime::simulated::World world(1);
+  runtime::simulated::Node& node = world.add_node("server");
+  world.boot(node, [](Environment& environment) -> task<void> {
+    Context context(Side::server);
+    const Given good = settings_of(of_server);
+    const Given bad = with(good, "ssl.keystore.key", stranger.key_pem());
+    EXPECT_TRUE(co_await context.load(environment, Settings(good)));
+    EXPECT_FALSE(co_await context.load(environment, Settings(bad)));
+    EXPECT_FALSE(co_await context.is_current(environment.files(), Settings(bad)));
+    EXPECT_TRUE(co_await context.is_current(environment.files(), Settings(good)));
+  });
+  EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60 * second_us));
+}
+
 TEST(TlsContext, names_the_key_that_is_wrong) {
   const Given good = settings_of(of_server);
   EXPECT_EQ(load_problem(Side::server, good), "");

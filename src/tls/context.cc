@@ -71,9 +71,8 @@ task<bool> Context::is_current(runtime::FileSystem& files, const Settings& setti
 }
 
 task<result<void, std::string>> Context::load(runtime::Environment& environment, Settings settings) {
-  settings_ = settings;
-  checksums_ =
-      co_await look_at(environment.files(), settings);  // first: a file that changes while it is read is read again
+  // First: a file that changes while it is read is read again.
+  const Checksums checksums = co_await look_at(environment.files(), settings);
   const std::string_view identification = "ssl.endpoint.identification.algorithm";
   Loaded loaded;
   loaded.checks_server_name = !settings.is_emptied(identification);
@@ -82,6 +81,8 @@ task<result<void, std::string>> Context::load(runtime::Environment& environment,
     co_return fail(fmt::format("{}: {} is neither https nor empty", settings.name(identification), *algorithm));
   MOLDAU_CO_TRY(loaded.context, co_await make_ssl_context(environment, settings, side_));
   loaded.expires_s = first_expiry_s(*loaded.context);
+  settings_ = std::move(settings);
+  checksums_ = checksums;
   loaded_.store(std::make_shared<const Loaded>(std::move(loaded)));
   co_return result<void, std::string>{};
 }

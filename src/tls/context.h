@@ -24,7 +24,7 @@ class Context {
 
   // After an error, the former certificates stay. Before the first success, no connection may be wrapped.
   [[nodiscard]] runtime::task<result<void, std::string>> load(runtime::Environment& environment, Settings settings);
-  // Whether the last load(), good or bad, had these settings and the files that are there now.
+  // Whether the last successful load() had these settings and the files that are there now.
   [[nodiscard]] runtime::task<bool> is_current(runtime::FileSystem& files, const Settings& settings) const;
   // Whether clients that look for `host` accept the certificate that is shown. True if there is none.
   [[nodiscard]] bool names(const std::string& host) const;
