@@ -145,6 +145,8 @@ void NodeListeners::publish(std::vector<std::string> problems) {
     if (!binding || !is_advertised(config_, listener)) continue;
     next.node.network.listeners.push_back(binding->endpoint);
     next.addresses.push_back(binding->address);
+    const ListenerSecurityPtr security = security_.of(listener.name);
+    next.certificates.push_back(security == nullptr ? nullptr : security->tls);
   }
   status_.store(std::make_shared<const ListenerStatus>(std::move(next)));
 }

@@ -22,8 +22,9 @@ namespace moldau::server {
 struct ListenerStatus {
   metadata::NodeConfig node;                // `network.listeners` has those that are open and advertised
   std::vector<runtime::Address> addresses;  // that these are bound to, in the same order
-  metadata::ConfigMap config;               // the effective configuration
-  std::vector<std::string> problems;        // where the listeners differ from it, a sentence each
+  std::vector<std::shared_ptr<const tls::Context>> certificates;  // likewise; null without TLS
+  metadata::ConfigMap config;                                     // the effective configuration
+  std::vector<std::string> problems;                              // where the listeners differ from it, a sentence each
 };
 
 class NodeListeners {

@@ -62,6 +62,7 @@ struct Talk {
   Given client;
   std::string text = "hello";
   bool client_is_plain = false;
+  bool client_is_listener = false;  // whose settings `client` has
   bool server_is_plain = false;
   uint64_t seed = 1;
 };
@@ -113,14 +114,15 @@ Outcome run(const Talk& talk) {
     connection->close();
   });
   world.boot(client, [&](Environment& environment) -> task<void> {
-    Context context(Side::client);
-    const auto loaded = co_await context.load(environment, Settings(talk.client));
+    auto context = std::make_shared<Context>(talk.client_is_listener ? Side::server : Side::client);
+    const auto loaded = co_await context->load(environment, Settings(talk.client));
     EXPECT_TRUE(loaded) << (loaded ? "" : loaded.error());
+    if (talk.client_is_listener) context = context->make_client_context();
     co_await runtime::sleep_ms(500);
     ConnectionPtr connection = *co_await environment.network().connect(server_address, 3000);
     Connection* encrypted = nullptr;
     if (!talk.client_is_plain) {
-      auto wrapped = context.wrap(std::move(connection), server_address.host);
+      auto wrapped = context->wrap(std::move(connection), server_address.host);
       encrypted = wrapped.get();
       connection = std::move(wrapped);
     }
@@ -189,6 +191,17 @@ TEST(TlsConnection, a_client_refuses_a_server_that_it_does_not_trust_or_did_not_
   EXPECT_TRUE(other.client_problem.contains("ostname mismatch")) << other.client_problem;
   const Given lenient = with(trusting, "ssl.endpoint.identification.algorithm", "");
   EXPECT_EQ(run({.server = settings_of(of_client), .client = lenient}).echoed, "hello");
+}
+
+TEST(TlsConnection, a_client_made_from_a_listener_trusts_its_truststore_and_its_own_certificate) {
+  const auto is_trusted = [](const TestCertificate& server, const TestCertificate& own) {
+    return !run({.server = settings_of(server), .client = settings_of(own), .client_is_listener = true}).echoed.empty();
+  };
+  EXPECT_TRUE(is_trusted(of_server, stranger));
+  EXPECT_TRUE(is_trusted(stranger, stranger));
+  EXPECT_TRUE(is_trusted(of_client, of_client));
+  EXPECT_FALSE(is_trusted(stranger, of_server));
+  EXPECT_FALSE(is_trusted(of_client, of_server)) << "it names another host";
 }
 
 // No certificate of these tests has key identifiers.

@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "runtime/address_bytes.h"
 #include "tls/load_stores.h"
+#include "tls/verify_chain.h"
 
 namespace moldau::tls {
 
@@ -58,9 +59,14 @@ std::optional<int64_t> Context::expires_s() const {
   return loaded == nullptr ? std::nullopt : loaded->expires_s;
 }
 
-std::shared_ptr<Context> Context::of_own_process() {
-  Loaded loaded{.context = SslContextPtr(SSL_CTX_new(TLS_client_method()), SSL_CTX_free), .checks_server_name = false};
-  SSL_CTX_set_verify(loaded.context.get(), SSL_VERIFY_NONE, nullptr);
+std::shared_ptr<Context> Context::make_client_context() const {
+  const std::shared_ptr<const Loaded> listener = loaded_.load();
+  Loaded loaded{.context = SslContextPtr(SSL_CTX_new(TLS_client_method()), SSL_CTX_free),
+                .checks_server_name = listener->checks_server_name,
+                .listener = listener->context};
+  SSL_CTX_set1_cert_store(loaded.context.get(), SSL_CTX_get_cert_store(listener->context.get()));
+  SSL_CTX_set_verify(loaded.context.get(), SSL_VERIFY_PEER, nullptr);
+  use_chain_verification(*loaded.context, SSL_CTX_get0_certificate(listener->context.get()));
   auto context = std::make_shared<Context>(Side::client);
   context->loaded_.store(std::make_shared<const Loaded>(std::move(loaded)));
   return context;

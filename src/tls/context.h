@@ -18,9 +18,9 @@ class Context {
  public:
   explicit Context(Side side) : side_(side) {}
 
-  // For clients that connect to a listener of their own process, whose certificate may name other hosts: encrypts, and
-  // trusts whoever answers.
-  [[nodiscard]] static std::shared_ptr<Context> of_own_process();
+  // Of a listener: a context for clients of the same listener at any node. They trust its truststore, and its own
+  // certificate whatever that names. They present none.
+  [[nodiscard]] std::shared_ptr<Context> make_client_context() const;
 
   // After an error, the former certificates stay. Before the first success, no connection may be wrapped.
   [[nodiscard]] runtime::task<result<void, std::string>> load(runtime::Environment& environment, Settings settings);
@@ -41,6 +41,7 @@ class Context {
     SslContextPtr context;
     bool checks_server_name = true;  // ssl.endpoint.identification.algorithm
     std::optional<int64_t> expires_s;
+    SslContextPtr listener;  // owns the certificate that make_client_context() trusts
   };
 
   // Of the files of the stores; 0: there is none.

@@ -93,7 +93,8 @@ int validate_certificate_path(X509_STORE_CTX& original, CertificatePath& path) {
   return error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error;
 }
 
-int verify_peer_chain(X509_STORE_CTX* context, void*) {
+int verify_peer_chain(X509_STORE_CTX* context, void* pinned) {
+  if (pinned != nullptr && X509_cmp(X509_STORE_CTX_get0_cert(context), static_cast<X509*>(pinned)) == 0) return 1;
   ERR_set_mark();
   bool is_valid = X509_verify_cert(context) == 1;
   if (CertificatePath path = is_valid ? CertificatePath{} : find_certificate_path(*context); !path.empty()) {
@@ -107,8 +108,8 @@ int verify_peer_chain(X509_STORE_CTX* context, void*) {
 
 }  // namespace
 
-void use_chain_verification(SSL_CTX& context) {
-  SSL_CTX_set_cert_verify_callback(&context, verify_peer_chain, nullptr);
+void use_chain_verification(SSL_CTX& context, X509* pinned) {
+  SSL_CTX_set_cert_verify_callback(&context, verify_peer_chain, pinned);
 }
 
 bool has_signed(const X509& issuer, const X509& certificate) {

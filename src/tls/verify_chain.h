@@ -10,8 +10,8 @@
 
 namespace moldau::tls {
 
-// Has `context` verify peers in this way.
-void use_chain_verification(SSL_CTX& context);
+// Has `context` verify peers in this way. A peer that has the `pinned` certificate needs nothing else.
+void use_chain_verification(SSL_CTX& context, X509* pinned = nullptr);
 
 // Whether `issuer` has the name of the certificate's issuer, and its key has signed the certificate.
 [[nodiscard]] bool has_signed(const X509& issuer, const X509& certificate);

@@ -52,7 +52,7 @@ std::vector<Listener> usable_listeners(const metadata::NodeConfig& node, const m
   for (size_t i = 0; i < std::min(node.network.listeners.size(), bound.size()); ++i) {
     const metadata::ListenerEndpoint& listener = node.network.listeners[i];
     if (needs_certificate(listener, given)) continue;
-    Access access{.address = reachable(bound[i]), .has_tls = uses_tls(listener.protocol)};
+    Access access{.listener = i, .address = reachable(bound[i])};
     if (uses_sasl(listener.protocol)) access.mechanisms = mechanisms_of(listener, given);
     if (!uses_sasl(listener.protocol) || !access.mechanisms.empty()) usable.push_back({std::move(access), bound[i]});
   }

@@ -9,14 +9,16 @@
 
 #include "admin/http_request.h"
 #include "base/result.h"
+#include "client/security.h"
 #include "metadata/config/load_node_config.h"
 #include "runtime/network.h"
 
 namespace moldau::cli::console {
 
 struct Access {
-  runtime::Address address;  // of the listener
-  bool has_tls = false;
+  size_t listener = 0;  // its index
+  runtime::Address address;
+  std::shared_ptr<tls::Context> tls;    // for the caller to set
   std::vector<std::string> mechanisms;  // with which one logs in; empty: without a login
   bool is_read_only = false;
 };

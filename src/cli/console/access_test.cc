@@ -68,7 +68,7 @@ TEST(ConsoleAccess, asks_for_a_login_where_the_node_does) {
 
 TEST(ConsoleAccess, needs_a_listener_without_certificates_of_clients) {
   EXPECT_FALSE(access_of(from_here, {{ssl, ""}}, {{"ssl.client.auth", "required"}}));
-  EXPECT_TRUE(access_of(from_here, {{ssl, ""}})->has_tls);
+  EXPECT_TRUE(access_of(from_here, {{ssl, ""}}));
 }
 
 }  // namespace

@@ -94,6 +94,8 @@ class Console final : public admin::Pages {
     const auto listeners = node_.listeners();
     auto access = decide_access(listeners->node, listeners->config, listeners->addresses, request);
     if (!access) return tell(error_answer(403, access.error().message, access.error().advice));
+    if (const auto& certificates = listeners->certificates[access->listener])
+      access->tls = certificates->make_client_context();
     if (!thread_.joinable()) {
       environment_ = runtime::make_real_environment({.io_threads = 2});
       thread_ = std::thread([this] { environment_->run([this] { return live(); }); });
@@ -156,8 +158,7 @@ class Console final : public admin::Pages {
 
   task<client_result<HttpAnswer>> ask(const Access& access, std::shared_ptr<client::Credentials> credentials,
                                       Question question, std::string_view body, size_t response_max_bytes) {
-    client::Security security{.tls = access.has_tls ? tls::Context::of_own_process() : nullptr,
-                              .credentials = std::move(credentials)};
+    client::Security security{.tls = access.tls, .credentials = std::move(credentials)};
     client::Cluster cluster(*environment_,
                             {.bootstrap = {access.address},
                              .connection = {.client_id = "moldau-console",
