@@ -112,7 +112,7 @@ class Planner {
     std::vector<int32_t> read(all.size());  // the most partitions among the known sources of each
     std::multimap<std::string_view, size_t> readers;
     for (size_t i = 0; i < all.size(); ++i) {
-      read[i] = most_partitions_read(all[i]);
+      read[i] = max_source_partitions(all[i]);
       for (const auto& topic : all[i].repartition_source_topics) readers.emplace(topic.name, i);
     }
     std::vector<size_t> undecided(all.size());
@@ -143,7 +143,7 @@ class Planner {
     return {};
   }
 
-  [[nodiscard]] int32_t most_partitions_read(const Subtopology& one) const {
+  [[nodiscard]] int32_t max_source_partitions(const Subtopology& one) const {
     int32_t most = 0;
     for (const auto& topic : one.repartition_source_topics)
       if (const auto at = decided_.find(topic.name); at != decided_.end()) most = std::max(most, at->second);
