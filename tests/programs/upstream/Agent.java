@@ -31,6 +31,7 @@ public final class Agent implements ClassFileTransformer {
     private static final List<Edit> EDITS = List.of(
         new Edit("org.apache.kafka.server.ServerSocketFactory$KafkaServerSocketFactory", "openServerSocket",
                  "$2 = moldau.Node.withPort($2);", null),
+        new Edit("org.apache.kafka.common.test.KafkaClusterTestKit", "startup", null, "moldau.Node.awaitRegistered($0.controllers);"),
         new Edit("org.apache.kafka.common.test.KafkaClusterTestKit", "close", "moldau.Node.killAll($0.controllers, $0.brokers);", null),
         // The kits switch on versions that Kafka has not released. Moldau has only the released ones.
         new Edit("org.apache.kafka.server.common.MetadataVersion", "latestTesting", null, RETURN_RELEASED),

@@ -111,6 +111,11 @@ public final class Node {
         }
     }
 
+    /** Controllers register in the background, as Kafka's do. Some tests take for granted that the brokers are slower. */
+    public static void awaitRegistered(Map<Integer, ControllerServer> controllers) throws Exception {
+        for (ControllerServer controller : controllers.values()) of(controller.sharedServer()).await("/ready");
+    }
+
     void awaitExit() throws InterruptedException {
         if (process != null) process.waitFor();
     }
