@@ -83,7 +83,7 @@ std::vector<int32_t> partitions_of(const Hosts& hosts) {
 task<void> look_at_groups(const Broker& broker, const runtime::Shard& shard, ShardFacts& facts) {
   const auto& hosts = broker.groups.hosts_of(shard);
   // Each offset becomes five samples, which are copied several times on their way into text.
-  size_t left_bytes = broker.replicas.environment.memory_limit_bytes() / 4 / broker.shards.size();
+  size_t left_bytes = broker.replicas.environment.memory_limit_bytes() / 8 / broker.shards.size();
   const auto fits = [&](size_t label_bytes, size_t samples) {
     const size_t bytes = samples * (1000 + 4 * label_bytes);
     facts.omitted_group_series += bytes > left_bytes ? 1 : 0;
