@@ -71,6 +71,21 @@ def test_ctest(tmp_path):
     assert "seed 17" in (tmp_path / "faults" / "fails" / "failure.txt").read_text()
 
 
+@pytest.mark.parametrize("sanitizer, fault, cause", [
+    ("address", "int* p = new int; delete p; return *p;", "ERROR: AddressSanitizer: heap-use-after-free"),
+    ("undefined", "return 1 / depth;", "runtime error: division by zero"),
+], ids=["address", "undefined"])
+def test_sanitizer_report_is_shown_from_its_start(tmp_path, sanitizer, fault, cause):
+    source = f"int f(int depth) {{ if (depth > 0) return f(depth - 1); {fault} }} int main() {{ return f(60); }}"
+    subprocess.run(["clang++-19", "-fuse-ld=lld", f"-fsanitize={sanitizer}", "-x", "c++", "-", "-o", tmp_path / "faulty"],
+                   input=source, text=True, check=True)
+    (tmp_path / "CTestTestfile.cmake").write_text('add_test(faulty sh -c "seq 100; ./faulty")')
+    subprocess.run(["ctest", "--test-dir", tmp_path, "--output-junit", tmp_path / "sanitizers.fuzz.xml"])
+    code, said = report(tmp_path / "sanitizers.fuzz.xml")
+    assert code == 1
+    assert cause in said and "#0 " in said
+
+
 @pytest.mark.parametrize("content", [None, "<testsuites", "<testsuites/>"], ids=["missing", "cut", "empty"])
 def test_no_verdict_is_a_failure(tmp_path, content):
     if content:
