@@ -75,7 +75,8 @@ def test_ctest(tmp_path):
     ("address", "int* p = new int; delete p; return *p;", "ERROR: AddressSanitizer: heap-use-after-free"),
     ("undefined", "return 1 / depth;", "runtime error: division by zero"),
 ], ids=["address", "undefined"])
-def test_sanitizer_report_is_shown_from_its_start(tmp_path, sanitizer, fault, cause):
+def test_sanitizer_report_is_shown_from_its_start(tmp_path, monkeypatch, sanitizer, fault, cause):
+    monkeypatch.setenv("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1")
     source = f"int f(int depth) {{ if (depth > 0) return f(depth - 1); {fault} }} int main() {{ return f(60); }}"
     subprocess.run(["clang++-19", "-fuse-ld=lld", f"-fsanitize={sanitizer}", "-x", "c++", "-", "-o", tmp_path / "faulty"],
                    input=source, text=True, check=True)
