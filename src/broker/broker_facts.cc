@@ -183,7 +183,7 @@ task<BrokerFacts> measure_broker(Broker& broker) {
                     .image = broker.replicas.first_shard().image,
                     .is_controller = broker.config.is_controller,
                     .is_active_controller = broker.config.is_controller && !broker.controller.is_remote(),
-                    .is_memory_low = broker.replicas.environment.is_memory_low(),
+                    .memory_alarm = broker.replicas.environment.memory_alarm(),
                     .missing_voters = broker.controller.missing_voters().size(),
                     .clock_ahead_ms = broker.replicas.clock.ahead_ms(),
                     .wall_clock_ms = broker.replicas.wall_clock_ms()};

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/alarm_level.h"
 #include "broker/broker.h"
 #include "metadata/image.h"
 
@@ -60,7 +61,7 @@ struct BrokerFacts {
   metadata::MetadataImagePtr image;
   bool is_controller = false;
   bool is_active_controller = false;
-  bool is_memory_low = false;
+  AlarmLevel memory_alarm = AlarmLevel::none;
   size_t missing_voters = 0;
   int64_t clock_ahead_ms = 0;
   int64_t wall_clock_ms = 0;

@@ -141,8 +141,8 @@ void add_directories(std::vector<MetricFamily>& all, const std::vector<Directory
 
 std::vector<MetricFamily> broker_metrics(const BrokerFacts& facts, SeriesOf series) {
   std::vector<MetricFamily> all;
-  add_one(all, "moldau_memory_alarm", "1 while memory is so low that new producers, members and offsets are rejected.",
-          facts.is_memory_low ? 1 : 0);
+  add_one(all, "moldau_memory_alarm", "The level of the memory alarm, from 0 (none) to 3.",
+          std::to_underlying(facts.memory_alarm));
   add_one(all, "moldau_clock_ahead_seconds",
           "Seconds by which the wall clock has jumped ahead; 0 while the node accepts it.",
           static_cast<double>(facts.clock_ahead_ms) / 1000);

@@ -11,7 +11,7 @@ namespace moldau::broker {
   return {.version = context.version,
           .client_id = context.client_id,
           .client_host = "/" + context.connection.peer.host,
-          .is_memory_low = context.broker.replicas.environment.is_memory_low()};
+          .memory_alarm = context.broker.replicas.environment.memory_alarm()};
 }
 
 // Each stored offset, its tombstone and its metrics repeat the id of its group. Kafka has no such limit.

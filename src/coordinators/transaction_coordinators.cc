@@ -101,6 +101,9 @@ task<TransactionAnswer> TransactionCoordinators::ask_here(int32_t index, transac
 }
 
 task<TransactionAnswer> TransactionCoordinators::ask_for(std::string transactional_id, transactions::Request request) {
+  const AlarmLevel alarm = replicas_.environment.memory_alarm();
+  if (std::holds_alternative<transactions::AddPartitions>(request) && alarm == AlarmLevel::no_growth)
+    co_return fail(ErrorCode::coordinator_load_in_progress);
   transactions::Call call;
   while (true) {
     const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
@@ -108,7 +111,7 @@ task<TransactionAnswer> TransactionCoordinators::ask_for(std::string transaction
     TransactionAnswer answer = co_await hosts_.at_home(*image, index, [&] { return ask_here(index, call, request); });
     const auto* outcome = answer ? std::get_if<transactions::Answer>(&*answer) : nullptr;
     if (outcome == nullptr || !outcome->needs_producer_id) co_return answer;
-    if (std::holds_alternative<transactions::InitProducer>(request) && replicas_.environment.is_memory_low())
+    if (std::holds_alternative<transactions::InitProducer>(request) && alarm >= AlarmLevel::no_new_ids)
       co_return fail(ErrorCode::coordinator_load_in_progress);  // every client retries
     MOLDAU_CO_TRY(call.fresh_id, co_await services_.new_producer_id());
   }

@@ -153,16 +153,6 @@ TEST_F(ConsumerGroupTest, a_regular_expression_follows_the_topics) {
   EXPECT_EQ(a.owned.size(), 3u);
 }
 
-TEST_F(ConsumerGroupTest, a_memory_alarm_stops_new_members_only) {
-  beat_on(world, {&a});
-  world.is_memory_low = true;
-  EXPECT_EQ(b.beat().error_code, ErrorCode::coordinator_load_in_progress);
-  EXPECT_EQ(a.beat().error_code, ErrorCode::none);
-  EXPECT_EQ(a.leave().error_code, ErrorCode::none);
-  world.is_memory_low = false;
-  EXPECT_EQ(b.beat().error_code, ErrorCode::none);
-}
-
 TEST_F(ConsumerGroupTest, a_static_member_returns_to_its_partitions) {
   a.instance_id = "one";
   b.instance_id = "two";

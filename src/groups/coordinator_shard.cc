@@ -158,7 +158,7 @@ Output CoordinatorShard::step(const Call& call, const Request& request, int64_t 
   Turn turn{*state_, now_ms};
   if (state_->phase == Phase::unloaded)
     reply(turn, call.token, refuse(request, call.version, ErrorCode::not_coordinator));
-  else if (state_->phase == Phase::loading || (call.is_memory_low && may_grow(*state_, request)))
+  else if (state_->phase == Phase::loading || is_stopped_by_alarm(*state_, call, request))
     reply(turn, call.token, refuse(request, call.version, ErrorCode::coordinator_load_in_progress));
   else
     dispatch(turn, call, request);

@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/alarm_level.h"
 #include "base/bytes.h"
 #include "base/persistent_map.h"
 #include "base/uuid.h"
@@ -88,7 +89,7 @@ struct Call {
   int16_t version = 0;
   std::string client_id;
   std::string client_host;
-  bool is_memory_low = false;  // on this node; see groups/growth.h
+  AlarmLevel memory_alarm = AlarmLevel::none;  // on this node; see groups/growth.h
 };
 
 // One group of an OffsetFetch request (see offset_fetch_shape.h). Topics are given by name; an additional id must match

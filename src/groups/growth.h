@@ -1,4 +1,4 @@
-// Which requests may make a coordinator hold more memory than before. They are rejected during a memory alarm. Stable
+// Which requests may make a coordinator hold more memory than before, and must wait during a memory alarm. Stable
 // groups need none of them: their members send heartbeats, overwrite their offsets, and may leave.
 #pragma once
 
@@ -6,6 +6,9 @@
 
 namespace moldau::groups {
 
-[[nodiscard]] bool may_grow(const ShardState& shard, const Request& request);
+// The group that the request may create or add to; null if it only reads or removes.
+[[nodiscard]] const std::string* growing_group(const Request& request);
+
+[[nodiscard]] bool is_stopped_by_alarm(ShardState& shard, const Call& call, const Request& request);
 
 }  // namespace moldau::groups

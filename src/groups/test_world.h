@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/alarm_level.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "groups/coordinator_shard.h"
@@ -61,7 +62,7 @@ class TestWorld {
 
   // Sends a request and returns its token, which identifies the response. That may arrive later.
   ReplyToken send(const Request& request, int16_t version, const std::string& client = "client") {
-    const Call call{++last_token_, version, client, "/127.0.0.1", is_memory_low};
+    const Call call{++last_token_, version, client, "/127.0.0.1", memory_alarm};
     take(shard_->step(call, request, now_ms));
     if (!answered(call.token) || !std::holds_alternative<RegexToMatch>(answers_.at(call.token))) return call.token;
     MatchedTopics matched{answer<RegexToMatch>(call.token).regex, {}, image_->offset.value()};
@@ -165,7 +166,7 @@ class TestWorld {
   }
 
   int64_t now_ms = 1'750'000'000'000;
-  bool is_memory_low = false;
+  AlarmLevel memory_alarm = AlarmLevel::none;
   std::vector<LoggedRecord> log;
 
  private:

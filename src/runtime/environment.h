@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/alarm_level.h"
 #include "base/result.h"
 #include "base/uuid.h"
 #include "runtime/file.h"
@@ -49,9 +50,8 @@ class Environment {
   // How much memory the process may use; constant.
   [[nodiscard]] virtual size_t memory_limit_bytes() const { return size_t{16} << 30; }
   [[nodiscard]] MemoryPlan memory_plan() const { return MemoryPlan::of(memory_limit_bytes(), shards().size()); }
-  // Whether the heap exceeds MemoryPlan::alarm_bytes. Clients may then add nothing that stays in memory. Cheap, and
-  // callable on every thread.
-  [[nodiscard]] virtual bool is_memory_low() { return false; }
+  // How many of MemoryPlan::alarm_bytes the heap exceeds. Cheap, and callable on every thread.
+  [[nodiscard]] virtual AlarmLevel memory_alarm() { return AlarmLevel::none; }
 
   // Runs CPU-heavy work (compression, decompression) on another thread while the caller waits; the simulator runs it
   // immediately. No other task may use the data that `work` uses.

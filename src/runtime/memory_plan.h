@@ -1,11 +1,11 @@
 // MemoryPlan: how a node divides the memory that it may use.
 //
-// Each thing that clients can make a node hold has a share. All shares together leave room for the rest, so a node that
-// is pressed from all sides stays within its limit. Arithmetic only; Environment::memory_limit_bytes() says what there
-// is. docs/internals/memory.md says what happens at each limit.
+// Each thing that clients can make a node hold has a share, or is stopped by the memory alarm. Arithmetic only;
+// Environment::memory_limit_bytes() says what there is. docs/internals/memory.md says what happens at each limit.
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 
 namespace moldau::runtime {
@@ -17,11 +17,11 @@ struct MemoryPlan {
   static constexpr size_t min_batch_bytes = 16 << 20;
 
   // Of the node:
-  size_t connections = 0;       // a number; each has buffers for small requests
-  size_t replicas = 0;          // a number
-  size_t frames_bytes = 0;      // requests as they arrive
-  size_t offset_map_bytes = 0;  // compaction
-  size_t alarm_bytes = 0;       // the whole heap; see Environment::is_memory_low()
+  size_t connections = 0;               // a number; each has buffers for small requests
+  size_t replicas = 0;                  // a number
+  size_t frames_bytes = 0;              // requests as they arrive
+  size_t offset_map_bytes = 0;          // compaction
+  std::array<size_t, 3> alarm_bytes{};  // the whole heap, for each AlarmLevel
   // Of each shard:
   size_t requests_bytes = 0;  // decoded requests, the work on them, and responses that are not sent yet
   size_t sessions_bytes = 0;  // fetch sessions; share sessions have as much
@@ -39,7 +39,7 @@ struct MemoryPlan {
             .replicas = limit_bytes / 6 / replica_bytes,
             .frames_bytes = std::min(limit_bytes / 16, 512 * mib),
             .offset_map_bytes = limit_bytes / 16,
-            .alarm_bytes = limit_bytes / 8 * 5,
+            .alarm_bytes = {limit_bytes / 16 * 8, limit_bytes / 16 * 9, limit_bytes / 16 * 10},
             .requests_bytes = shard_bytes / 8,
             .sessions_bytes = shard_bytes / 64,
             .max_frame_bytes = std::max(shard_bytes / 5, 16 * mib),

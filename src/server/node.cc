@@ -391,10 +391,9 @@ std::vector<std::string> Node::problems() const {
     all.push_back(
         "this node hears no active controller: start controllers until a majority runs, and check the network");
   if (std::string problem = quorum_.problem(); !problem.empty()) all.push_back(std::move(problem));
-  if (environment_.is_memory_low())
-    all.emplace_back(
-        "memory alarm: new producers, group members and offsets are rejected; delete unused groups, or raise the "
-        "memory limit");
+  if (const AlarmLevel level = environment_.memory_alarm(); level != AlarmLevel::none)
+    all.push_back(fmt::format("memory alarm: {} are rejected; delete unused groups, or raise the memory limit",
+                              rejected_at(level)));
   for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
   if (std::string problem = link_watch_.problem(); !problem.empty()) all.push_back(std::move(problem));
   for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})

@@ -77,7 +77,7 @@ log_result<> admit_producer(const LeaderAppend& append, const RecordBatchHeader&
                       fmt::format("the batch of producer {} before sequence {} was not appended", header.producer_id,
                                   header.base_sequence)));
   // Every producer retries after this error.
-  if (append.origin == AppendOrigin::client && environment.is_memory_low())
+  if (append.origin == AppendOrigin::client && environment.memory_alarm() >= AlarmLevel::no_new_ids)
     return fail(Error(ErrorCode::not_enough_replicas, "the broker accepts no new producers during a memory alarm"));
   return {};
 }

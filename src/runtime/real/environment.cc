@@ -131,7 +131,7 @@ class LinuxEnvironment final : public RealEnvironment {
   }
   [[nodiscard]] size_t descriptor_limit() const override { return open_file_limit(); }
   [[nodiscard]] size_t memory_limit_bytes() const override { return options_.memory_limit_bytes; }
-  [[nodiscard]] bool is_memory_low() override { return memory_alarm_.is_raised(); }
+  [[nodiscard]] AlarmLevel memory_alarm() override { return memory_alarm_.level(); }
   task<void> run_off_shard(Job work) override { co_await on_io_thread(pool_, Lane::compute, std::move(work)); }
   task<result<WebAnswer, std::string>> fetch(WebRequest request) override { return web_.fetch(std::move(request)); }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <utility>
 
 #include "base/log.h"
 #include "runtime/real/event_shard.h"
@@ -26,22 +27,37 @@ static size_t heap_bytes() {
   return heap.uordblks + heap.hblkhd;
 }
 
-bool MemoryAlarm::is_raised() {
+AlarmLevel MemoryAlarm::level_of(size_t bytes) const {
+  const uint8_t current = std::to_underlying(level_.load());
+  uint8_t level = 0;
+  while (level < thresholds_bytes_.size() && bytes > thresholds_bytes_[level] / 32 * (level < current ? 31 : 32))
+    ++level;
+  return AlarmLevel{level};
+}
+
+AlarmLevel MemoryAlarm::level() {
   const int64_t began_us = monotonic_us();
-  if (began_us < next_measurement_us_) return is_raised_;
+  if (began_us < next_check_us_) return level_;
   const std::unique_lock lock(measuring_, std::try_to_lock);
-  if (!lock) return is_raised_;
-  const size_t limit_bytes = is_raised_ ? threshold_bytes_ / 16 * 15 : threshold_bytes_;
-  const bool is_above = resident_bytes() > limit_bytes && heap_bytes() > limit_bytes;
-  // Measuring takes at most a twentieth of one thread's time.
-  next_measurement_us_ = began_us + std::clamp<int64_t>((monotonic_us() - began_us) * 20, 10'000, 5'000'000);
-  if (is_raised_.exchange(is_above) == is_above) return is_above;
-  if (is_above)
-    log_error("memory alarm raised: the heap exceeds {} MiB; rejecting new producers, group members and offsets",
-              threshold_bytes_ >> 20);
-  else
+  if (!lock) return level_;
+  next_check_us_ = began_us + 10'000;
+  const size_t resident = resident_bytes();
+  AlarmLevel level = level_of(resident);
+  if (level != AlarmLevel::none) {
+    // Measuring takes at most a twentieth of one thread's time, unless the process grows fast.
+    const bool has_grown = resident - std::min(resident, measured_at_resident_bytes_) > thresholds_bytes_[0] / 32;
+    if (began_us < next_measurement_us_ && !has_grown) return level_;
+    level = std::min(level, level_of(heap_bytes()));
+    measured_at_resident_bytes_ = resident;
+    next_measurement_us_ = began_us + std::min<int64_t>((monotonic_us() - began_us) * 20, 5'000'000);
+  }
+  if (level_.exchange(level) == level) return level;
+  if (level == AlarmLevel::none)
     log_warning("memory alarm cleared");
-  return is_above;
+  else
+    log_error("memory alarm at level {}: the heap exceeds {} MiB; rejecting {}", std::to_underlying(level),
+              thresholds_bytes_[std::to_underlying(level) - 1] >> 20, rejected_at(level));
+  return level;
 }
 
 }  // namespace moldau::runtime::real

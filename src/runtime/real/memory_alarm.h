@@ -1,27 +1,34 @@
-// MemoryAlarm: tells whether the heap of this process has outgrown a threshold. See Environment::is_memory_low().
+// MemoryAlarm: tells which thresholds the heap of this process has outgrown. See Environment::memory_alarm().
 //
 // Nothing runs in the background: whoever asks measures, unless that was done a moment ago. Thread-safe.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <mutex>
 
+#include "base/alarm_level.h"
+
 namespace moldau::runtime::real {
 
 class MemoryAlarm {
  public:
-  explicit MemoryAlarm(size_t threshold_bytes) : threshold_bytes_(threshold_bytes) {}
+  explicit MemoryAlarm(const std::array<size_t, 3>& thresholds_bytes) : thresholds_bytes_(thresholds_bytes) {}
 
-  // Once raised, it stays so until a sixteenth of the threshold is free. Logs each change.
-  [[nodiscard]] bool is_raised();
+  // A level stays until a 32nd of its threshold is free. Logs each change.
+  [[nodiscard]] AlarmLevel level();
 
  private:
-  const size_t threshold_bytes_;
-  std::mutex measuring_;
-  std::atomic<int64_t> next_measurement_us_{0};
-  std::atomic<bool> is_raised_{false};
+  [[nodiscard]] AlarmLevel level_of(size_t bytes) const;
+
+  const std::array<size_t, 3> thresholds_bytes_;
+  std::atomic<int64_t> next_check_us_{0};
+  std::atomic<AlarmLevel> level_{AlarmLevel::none};
+  std::mutex measuring_;  // guards the rest
+  int64_t next_measurement_us_ = 0;
+  size_t measured_at_resident_bytes_ = 0;
 };
 
 }  // namespace moldau::runtime::real

@@ -58,7 +58,7 @@ class SimulatedEnvironment final : public Environment {
   [[nodiscard]] int64_t uptime_ms() const override;
   [[nodiscard]] std::string boot_id() const override;
   [[nodiscard]] size_t memory_limit_bytes() const override { return node_.memory_limit_bytes; }
-  [[nodiscard]] bool is_memory_low() override { return node_.is_memory_low; }
+  [[nodiscard]] AlarmLevel memory_alarm() override { return node_.memory_alarm; }
   [[nodiscard]] uint64_t random() override { return random_.next(); }
   // Runs `work` immediately: no code on this shard could tell the difference.
   task<void> run_off_shard(Job work) override;

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "base/alarm_level.h"
 #include "runtime/environment.h"
 #include "runtime/simulated/disk.h"
 #include "runtime/simulated/random.h"
@@ -51,7 +52,7 @@ class Node {
   // wall_clock_ms is the world's time plus this; change it to make the clock jump.
   int64_t clock_offset_ms = 0;
   bool is_clock_synchronized = false;  // as the system reports it
-  bool is_memory_low = false;
+  AlarmLevel memory_alarm = AlarmLevel::none;
   size_t memory_limit_bytes = size_t{16} << 30;  // as the system reports it
   // Answers for every web server; null: none can be reached.
   std::function<result<WebAnswer, std::string>(const WebRequest&)> web;

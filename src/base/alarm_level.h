@@ -1,0 +1,27 @@
+// The levels of the memory alarm. Each rejects one more kind of growth, so that the usual flood, of new groups or
+// producers, stops before it disturbs running applications. See docs/internals/memory.md.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace moldau {
+
+enum class AlarmLevel : uint8_t { none, no_new_ids, no_new_members, no_growth };
+
+// For operators.
+[[nodiscard]] constexpr std::string_view rejected_at(AlarmLevel level) {
+  switch (level) {
+    case AlarmLevel::none:
+      break;
+    case AlarmLevel::no_new_ids:
+      return "new groups and producers";
+    case AlarmLevel::no_new_members:
+      return "new groups, producers, members and offsets";
+    case AlarmLevel::no_growth:
+      return "new groups, producers, members, offsets, rebalances and transactions";
+  }
+  return "nothing";
+}
+
+}  // namespace moldau

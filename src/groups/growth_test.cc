@@ -1,0 +1,64 @@
+#include <gtest/gtest.h>
+
+#include "groups/consumer_client_for_test.h"
+#include "groups/test_clients.h"
+
+namespace moldau::groups {
+namespace {
+
+constexpr ErrorCode must_wait = ErrorCode::coordinator_load_in_progress;
+
+TEST(MemoryAlarm, stops_new_groups_before_new_members) {
+  TestWorld world;
+  ConsumerClient first{world, "first"}, second{world, "second"}, third{world, "third"}, stranger{world, "s", "other"};
+  first.beat();
+  world.memory_alarm = AlarmLevel::no_new_ids;
+  EXPECT_EQ(stranger.beat().error_code, must_wait);
+  EXPECT_EQ(second.beat().error_code, ErrorCode::none);
+  world.memory_alarm = AlarmLevel::no_new_members;
+  EXPECT_EQ(third.beat().error_code, must_wait);
+  world.memory_alarm = AlarmLevel::no_growth;
+  EXPECT_EQ(first.beat().error_code, ErrorCode::none);
+  EXPECT_EQ(first.leave().error_code, ErrorCode::none);
+}
+
+TEST(MemoryAlarm, lets_a_member_repeat_its_subscription_after_a_restart) {
+  TestWorld world;
+  ConsumerClient member{world, "member"};
+  member.beat();
+  world.restart();
+  world.memory_alarm = AlarmLevel::no_growth;
+  const auto heartbeat = [&](std::vector<std::string> topics, const std::string& client_id = "client") {
+    auto request = member.request();
+    request.subscribed_topic_names = std::move(topics);
+    return world.ask<ConsumerClient::Response>(ConsumerHeartbeat{request}, 1, client_id).error_code;
+  };
+  EXPECT_EQ(heartbeat({"t"}), ErrorCode::none);
+  EXPECT_EQ(heartbeat({"t", "u"}), must_wait);
+  EXPECT_EQ(heartbeat({"t"}, "a longer client id"), must_wait);
+  world.memory_alarm = AlarmLevel::no_new_members;
+  EXPECT_EQ(heartbeat({"t", "u"}), ErrorCode::none);
+}
+
+TEST(MemoryAlarm, stops_rebalances_and_transactions_last) {
+  TestWorld world;
+  Member member{world};
+  settle(world, {&member});
+  member.commit("t", 0, 1);
+  world.memory_alarm = AlarmLevel::no_new_members;
+  member.join();
+  EXPECT_EQ(member.take_join().error_code, ErrorCode::none);
+  member.sync();
+  EXPECT_EQ(member.take_sync().error_code, ErrorCode::none);
+  EXPECT_EQ(member.commit("t", 1, 1), must_wait);
+  EXPECT_EQ(commit_in_transaction(member, 1, "t", 0, 2), ErrorCode::none);
+  world.memory_alarm = AlarmLevel::no_growth;
+  EXPECT_EQ(member.commit("t", 0, 3), ErrorCode::none);
+  EXPECT_EQ(commit_in_transaction(member, 2, "t", 0, 4), must_wait);
+  EXPECT_EQ(end_transaction(world, 1, true), ErrorCode::none);
+  member.join();
+  EXPECT_EQ(member.take_join().error_code, must_wait);
+}
+
+}  // namespace
+}  // namespace moldau::groups
