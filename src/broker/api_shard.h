@@ -14,6 +14,7 @@
 #include "broker/refusal.h"
 #include "broker/request_memory.h"
 #include "broker/share_sessions.h"
+#include "protocol/response_budget.h"
 #include "replicas/replicas.h"
 #include "security/authorizer.h"
 
@@ -34,6 +35,7 @@ class ApiShard {
   Refusals refusals;
   const runtime::MemoryPlan memory_plan;
   RequestMemory request_memory;
+  protocol::ResponsePool descriptions{memory_plan.descriptions_bytes};
   DescriptionTurns description_turns;
   FetchSessionCache fetch_sessions;
   ShareSessions share_sessions;

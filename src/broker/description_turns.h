@@ -15,11 +15,12 @@
 
 namespace moldau::broker {
 
-[[nodiscard]] inline bool describes_stored_state(protocol::ApiKey key) {
+[[nodiscard]] constexpr bool describes_stored_state(protocol::ApiKey key) {
   using enum protocol::ApiKey;
   return key == offset_fetch || key == describe_groups || key == consumer_group_describe ||
          key == share_group_describe || key == streams_group_describe || key == describe_share_group_offsets ||
-         key == list_groups || key == describe_producers || key == list_transactions || key == describe_log_dirs;
+         key == list_groups || key == describe_producers || key == list_transactions || key == describe_transactions ||
+         key == describe_log_dirs;
 }
 
 class DescriptionTurns {

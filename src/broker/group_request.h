@@ -1,17 +1,19 @@
 // Common code for requests of group members. Each names one group, and needs READ access to it.
 #pragma once
 
+#include "broker/api_shard.h"
 #include "broker/broker.h"
 #include "broker/reply.h"
 #include "groups/error_replies.h"
 
 namespace moldau::broker {
 
-[[nodiscard]] inline groups::Call call_of(const RequestContext& context) {
+[[nodiscard]] inline groups::Call call_of(const RequestContext& context, protocol::ResponseBudget* budget = nullptr) {
   return {.version = context.version,
           .client_id = context.client_id,
           .client_host = "/" + context.connection.peer.host,
-          .memory_alarm = context.broker.replicas.environment.memory_alarm()};
+          .memory_alarm = context.broker.replicas.environment.memory_alarm(),
+          .budget = budget};
 }
 
 // Each stored offset, its tombstone and its metrics repeat the id of its group. Kafka has no such limit.

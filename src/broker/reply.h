@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include "broker/description_turns.h"
 #include "broker/request.h"
 #include "protocol/api_table.h"
 #include "protocol/reader.h"
@@ -41,6 +42,8 @@ template <class Response>
 [[nodiscard]] Reply make_reply(const RequestContext& context, const Response& response) {
   const auto encoded = [&context](const Response& message) {
     protocol::Writer writer = begin_reply(context);
+    if constexpr (describes_stored_state(Response::api_key))
+      writer.reserve(protocol::encoded_size(message, context.version));
     protocol::encode(writer, message, context.version);
     return writer;
   };

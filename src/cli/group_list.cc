@@ -12,26 +12,30 @@ namespace moldau::cli {
 
 namespace {
 
-task<ExitCode> list_groups(const Context& context, client::Cluster& cluster) {
-  const auto groups = co_await client::list_groups(cluster);
-  if (!groups) co_return fail_with(context, groups.error());
+void print_groups(const Context& context, const std::vector<client::ListedGroup>& groups) {
   if (context.is_json) {
     boost::json::array json;
-    for (const auto& group : *groups) {
+    for (const auto& group : groups) {
       json.push_back(boost::json::object{
           {"group", group.id}, {"state", group.state}, {"type", group.type}, {"protocol_type", group.protocol_type}});
     }
     print_json(json);
-    co_return ExitCode::ok;
+    return;
   }
-  if (groups->empty()) {
+  if (groups.empty()) {
     print("There are no groups. Create one by consuming: moldau consume TOPIC --group NAME\n");
-    co_return ExitCode::ok;
+    return;
   }
   Table table({{"GROUP"}, {"STATE"}, {"TYPE"}, {"PROTOCOL"}});
-  for (const auto& group : *groups) table.add({group.id, group.state, group.type, group.protocol_type});
+  for (const auto& group : groups) table.add({group.id, group.state, group.type, group.protocol_type});
   print(table.to_string());
-  co_return ExitCode::ok;
+}
+
+task<ExitCode> list_groups(const Context& context, client::Cluster& cluster) {
+  const auto list = co_await client::list_groups(cluster);
+  if (!list) co_return fail_with(context, list.error());
+  print_groups(context, list->groups);
+  co_return list->error ? fail_with(context, *list->error) : ExitCode::ok;
 }
 
 }  // namespace

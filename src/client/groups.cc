@@ -23,6 +23,7 @@
 #include "protocol/messages/offset_commit_response.h"
 #include "protocol/messages/offset_fetch_request.h"
 #include "protocol/messages/offset_fetch_response.h"
+#include "protocol/response_budget.h"
 
 namespace moldau::client {
 
@@ -111,29 +112,32 @@ task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, 
   co_return description_of(group);
 }
 
-task<client_result<std::vector<ListedGroup>>> list_groups_at(Cluster& cluster,
-                                                             const protocol::MetadataResponse& metadata) {
-  std::vector<ListedGroup> groups;
+task<client_result<GroupList>> list_groups_at(Cluster& cluster, const protocol::MetadataResponse& metadata) {
+  GroupList list;
   for (const auto& broker : metadata.brokers) {
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
     MOLDAU_CO_TRY(auto reply, co_await connection->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
-    if (reply.message.error_code != ErrorCode::none) {
-      co_return fail(server_error(reply.message.error_code, fmt::format("the groups at {}", connection->address())));
-    }
+    const ErrorCode error = reply.message.error_code;
+    const std::string subject = fmt::format("the groups at {}", connection->address());
+    if (error == protocol::ResponseBudget::too_large)
+      list.error = server_error(error, subject,
+                                "the list is incomplete; delete unused groups, or raise the broker's memory limit");
+    else if (error != ErrorCode::none)
+      co_return fail(server_error(error, subject));
     for (auto& group : reply.message.groups) {
-      groups.push_back({.id = std::move(group.group_id),
-                        .protocol_type = std::move(group.protocol_type),
-                        .state = std::move(group.group_state),
-                        .type = std::move(group.group_type)});
+      list.groups.push_back({.id = std::move(group.group_id),
+                             .protocol_type = std::move(group.protocol_type),
+                             .state = std::move(group.group_state),
+                             .type = std::move(group.group_type)});
     }
   }
-  std::ranges::sort(groups, {}, &ListedGroup::id);
-  co_return groups;
+  std::ranges::sort(list.groups, {}, &ListedGroup::id);
+  co_return list;
 }
 
 }  // namespace
 
-task<client_result<std::vector<ListedGroup>>> list_groups(Cluster& cluster) {
+task<client_result<GroupList>> list_groups(Cluster& cluster) {
   return ask_brokers(cluster, std::vector<std::string>{}, list_groups_at);
 }
 

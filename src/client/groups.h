@@ -63,8 +63,13 @@ struct CoordinatedGroup {
   std::optional<Error> error;            // why something of it is missing
 };
 
-// Of every broker; sorted by id.
-task<client_result<std::vector<ListedGroup>>> list_groups(Cluster& cluster);
+struct GroupList {
+  std::vector<ListedGroup> groups;  // sorted by id
+  std::optional<Error> error;       // why some are missing: a broker has more than fit into a response
+};
+
+// Of every broker.
+task<client_result<GroupList>> list_groups(Cluster& cluster);
 task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::string group_id);
 // All groups that this broker coordinates, sorted by id. It takes eight requests, however many they are. Needs Apache
 // Kafka 3.0 or later.

@@ -80,15 +80,26 @@ class CoordinatorHosts {
     co_return co_await at_home(*image, partition,
                                [&] { return ask_here(partition, std::move(call), std::move(request)); });
   }
-  // Sends one request to every coordinator on this node. The responses are in the order of their partitions.
-  [[nodiscard]] runtime::task<std::vector<Response>> ask_all(Call call, Request request) const {
-    Answers all;
-    for (Answers& answers : co_await hosts_.on_all([&](const ByPartition&) { return ask_each(call, request); }))
-      std::ranges::move(answers, std::back_inserter(all));
-    std::ranges::sort(all, {}, &Answers::value_type::first);
-    std::vector<Response> responses;
-    for (auto& [partition, response] : all) responses.push_back(std::move(response));
-    co_return responses;
+  // Reads a list from each coordinator on this node, in the order of their partitions. `take` gets each page on the
+  // calling shard, and returns the request for the next one of that coordinator, null after its last, or an error that
+  // ends the listing.
+  using NextPage = result<std::optional<Request>, protocol::ErrorCode>;
+  using TakePage = std::function<runtime::task<NextPage>(Response)>;
+  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Request first, TakePage take) const {
+    const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
+    const metadata::Topic* const topic = image->find_topic(topic_);
+    if (topic == nullptr) co_return protocol::ErrorCode::none;
+    for (const metadata::Partition& partition : topic->partitions) {
+      if (partition.leader != replicas_.config.node_id.value()) continue;
+      for (NextPage next = first; *next;) {
+        if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
+        Answer page = co_await at_home(*image, partition.index, [&] { return ask_here(partition.index, {}, **next); });
+        if (!page) break;
+        next = co_await take(*std::move(page));
+        if (!next) co_return next.error();
+      }
+    }
+    co_return protocol::ErrorCode::none;
   }
   // Answers all waiting requests and stops every coordinator.
   [[nodiscard]] runtime::task<void> stop_all() { return hosts_.on_all(stop_each); }
@@ -96,21 +107,10 @@ class CoordinatorHosts {
   [[nodiscard]] const ByPartition& of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:
-  using Answers = std::vector<std::pair<int32_t, Response>>;
-
   [[nodiscard]] ByPartition& here() const { return hosts_.of(runtime::Shard::current()); }
   static runtime::task<void> stop_each(ByPartition& hosts) {
     const auto stopping = std::exchange(hosts, {});
     for (const auto& [partition, host] : stopping) co_await host->stop();
-  }
-  runtime::task<Answers> ask_each(Call call, Request request) const {
-    std::vector<int32_t> partitions;  // copied, because hosts may be removed while one answers
-    for (const auto& [partition, host] : here()) partitions.push_back(partition);
-    Answers answers;
-    for (const int32_t partition : partitions)
-      if (auto answer = co_await ask_here(partition, call, request))
-        answers.emplace_back(partition, std::move(*answer));
-    co_return answers;
   }
 
   replicas::Replicas& replicas_;

@@ -208,8 +208,8 @@ task<std::vector<GroupCoordinators::Part>> GroupCoordinators::ask_for_groups(
   co_return answered;
 }
 
-task<std::vector<groups::Response>> GroupCoordinators::ask_all(groups::Call call, groups::Request request) {
-  return hosts_.ask_all(std::move(call), std::move(request));
+task<ErrorCode> GroupCoordinators::list(Hosts::TakePage take) {
+  return hosts_.list(groups::GroupPage{}, std::move(take));
 }
 
 }  // namespace moldau::coordinators

@@ -50,12 +50,12 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<std::vector<Part>> ask_for_groups(security::Authorized access, groups::Call call,
                                                                 const std::vector<std::string>& groups,
                                                                 MakeRequest make);
-  // Sends one request to every coordinator on this node. The responses are in the order of their partitions. The caller
-  // must filter them by access.
-  [[nodiscard]] runtime::task<std::vector<groups::Response>> ask_all(groups::Call call, groups::Request request);
+
+  using Hosts = CoordinatorHosts<groups::CoordinatorShard>;
+  // See CoordinatorHosts::list. The caller must filter the groups by access.
+  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::TakePage take);
 
   // The coordinators on one shard, by partition of __consumer_offsets.
-  using Hosts = CoordinatorHosts<groups::CoordinatorShard>;
   [[nodiscard]] const Hosts::ByPartition& hosts_of(const runtime::Shard& shard) const { return hosts_.of(shard); }
 
  private:

@@ -122,8 +122,8 @@ task<TransactionAnswer> TransactionCoordinators::ask([[maybe_unused]] security::
   return ask_for(std::move(transactional_id), std::move(request));
 }
 
-task<std::vector<transactions::Response>> TransactionCoordinators::ask_all(transactions::Request request) {
-  return hosts_.ask_all({}, std::move(request));
+task<ErrorCode> TransactionCoordinators::list(Hosts::TakePage take) {
+  return hosts_.list(transactions::List{}, std::move(take));
 }
 
 task<ErrorCode> TransactionCoordinators::verify(Participation asked) {

@@ -43,8 +43,8 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   // it is not here.
   [[nodiscard]] runtime::task<Hosts::Answer> ask(security::Authorized access, std::string transactional_id,
                                                  transactions::Request request);
-  // Sends one request to every coordinator on this node. The caller must filter the responses by access.
-  [[nodiscard]] runtime::task<std::vector<transactions::Response>> ask_all(transactions::Request request);
+  // See CoordinatorHosts::list. The caller must filter the transactions by access.
+  [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::TakePage take);
 
   [[nodiscard]] runtime::task<protocol::ErrorCode> verify(Participation participation) override;
 

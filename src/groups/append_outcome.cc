@@ -115,6 +115,7 @@ void time_out_append(Turn& turn, AppendId id) {
   const auto at = find_append(turn.shard, id);
   if (at == turn.shard.in_flight.end()) return;
   if (id == turn.shard.unconfirmed) turn.shard.is_confirmation_late = true;
+  at->is_late = true;
   // The records are in the log and stay in effect. Only tell the waiting clients that replication has not been
   // confirmed.
   auto then = std::exchange(at->then, {});

@@ -263,7 +263,7 @@ TEST_F(ConsumerGroupTest, offsets_are_taken_from_whoever_has_the_partition) {
 
 TEST_F(ConsumerGroupTest, is_listed_and_deleted_like_any_other) {
   a.beat();
-  const auto listed = world.ask<protocol::ListGroupsResponse>(protocol::ListGroupsRequest(), 5).groups;
+  const auto listed = world.ask<protocol::ListGroupsResponse>(GroupPage(), 5).groups;
   ASSERT_EQ(listed.size(), 1u);
   EXPECT_EQ(listed[0].group_type, "consumer");
   EXPECT_EQ(listed[0].group_state, "Stable");

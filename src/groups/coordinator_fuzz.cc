@@ -95,7 +95,8 @@ bool act(Fuzzed& fuzzed, protocol::Reader& reader, uint8_t what, uint8_t detail)
     case 4:
       return send<protocol::DescribeGroupsRequest>(fuzzed, reader, detail);
     case 5:
-      return send<protocol::ListGroupsRequest>(fuzzed, reader, detail);
+      fuzzed.ask(GroupPage{}, 0);
+      return true;
     case 6:
       return send<protocol::DeleteGroupsRequest>(fuzzed, reader, detail);
     case 7:

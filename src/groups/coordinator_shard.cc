@@ -27,7 +27,7 @@ void dispatch(Turn& turn, const Call& call, const Request& request) {
     void operator()(const protocol::HeartbeatRequest& one) const { heartbeat(turn, call, one); }
     void operator()(const protocol::LeaveGroupRequest& one) const { leave_group(turn, call, one); }
     void operator()(const protocol::DescribeGroupsRequest& one) const { describe_groups(turn, call, one); }
-    void operator()(const protocol::ListGroupsRequest& one) const { list_groups(turn, call, one); }
+    void operator()(const GroupPage& one) const { list_groups(turn, call, one); }
     void operator()(const protocol::DeleteGroupsRequest& one) const { delete_groups(turn, call, one); }
     void operator()(const protocol::OffsetCommitRequest& one) const { offset_commit(turn, call, one); }
     void operator()(const OffsetFetchGroup& one) const { offset_fetch(turn, call, one); }

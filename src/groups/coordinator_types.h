@@ -39,7 +39,6 @@
 #include "protocol/messages/join_group_response.h"
 #include "protocol/messages/leave_group_request.h"
 #include "protocol/messages/leave_group_response.h"
-#include "protocol/messages/list_groups_request.h"
 #include "protocol/messages/list_groups_response.h"
 #include "protocol/messages/offset_commit_request.h"
 #include "protocol/messages/offset_commit_response.h"
@@ -59,6 +58,7 @@
 #include "protocol/messages/sync_group_response.h"
 #include "protocol/messages/txn_offset_commit_request.h"
 #include "protocol/messages/txn_offset_commit_response.h"
+#include "protocol/response_budget.h"
 #include "protocol/transaction_marker.h"
 
 namespace moldau::groups {
@@ -90,6 +90,12 @@ struct Call {
   std::string client_id;
   std::string client_host;
   AlarmLevel memory_alarm = AlarmLevel::none;  // on this node; see groups/growth.h
+  protocol::ResponseBudget* budget = nullptr;  // for descriptions and offsets; null: unlimited
+};
+
+// Asks for the next groups in the order of their ids. An empty page is the last.
+struct GroupPage {
+  std::optional<std::string> after{};
 };
 
 // One group of an OffsetFetch request (see offset_fetch_shape.h). Topics are given by name; an additional id must match
@@ -147,12 +153,11 @@ struct SharedTopics {
 // only existing partitions. A TransactionMarker ends a transaction in this partition.
 using Request =
     std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest,
-                 protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, protocol::ListGroupsRequest,
-                 protocol::DeleteGroupsRequest, protocol::OffsetCommitRequest, OffsetFetchGroup,
-                 protocol::OffsetDeleteRequest, TransactionalCommit, protocol::TransactionMarker, ConsumerHeartbeat,
-                 protocol::ConsumerGroupDescribeRequest, protocol::ShareGroupHeartbeatRequest,
-                 protocol::ShareGroupDescribeRequest, SharedTopicsRequest, protocol::StreamsGroupHeartbeatRequest,
-                 protocol::StreamsGroupDescribeRequest>;
+                 protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, GroupPage, protocol::DeleteGroupsRequest,
+                 protocol::OffsetCommitRequest, OffsetFetchGroup, protocol::OffsetDeleteRequest, TransactionalCommit,
+                 protocol::TransactionMarker, ConsumerHeartbeat, protocol::ConsumerGroupDescribeRequest,
+                 protocol::ShareGroupHeartbeatRequest, protocol::ShareGroupDescribeRequest, SharedTopicsRequest,
+                 protocol::StreamsGroupHeartbeatRequest, protocol::StreamsGroupDescribeRequest>;
 struct MarkerWritten {
   ErrorCode error_code = ErrorCode::none;
 };

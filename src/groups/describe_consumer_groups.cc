@@ -35,7 +35,9 @@ Partitions held(const ConsumerMember& member) {
   return without_epochs(all);
 }
 
-DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& group, const ShardState& shard) {
+DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& group, const ShardState& shard,
+                                protocol::ResponseBudget* budget) {
+  protocol::ResponseBudget::Part part(budget);
   const metadata::MetadataImage& image = shard.topics.image();
   DescribedConsumerGroup described;
   described.group_id = id;
@@ -43,7 +45,9 @@ DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& grou
   described.group_epoch = group.epoch;
   described.assignment_epoch = group.target_epoch;
   described.assignor_name = group.preferred_assignor().value_or(shard.config.consumer.assignors.front());
+  part.add(described);
   for (const auto& [member_id, member] : group.members()) {
+    if (part.is_full()) break;
     auto& one = described.members.emplace_back();
     one.member_id = member_id;
     one.instance_id = member->instance_id;
@@ -56,8 +60,9 @@ DescribedConsumerGroup describe(const std::string& id, const ConsumerGroup& grou
     one.assignment = named(held(*member), image);
     one.target_assignment = named(*group.target_of(member_id), image);
     one.member_type = member->classic ? classic_member : consumer_member;
+    part.add(one);
   }
-  return described;
+  return part.finish(std::move(described));
 }
 
 DescribedConsumerGroup missing_consumer_group(const std::string& id, bool exists) {
@@ -79,7 +84,7 @@ void describe_consumer_groups(Turn& turn, const Call& call, const protocol::Cons
     const bool exists = group != nullptr && is_visible(*group);
     const ConsumerGroup* consumer = exists ? as_consumer(group) : nullptr;
     response.groups.push_back(consumer == nullptr ? missing_consumer_group(id, exists)
-                                                  : describe(id, *consumer, turn.shard));
+                                                  : describe(id, *consumer, turn.shard, call.budget));
   }
   // The group may have changed by records that are not committed yet.
   reply_when_settled(turn, call, std::move(response));

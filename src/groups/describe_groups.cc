@@ -9,7 +9,9 @@ namespace {
 
 using protocol::DescribeGroupsResponse;
 
-DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const ClassicGroup& group) {
+DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const ClassicGroup& group,
+                                                protocol::ResponseBudget* budget) {
+  protocol::ResponseBudget::Part part(budget);
   DescribeGroupsResponse::DescribedGroup described;
   described.group_id = id;
   described.group_state = state_name(group.state);
@@ -17,8 +19,9 @@ DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const Cla
   // The protocol, and with it each member's metadata, is final only in a stable group.
   const bool is_stable = group.state == ClassicState::stable;
   if (is_stable) described.protocol_data = group.protocol_name.value_or("");
-  described.members.reserve(group.members.size());
+  part.add(described);
   for (const auto& [member_id, member] : group.members) {
+    if (part.is_full()) break;
     auto& one = described.members.emplace_back();
     one.member_id = member_id;
     one.group_instance_id = member.instance_id;
@@ -27,8 +30,9 @@ DescribeGroupsResponse::DescribedGroup describe(const std::string& id, const Cla
     one.member_assignment = member.assignment;
     const Bytes* metadata = is_stable ? member.metadata(described.protocol_data) : nullptr;
     if (metadata != nullptr) one.member_metadata = *metadata;
+    part.add(one);
   }
-  return described;
+  return part.finish(std::move(described));
 }
 
 DescribeGroupsResponse::DescribedGroup not_found(const std::string& id, bool exists, int16_t version) {
@@ -52,7 +56,8 @@ void describe_groups(Turn& turn, const Call& call, const protocol::DescribeGroup
     Group* group = find_group(turn.shard, id);
     const bool exists = group != nullptr && is_visible(*group);
     const ClassicGroup* classic = exists ? as_classic(group) : nullptr;
-    response.groups.push_back(classic != nullptr ? describe(id, *classic) : not_found(id, exists, call.version));
+    response.groups.push_back(classic != nullptr ? describe(id, *classic, call.budget)
+                                                 : not_found(id, exists, call.version));
   }
   reply(turn, call.token, std::move(response));
 }

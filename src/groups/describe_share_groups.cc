@@ -18,14 +18,18 @@ const ShareGroup* find_share(Turn& turn, const std::string& id) {
   return group == nullptr || !is_visible(*group) ? nullptr : std::get_if<ShareGroup>(&group->kind);
 }
 
-DescribedShareGroup describe(const std::string& id, const ShareGroup& group, const metadata::MetadataImage& image) {
+DescribedShareGroup describe(const std::string& id, const ShareGroup& group, const metadata::MetadataImage& image,
+                             protocol::ResponseBudget* budget) {
+  protocol::ResponseBudget::Part part(budget);
   DescribedShareGroup described;
   described.group_id = id;
   described.group_state = state_name(group);
   described.group_epoch = group.epoch;
   described.assignment_epoch = group.target_epoch;
   described.assignor_name = "simple";
+  part.add(described);
   for (const auto& [member_id, member] : group.members) {
+    if (part.is_full()) break;
     auto& one = described.members.emplace_back();
     one.member_id = member_id;
     one.rack_id = member->rack_id;
@@ -41,8 +45,9 @@ DescribedShareGroup describe(const std::string& id, const ShareGroup& group, con
       assigned.topic_name = topic->name;
       assigned.partitions = partitions;
     }
+    part.add(one);
   }
-  return described;
+  return part.finish(std::move(described));
 }
 
 }  // namespace
@@ -52,7 +57,7 @@ void describe_share_groups(Turn& turn, const Call& call, const protocol::ShareGr
   ShareGroupDescribeResponse response;
   for (const std::string& id : request.group_ids) {
     if (const ShareGroup* share = find_share(turn, id)) {
-      response.groups.push_back(describe(id, *share, turn.shard.topics.image()));
+      response.groups.push_back(describe(id, *share, turn.shard.topics.image(), call.budget));
       continue;
     }
     auto& missing = response.groups.emplace_back();

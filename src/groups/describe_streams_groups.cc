@@ -79,15 +79,18 @@ void put_offsets(std::vector<StreamsGroupDescribeResponse::TaskOffset>& listed,
   }
 }
 
-DescribedStreamsGroup describe(const std::string& id, const StreamsGroup& group) {
+DescribedStreamsGroup describe(const std::string& id, const StreamsGroup& group, protocol::ResponseBudget* budget) {
+  protocol::ResponseBudget::Part part(budget);
   DescribedStreamsGroup described;
   described.group_id = id;
   described.group_state = state_name(group);
   described.group_epoch = group.epoch;
   described.assignment_epoch = group.target_epoch;
   described.assignor_name = "sticky";
-  if (group.topology != nullptr) described.topology = described_topology(group);
+  if (group.topology != nullptr && !part.is_full()) described.topology = described_topology(group);
+  part.add(described);
   for (const auto& [member_id, member] : group.members) {
+    if (part.is_full()) break;
     auto& one = described.members.emplace_back();
     one.member_id = member_id;
     one.member_epoch = member->epoch;
@@ -114,8 +117,9 @@ DescribedStreamsGroup describe(const std::string& id, const StreamsGroup& group)
     }
     one.assignment = described_tasks(member->assigned);
     one.target_assignment = described_tasks(*group.target_of(member_id));
+    part.add(one);
   }
-  return described;
+  return part.finish(std::move(described));
 }
 
 DescribedStreamsGroup missing_streams_group(const std::string& id, bool exists) {
@@ -135,8 +139,8 @@ void describe_streams_groups(Turn& turn, const Call& call, const protocol::Strea
     const Group* group = find_group(turn.shard, id);
     const bool exists = group != nullptr && is_visible(*group);
     const auto* streams = exists ? std::get_if<StreamsGroup>(&group->kind) : nullptr;
-    DescribedStreamsGroup& described =
-        response.groups.emplace_back(streams == nullptr ? missing_streams_group(id, exists) : describe(id, *streams));
+    DescribedStreamsGroup& described = response.groups.emplace_back(
+        streams == nullptr ? missing_streams_group(id, exists) : describe(id, *streams, call.budget));
     if (streams != nullptr)
       described.topology_description_status =
           request.include_topology_description ? description_not_stored : description_not_requested;

@@ -43,7 +43,7 @@ Response refusal(const LeaveGroupRequest&, int16_t, ErrorCode code) {
 Response refusal(const DescribeGroupsRequest& request, int16_t, ErrorCode code) {
   return refuse_each<DescribeGroupsResponse>(request.groups, code);
 }
-Response refusal(const ListGroupsRequest&, int16_t, ErrorCode code) {
+Response refusal(const GroupPage&, int16_t, ErrorCode code) {
   ListGroupsResponse response;
   response.error_code = code;
   return response;

@@ -15,7 +15,7 @@ struct GroupMigrationTest : ::testing::Test {
   GroupMigrationTest() { t = world.put_topic("t", 4); }
 
   std::string type() {
-    const auto listed = world.ask<protocol::ListGroupsResponse>(protocol::ListGroupsRequest(), 5).groups;
+    const auto listed = world.ask<protocol::ListGroupsResponse>(GroupPage(), 5).groups;
     return listed.empty() ? "none" : listed[0].group_type + " " + listed[0].group_state;
   }
   // What a classic member got from SyncGroup.

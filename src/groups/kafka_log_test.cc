@@ -15,7 +15,6 @@ namespace {
 
 using protocol::DescribeGroupsRequest;
 using protocol::DescribeGroupsResponse;
-using protocol::ListGroupsRequest;
 using protocol::ListGroupsResponse;
 
 std::vector<std::string> lines_of(const std::string& name) {
@@ -45,7 +44,7 @@ Wanted ask(CoordinatorShard& shard, const Request& request, int16_t version) {
 }
 
 void add_group_lines(CoordinatorShard& shard, std::vector<std::string>& lines) {
-  for (const auto& group : ask<ListGroupsResponse>(shard, ListGroupsRequest{}, 5).groups) {
+  for (const auto& group : ask<ListGroupsResponse>(shard, GroupPage{}, 5).groups) {
     DescribeGroupsRequest request;
     request.groups = {group.group_id};
     const auto described = ask<DescribeGroupsResponse>(shard, request, 6).groups[0];

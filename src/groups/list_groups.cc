@@ -1,5 +1,5 @@
-// ListGroups, versions 0 to 5: filters by state (KIP-518) and type (KIP-848). The broker merges the results of all
-// shards.
+// ListGroups, versions 0 to 5. The broker reads the pages of all coordinators, and filters them.
+#include "groups/list_groups.h"
 
 #include <algorithm>
 #include <set>
@@ -37,17 +37,21 @@ ListGroupsResponse::ListedGroup listed(const Group& group) {
 
 }  // namespace
 
-void list_groups(Turn& turn, const Call& call, const protocol::ListGroupsRequest& request) {
-  std::set<std::string> states;
-  for (const std::string& state : request.states_filter) states.insert(trimmed(lower_case(state)));
-  std::set<std::string> types;
-  for (const std::string& type : request.types_filter) types.insert(lower_case(type));
+GroupFilter::GroupFilter(const protocol::ListGroupsRequest& request) {
+  for (const std::string& state : request.states_filter) states_.insert(trimmed(lower_case(state)));
+  for (const std::string& type : request.types_filter) types_.insert(lower_case(type));
+}
+
+bool GroupFilter::matches(const ListGroupsResponse::ListedGroup& group) const {
+  return names(states_, group.group_state) && names(types_, group.group_type);
+}
+
+void list_groups(Turn& turn, const Call& call, const GroupPage& request) {
+  const auto& groups = turn.shard.groups;
   ListGroupsResponse response;
-  for (const auto& [id, group] : turn.shard.groups) {
-    if (!is_visible(*group)) continue;
-    auto one = listed(*group);
-    if (names(states, one.group_state) && names(types, one.group_type)) response.groups.push_back(std::move(one));
-  }
+  auto next = request.after ? groups.upper_bound(*request.after) : groups.begin();
+  for (size_t bytes = 0; next != groups.end() && bytes < protocol::list_page_bytes; ++next)
+    if (is_visible(*next->second)) bytes += protocol::memory_bytes(response.groups.emplace_back(listed(*next->second)));
   reply(turn, call.token, std::move(response));
 }
 

@@ -51,7 +51,8 @@ bool is_of_topic(const CommittedOffset& offset, const Uuid& topic_id) {
   return offset.topic_id.is_zero() || topic_id.is_zero() || offset.topic_id == topic_id;
 }
 
-void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool exists, AnsweredGroup& response) {
+void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool exists, AnsweredGroup& response,
+                 protocol::ResponseBudget::Part& part) {
   const std::string& id = request.group.group_id;
   for (const auto& topic : *request.group.topics) {
     auto& out = response.topics.emplace_back();
@@ -59,6 +60,7 @@ void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool 
     out.topic_id = topic.topic_id;
     out.partitions.reserve(topic.partition_indexes.size());
     for (const int32_t partition : topic.partition_indexes) {
+      if (part.is_full()) return;
       const OffsetEntry* entry = exists ? shard.offsets.find(id, topic.name, partition) : nullptr;
       const CommittedOffset* offset = nullptr;
       if (entry != nullptr && seen(shard, request, *entry)) offset = &*seen(shard, request, *entry);
@@ -69,23 +71,28 @@ void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool 
       } else {
         out.partitions.push_back(answered(partition, *offset));
       }
+      part.add(out.partitions.back());
     }
   }
 }
 
-void fetch_all(const ShardState& shard, const OffsetFetchGroup& request, bool exists, AnsweredGroup& response) {
+void fetch_all(const ShardState& shard, const OffsetFetchGroup& request, bool exists, AnsweredGroup& response,
+               protocol::ResponseBudget::Part& part) {
   const std::string& id = request.group.group_id;
   const TopicOffsets* topics = exists ? shard.offsets.of_group(id) : nullptr;
   if (topics == nullptr) return;
   for (const auto& [topic, partitions] : *topics) {
     OffsetFetchResponse::OffsetFetchResponseTopics out;
     out.name = topic;
+    part.add(out);
     for (const auto& [partition, entry] : partitions) {
+      if (part.is_full()) return;
       const auto& offset = seen(shard, request, entry);
       if (!offset) continue;
       const bool is_unstable = request.require_stable && shard.offsets.has_pending(id, topic, partition);
       out.partitions.push_back(is_unstable ? no_offset(partition, ErrorCode::unstable_offset_commit)
                                            : answered(partition, *offset));
+      part.add(out.partitions.back());
     }
     if (!out.partitions.empty()) response.topics.push_back(std::move(out));
   }
@@ -115,11 +122,14 @@ void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request)
     return reply(turn, call.token, refuse_offset_fetch(request.group, call.version, error));
   AnsweredGroup response;
   response.group_id = request.group.group_id;
+  protocol::ResponseBudget::Part part(call.budget);
   if (request.group.topics) {
-    fetch_named(turn.shard, request, exists, response);
+    fetch_named(turn.shard, request, exists, response, part);
   } else {
-    fetch_all(turn.shard, request, exists, response);
+    fetch_all(turn.shard, request, exists, response, part);
   }
+  if (const ErrorCode excess = part.take(); excess != ErrorCode::none)
+    return reply(turn, call.token, refuse_offset_fetch(request.group, call.version, excess));
   if (waits_for_latest(turn.shard, request)) {
     reply_when_settled(turn, call, std::move(response));
   } else {

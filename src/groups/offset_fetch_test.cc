@@ -132,5 +132,14 @@ TEST(OffsetDelete, treats_all_topics_as_subscribed_if_the_subscription_is_unread
             ErrorCode::group_subscribed_to_topic);
 }
 
+TEST(OffsetFetch, does_not_wait_for_a_commit_that_has_timed_out) {
+  TestWorld world;
+  world.hold();
+  world.send(Member{world}.commit_request("t", 0, 1), 9);
+  world.time_out();
+  EXPECT_EQ(world.ask<FetchedGroup>(fetch_request("g", "t", {0}, true), 8).error_code,
+            ErrorCode::coordinator_not_available);
+}
+
 }  // namespace
 }  // namespace moldau::groups

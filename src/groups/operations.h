@@ -13,7 +13,7 @@ void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& 
 void heartbeat(Turn& turn, const Call& call, const protocol::HeartbeatRequest& request);
 void leave_group(Turn& turn, const Call& call, const protocol::LeaveGroupRequest& request);
 void describe_groups(Turn& turn, const Call& call, const protocol::DescribeGroupsRequest& request);
-void list_groups(Turn& turn, const Call& call, const protocol::ListGroupsRequest& request);
+void list_groups(Turn& turn, const Call& call, const GroupPage& request);
 void delete_groups(Turn& turn, const Call& call, const protocol::DeleteGroupsRequest& request);
 void offset_commit(Turn& turn, const Call& call, const protocol::OffsetCommitRequest& request);
 void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request);

@@ -259,7 +259,7 @@ TEST(Replay, a_group_above_the_high_watermark_is_served_at_once) {
   settle(world, {&a});
   world.restart(0);
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
-  EXPECT_EQ(world.ask<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}, 5).groups.size(), 1u);
+  EXPECT_EQ(world.ask<protocol::ListGroupsResponse>(GroupPage{}, 5).groups.size(), 1u);
 }
 
 TEST(Replay, an_assignment_above_the_high_watermark_waits_until_it_is_committed) {
@@ -317,7 +317,7 @@ TEST(LoadedStreamsGroup, is_listed_and_keeps_its_offsets_from_strangers) {
   TestWorld world;
   load_streams_group(world, true);
   world.restart();
-  const auto listed = world.ask<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}, 5).groups;
+  const auto listed = world.ask<protocol::ListGroupsResponse>(GroupPage{}, 5).groups;
   ASSERT_EQ(listed.size(), 1u);
   EXPECT_EQ(listed[0].group_type, "streams");
   EXPECT_EQ(listed[0].group_state, "Reconciling");

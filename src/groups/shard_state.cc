@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "groups/error_replies.h"
 #include "groups/group_records.h"
 #include "protocol/record_codec.h"
 
@@ -44,6 +45,8 @@ void reply(Turn& turn, ReplyToken token, Response response) {
 
 void reply_when_settled(Turn& turn, const Call& call, Response response) {
   if (turn.shard.in_flight.empty()) return reply(turn, call.token, std::move(response));
+  if (turn.shard.in_flight.back().is_late)
+    return reply(turn, call.token, refuse(std::move(response), call.version, ErrorCode::coordinator_not_available));
   turn.shard.in_flight.back().replies.push_back({{call.token, std::move(response)}, call.version});
 }
 

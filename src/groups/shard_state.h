@@ -63,6 +63,7 @@ struct InFlight {
   std::vector<std::unique_ptr<Group>> removed_groups;  // groups removed or changed, in their previous state, each once
   std::vector<WaitingReply> replies;
   Continuation then;
+  bool is_late = false;  // its commit has timed out
 };
 
 enum class Phase : uint8_t { loading, running, unloaded };
@@ -106,7 +107,8 @@ struct Turn {
 Group& create_classic(ShardState& shard, const std::string& id, std::optional<int64_t> now_ms);
 
 void reply(Turn& turn, ReplyToken token, Response response);
-// Replies when all appends requested so far are committed; immediately if none is in flight.
+// Replies when all appends requested so far are committed; immediately if none is in flight, and with
+// COORDINATOR_NOT_AVAILABLE if the last has timed out.
 void reply_when_settled(Turn& turn, const Call& call, Response response);
 
 // Requests an append of `records`, which must not be empty, and applies them like replay. It does not apply values of

@@ -66,6 +66,10 @@ class Writer {
 
   void raw(ByteView data);
 
+  // Allocates room for `count` more bytes at once. A buffer that doubles takes up to three times as much meanwhile.
+  void reserve(size_t count) {
+    if (buffer_.size() - size_ < count) enlarge(count);
+  }
   // Reserves `count` bytes to be patched later; returns their position.
   size_t skip(size_t count);
   void patch_int32(size_t position, int32_t value);

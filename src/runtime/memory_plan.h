@@ -23,8 +23,9 @@ struct MemoryPlan {
   size_t offset_map_bytes = 0;          // compaction
   std::array<size_t, 3> alarm_bytes{};  // the whole heap, for each AlarmLevel
   // Of each shard:
-  size_t requests_bytes = 0;  // decoded requests, the work on them, and responses that are not sent yet
-  size_t sessions_bytes = 0;  // fetch sessions; share sessions have as much
+  size_t requests_bytes = 0;      // decoded requests, the work on them, and responses that are not sent yet
+  size_t descriptions_bytes = 0;  // responses that describe stored state, until they are encoded
+  size_t sessions_bytes = 0;      // fetch sessions; share sessions have as much
   // Of one thing:
   size_t max_frame_bytes = 0;
   size_t max_request_weight_bytes = 0;  // see protocol::Reader
@@ -41,6 +42,7 @@ struct MemoryPlan {
             .offset_map_bytes = limit_bytes / 16,
             .alarm_bytes = {limit_bytes / 16 * 8, limit_bytes / 16 * 9, limit_bytes / 16 * 10},
             .requests_bytes = shard_bytes / 8,
+            .descriptions_bytes = std::clamp(shard_bytes / 16, 8 * mib, 128 * mib),
             .sessions_bytes = shard_bytes / 64,
             .max_frame_bytes = std::max(shard_bytes / 5, 16 * mib),
             .max_request_weight_bytes = std::clamp(shard_bytes / 64, 2 * mib, 16 * mib),

@@ -53,7 +53,7 @@ TEST(GroupsInCluster, are_listed_although_a_dead_broker_is_not_fenced_yet) {
   cluster.kill(other);
   cluster.run_client([&](Cluster& client) -> task<void> {
     const auto groups = co_await client::list_groups(client);
-    EXPECT_EQ(groups ? groups->at(0).id : groups.error().to_string(), group);
+    EXPECT_EQ(groups ? groups->groups.at(0).id : groups.error().to_string(), group);
   });
 }
 

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/mutant.h"
+#include "protocol/response_budget.h"
 
 namespace moldau::transactions {
 
@@ -228,12 +229,15 @@ void Coordinator::serve(Turn& turn, const Describe& request) {
   turn.reply(Described{.transaction = entry->now});
 }
 
-void Coordinator::serve(Turn& turn, const List&) {
+void Coordinator::serve(Turn& turn, const List& request) {
   Listed listed;
-  for_each([&listed](const std::string& id, const Transaction& transaction) {
-    Transaction& added = listed.transactions.emplace_back(id, transaction).second;
-    added.partitions.clear();
-  });
+  auto next = request.after ? entries_.upper_bound(*request.after) : entries_.begin();
+  for (size_t bytes = 0; next != entries_.end() && bytes < protocol::list_page_bytes; ++next) {
+    const auto& [id, entry] = *next;
+    if (!entry.is_committed()) continue;
+    listed.transactions.push_back({id, entry.now.producer.id, entry.now.state, entry.now.start_ms});
+    bytes += sizeof(ListedTransaction) + id.size();
+  }
   turn.reply(std::move(listed));
 }
 

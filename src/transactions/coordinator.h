@@ -67,7 +67,10 @@ struct EndTransaction {
 struct Describe {
   std::string transactional_id;
 };
-struct List {};
+// Asks for the next transactions in the order of their ids. An empty page is the last.
+struct List {
+  std::optional<std::string> after{};
+};
 using Request = std::variant<InitProducer, AddPartitions, VerifyPartitions, EndTransaction, Describe, List>;
 
 // --- responses ---
@@ -82,9 +85,15 @@ struct Described {
   ErrorCode error = ErrorCode::none;
   Transaction transaction;
 };
+struct ListedTransaction {
+  std::string transactional_id;
+  ProducerId producer_id;
+  TransactionState state;
+  int64_t start_ms = 0;
+};
 struct Listed {
   ErrorCode error = ErrorCode::none;
-  std::vector<std::pair<std::string, Transaction>> transactions;  // without their partitions
+  std::vector<ListedTransaction> transactions;
 };
 using Response = std::variant<Answer, Described, Listed>;
 

@@ -12,6 +12,8 @@ def message_header(message: Message) -> str:
     for struct in message.structs.values():
         lines += ["", f"  struct {struct.name} {{"]
         lines += [f"    {line}" for line in members(struct.fields, struct.name)]
+        if message.kind == "response":  # for protocol/response_budget.h
+            lines.append(f"    auto visit_fields(auto visit) const {{ return visit({', '.join(one.cpp_name for one in struct.fields)}); }}")
         lines += ["  };"]
     lines += [""] + [f"  {line}" for line in members(message.fields, message.name)]
     lines += ["};", "",

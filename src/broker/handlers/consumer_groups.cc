@@ -119,8 +119,9 @@ task<Reply> handle_consumer_group_describe(RequestContext& context, Gate<ApiKey:
     part.group_ids = ids;
     return groups::Request(std::move(part));
   };
-  for (auto& part :
-       co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context), request.group_ids, part_of)) {
+  protocol::ResponseBudget budget(context.shard.descriptions);
+  for (auto& part : co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget),
+                                                                  request.group_ids, part_of)) {
     if (!part.answer)
       for (const std::string& group_id : part.groups) refuse(group_id, part.answer.error(), std::nullopt);
     else

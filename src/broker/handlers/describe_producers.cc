@@ -1,6 +1,7 @@
 // DescribeProducers (KIP-664): who writes to a partition with a producer id, and which transactions are open in it. To
 // the `moldau` command, it also names notable writers, and the records that a share group has in flight.
 #include "broker/api_handlers.h"
+#include "broker/api_shard.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
 #include "broker/repeats.h"
@@ -41,6 +42,7 @@ static void describe_in_flight(const share::SharePartition& records, ProducersRe
 }
 
 static void describe(Partition& partition, ProducersResult& answer) {
+  answer.active_producers.reserve(partition.log().producer_count());
   for (const storage::ActiveProducer& producer : partition.log().active_producers()) {
     auto& entry = answer.active_producers.emplace_back();
     entry.producer_id = producer.producer_id.value();
@@ -63,11 +65,19 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   response.topics.resize(request.topics.size());
   const std::string& group = request.share_group_id;
   const bool describes_group = !group.empty() && gate.may<Operation::describe, security::ResourceType::group>(group);
+  protocol::ResponseBudget budget(context.shard.descriptions);
   const auto describe_all = [&](Partition& partition, ProducersResult& answer) {
-    describe(partition, answer);
     if (describes_group)
       if (const auto* records = context.broker.share_readers.records_of(group, partition))
         describe_in_flight(*records, answer);
+    const ErrorCode excess = budget.take_part(protocol::allocated_bytes(answer) +
+                                              partition.log().producer_count() * sizeof answer.active_producers[0]);
+    if (excess == ErrorCode::none)
+      describe(partition, answer);
+    else
+      answer = {.partition_index = answer.partition_index,
+                .error_code = excess,
+                .error_message = protocol::ResponseBudget::explain(excess)};
     return runtime::ready();
   };
   std::vector<PartitionCall> calls;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "broker/api_handlers.h"
+#include "broker/api_shard.h"
 #include "broker/broker.h"
 #include "broker/match_names.h"
 #include "broker/repeats.h"
@@ -24,7 +25,9 @@ task<Reply> handle_describe_transactions(RequestContext& context, Gate<ApiKey::d
   MOLDAU_DECODE(DescribeTransactionsRequest, request, context);
   protocol::DescribeTransactionsResponse response;
   Repeats<std::string>().drop_from(request.transactional_ids, std::identity());
+  protocol::ResponseBudget budget(context.shard.descriptions);
   for (const std::string& id : request.transactional_ids) {
+    if (context.shard.shard.is_turn_long()) co_await runtime::yield();
     auto& state = response.transaction_states.emplace_back();
     state.transactional_id = id;
     const auto access = gate.may<Operation::describe, ResourceType::transactional_id>(id);
@@ -48,6 +51,8 @@ task<Reply> handle_describe_transactions(RequestContext& context, Gate<ApiKey::d
       if (state.topics.empty() || state.topics.back().topic != one.topic) state.topics.emplace_back().topic = one.topic;
       state.topics.back().partitions.push_back(one.partition);
     }
+    if (const ErrorCode excess = budget.take_part(protocol::memory_bytes(state)); excess != ErrorCode::none)
+      state = {.error_code = excess, .transactional_id = id};
   }
   co_return make_reply(context, response);
 }
@@ -60,17 +65,60 @@ static std::optional<std::string_view> known_state(const std::string& name) {
   return std::nullopt;
 }
 
-// False if the pattern is invalid.
-static task<bool> keep_matching(const RequestContext& context, const std::string& pattern,
-                                std::vector<protocol::ListTransactionsResponse::TransactionState>& listed) {
-  auto next = listed.begin();
-  auto ids = co_await match_names(context, pattern,
-                                  [&] { return next == listed.end() ? nullptr : &(next++)->transactional_id; });
-  if (!ids) co_return false;
-  std::ranges::sort(*ids);
-  std::erase_if(listed, [&](const auto& one) { return !std::ranges::binary_search(*ids, one.transactional_id); });
-  co_return true;
-}
+namespace {
+
+using transactions::ListedTransaction;
+
+struct TransactionListing {
+  using NextPage = coordinators::TransactionCoordinators::Hosts::NextPage;
+
+  const RequestContext& context;
+  Gate<ApiKey::list_transactions> gate;
+  const protocol::ListTransactionsRequest& request;  // with sorted filters
+  protocol::ListTransactionsResponse& response;
+  const int64_t now_ms = context.broker.replicas.environment.wall_clock_ms();
+  protocol::ResponseBudget budget{context.shard.descriptions};
+
+  [[nodiscard]] bool is_wanted(const ListedTransaction& one) const {
+    const auto contains = [](const auto& filters, const auto& value) {
+      return filters.empty() || std::binary_search(filters.begin(), filters.end(), value);
+    };
+    return contains(request.state_filters, name_of(one.state)) &&
+           contains(request.producer_id_filters, one.producer_id.value()) &&
+           (request.duration_filter < 0 || now_ms - one.start_ms > request.duration_filter) &&
+           gate.may<Operation::describe, ResourceType::transactional_id>(one.transactional_id, false);
+  }
+
+  // False if the pattern is invalid.
+  task<bool> keep_matching(std::vector<ListedTransaction>& page) const {
+    if (!request.transactional_id_pattern || request.transactional_id_pattern->empty()) co_return true;
+    auto next = page.begin();
+    const auto ids = co_await match_names(context, *request.transactional_id_pattern,
+                                          [&] { return next == page.end() ? nullptr : &(next++)->transactional_id; });
+    if (!ids) co_return false;
+    std::erase_if(page, [&](const auto& one) { return !std::ranges::binary_search(*ids, one.transactional_id); });
+    co_return true;
+  }
+
+  task<NextPage> take(transactions::Response listed) {
+    auto& page = std::get<transactions::Listed>(listed);
+    if (page.error != ErrorCode::none) co_return fail(page.error);
+    if (page.transactions.empty()) co_return std::nullopt;
+    const transactions::List next{page.transactions.back().transactional_id};
+    std::erase_if(page.transactions, [this](const auto& one) { return !is_wanted(one); });
+    if (!co_await keep_matching(page.transactions)) co_return fail(ErrorCode::invalid_regular_expression);
+    for (ListedTransaction& one : page.transactions) {
+      response.transaction_states.push_back({.transactional_id = std::move(one.transactional_id),
+                                             .producer_id = one.producer_id.value(),
+                                             .transaction_state = std::string(name_of(one.state))});
+      const ErrorCode excess = budget.take_entry(protocol::memory_bytes(response.transaction_states.back()));
+      if (excess != ErrorCode::none) co_return fail(excess);
+    }
+    co_return next;
+  }
+};
+
+}  // namespace
 
 task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_transactions> gate) {
   MOLDAU_DECODE(ListTransactionsRequest, request, context);
@@ -79,27 +127,12 @@ task<Reply> handle_list_transactions(RequestContext& context, Gate<ApiKey::list_
     if (!known_state(filter)) response.unknown_state_filters.push_back(filter);
   std::ranges::sort(request.state_filters);
   std::ranges::sort(request.producer_id_filters);
-  const int64_t now_ms = context.broker.replicas.environment.wall_clock_ms();
-  const auto is_wanted = [&](const std::string& id, const Transaction& transaction) {
-    const auto contains = [](const auto& filters, const auto& value) {
-      return filters.empty() || std::binary_search(filters.begin(), filters.end(), value);
-    };
-    return contains(request.state_filters, name_of(transaction.state)) &&
-           contains(request.producer_id_filters, transaction.producer.id.value()) &&
-           (request.duration_filter < 0 || now_ms - transaction.start_ms > request.duration_filter) &&
-           gate.may<Operation::describe, ResourceType::transactional_id>(id, false);
-  };
-  for (const transactions::Response& answer : co_await context.broker.transactions.ask_all(transactions::List{})) {
-    const auto& listed = std::get<transactions::Listed>(answer);
-    if (listed.error != ErrorCode::none) response.error_code = listed.error;
-    for (const auto& [id, transaction] : listed.transactions)
-      if (is_wanted(id, transaction))
-        response.transaction_states.push_back({.transactional_id = id,
-                                               .producer_id = transaction.producer.id.value(),
-                                               .transaction_state = std::string(name_of(transaction.state))});
-  }
-  const std::string pattern = request.transactional_id_pattern.value_or("");
-  if (!pattern.empty() && !co_await keep_matching(context, pattern, response.transaction_states))
+  TransactionListing listing{context, gate, request, response};
+  std::vector<ListedTransaction> none;
+  if (co_await listing.keep_matching(none))
+    response.error_code =
+        co_await context.broker.transactions.list(std::bind_front(&TransactionListing::take, &listing));
+  else
     response.error_code = ErrorCode::invalid_regular_expression;
   if (response.error_code != ErrorCode::none) response.transaction_states.clear();
   co_return make_reply(context, response);

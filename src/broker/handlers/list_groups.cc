@@ -1,4 +1,6 @@
-// ListGroups: every group that this node coordinates.
+// ListGroups: every group that this node coordinates. A list that exceeds its budget ends early, with an error.
+#include "groups/list_groups.h"
+
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/group_request.h"
@@ -6,6 +8,7 @@
 
 namespace moldau::broker {
 
+using protocol::ErrorCode;
 using protocol::ListGroupsResponse;
 using security::Operation;
 using security::ResourceType;
@@ -13,17 +16,27 @@ using security::ResourceType;
 runtime::task<Reply> handle_list_groups(RequestContext& context, Gate<ApiKey::list_groups> gate) {
   MOLDAU_DECODE(ListGroupsRequest, request, context);
   ListGroupsResponse response;
-  for (groups::Response& answer : co_await context.broker.groups.ask_all(call_of(context), std::move(request))) {
-    auto& part = std::get<ListGroupsResponse>(answer);
-    if (part.error_code != protocol::ErrorCode::none) response.error_code = part.error_code;
-    response.groups.insert(response.groups.end(), std::make_move_iterator(part.groups.begin()),
-                           std::make_move_iterator(part.groups.end()));
-  }
-  // Who may not describe the cluster sees the groups that he may describe.
-  if (!gate.may_on_cluster<Operation::describe>(false))
-    std::erase_if(response.groups, [&](const auto& group) {
-      return !gate.may<Operation::describe, ResourceType::group>(group.group_id, false);
-    });
+  protocol::ResponseBudget budget(context.shard.descriptions);
+  const groups::GroupFilter filter(request);
+  const bool sees_all = gate.may_on_cluster<Operation::describe>(false).has_value();
+  using NextPage = coordinators::GroupCoordinators::Hosts::NextPage;
+  const auto take = [&](ListGroupsResponse page) -> NextPage {
+    if (page.error_code != ErrorCode::none) response.error_code = page.error_code;
+    if (page.groups.empty()) return std::nullopt;
+    const groups::GroupPage next{page.groups.back().group_id};
+    for (auto& group : page.groups) {
+      if (!filter.matches(group)) continue;
+      if (!sees_all && !gate.may<Operation::describe, ResourceType::group>(group.group_id, false)) continue;
+      if (const ErrorCode excess = budget.take_entry(protocol::memory_bytes(group)); excess != ErrorCode::none)
+        return fail(excess);
+      response.groups.push_back(std::move(group));
+    }
+    return next;
+  };
+  const ErrorCode excess = co_await context.broker.groups.list(
+      [&take](groups::Response page) { return runtime::ready(take(std::get<ListGroupsResponse>(std::move(page)))); });
+  if (excess != ErrorCode::none) response.error_code = excess;
+  if (excess == protocol::ResponseBudget::retry_later) response.groups.clear();
   co_return make_reply(context, response);
 }
 

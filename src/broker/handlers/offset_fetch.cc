@@ -71,6 +71,7 @@ task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fet
   MOLDAU_DECODE(OffsetFetchRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
   const bool by_id = context.version >= first_offset_fetch_version_by_id;
+  protocol::ResponseBudget budget(context.shard.descriptions);
   std::vector<GroupAnswer> answers;
   Repeats<std::string>(1).drop_from(request.groups, [](const auto& group) { return group.group_id; });
   for (groups::OffsetFetchGroup& asked : groups::offset_fetch_groups(request, context.version)) {
@@ -83,7 +84,7 @@ task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fet
     }
     GroupAnswer refused;
     settle_topics(asked, gate, *image, by_id, refused);
-    auto answer = co_await ask_coordinator(context, *access, asked);
+    auto answer = co_await context.broker.groups.ask(*access, call_of(context, &budget), asked);
     GroupAnswer& group =
         answers.emplace_back(answer ? std::get<GroupAnswer>(std::move(*answer))
                                     : groups::refuse_offset_fetch(asked.group, context.version, answer.error()));

@@ -84,8 +84,9 @@ task<Reply> handle_share_group_describe(RequestContext& context, Gate<ApiKey::sh
     part.group_ids = ids;
     return groups::Request(std::move(part));
   };
-  for (auto& part :
-       co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context), request.group_ids, part_of)) {
+  protocol::ResponseBudget budget(context.shard.descriptions);
+  for (auto& part : co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget),
+                                                                  request.group_ids, part_of)) {
     if (!part.answer)
       for (const std::string& group_id : part.groups)
         refuse(group_id, part.answer.error(), std::string(protocol::error_message(part.answer.error())));
@@ -122,6 +123,7 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
   MOLDAU_DECODE(DescribeShareGroupOffsetsRequest, request, context);
   protocol::DescribeShareGroupOffsetsResponse response;
   const metadata::MetadataImagePtr image = context.image();
+  protocol::ResponseBudget budget(context.shard.descriptions);
   Repeats<std::string>(1).drop_from(request.groups, [](const auto& group) { return group.group_id; });
   for (const auto& asked : request.groups) {
     auto& group = response.groups.emplace_back();
@@ -149,6 +151,13 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
     else
       for (const auto& [id, topic] : *known)
         if (image->find_topic(id) != nullptr) wanted[topic.name] = topic.partitions;
+    size_t bytes = 0;
+    for (const auto& [name, partitions] : wanted)
+      bytes += sizeof group.topics[0] + name.size() + partitions.size() * sizeof group.topics[0].partitions[0];
+    if (const ErrorCode excess = budget.take_part(bytes); excess != ErrorCode::none) {
+      set_error(group, excess, protocol::ResponseBudget::explain(excess));
+      continue;
+    }
     for (const auto& [name, partitions] : wanted) {
       if (!gate.may<Operation::describe, ResourceType::topic>(name, asked.topics.has_value())) {
         if (!asked.topics) continue;

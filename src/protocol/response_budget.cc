@@ -1,0 +1,31 @@
+#include "protocol/response_budget.h"
+
+#include "base/log.h"
+
+namespace moldau::protocol {
+
+ErrorCode ResponseBudget::take(size_t bytes, size_t indivisible_bytes) {
+  if (indivisible_bytes > pool_.limit_bytes) {
+    if (!is_exhausted_.exchange(true))
+      log_warning(
+          "a description of groups, offsets, transactions or producers exceeds the {} MiB that the memory limit allows "
+          "for a response",
+          pool_.limit_bytes >> 20);
+    return too_large;
+  }
+  if (is_exhausted_) return retry_later;
+  if ((pool_.used_bytes += bytes) > pool_.limit_bytes && bytes_ + bytes > allowance_bytes) {
+    pool_.used_bytes -= bytes;
+    is_exhausted_ = true;
+    return retry_later;
+  }
+  bytes_ += bytes;
+  return ErrorCode::none;
+}
+
+const char* ResponseBudget::explain(ErrorCode error) {
+  return error == too_large ? "The description is too large for the broker's memory limit (moldau.memory.limit.bytes)."
+                            : "The response is full. Ask for this part again.";
+}
+
+}  // namespace moldau::protocol

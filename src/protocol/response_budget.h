@@ -1,0 +1,92 @@
+// ResponseBudget: limits the memory of a response that describes stored state, which a small request can ask for.
+//
+// The handler owns the budget until its response is encoded, and lends it to coordinators on any shard. All budgets of
+// a shard draw on one pool. Nothing waits: what does not fit now gets an error that clients retry.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <type_traits>
+
+#include "protocol/message.h"
+
+namespace moldau::protocol {
+
+// About what a field or a struct of a response has allocated.
+template <class Value>
+[[nodiscard]] size_t allocated_bytes(const Value& value) {
+  if constexpr (std::is_trivially_copyable_v<Value>) {
+    return 0;
+  } else if constexpr (requires { value.has_value(); }) {
+    return value ? allocated_bytes(*value) : 0;
+  } else if constexpr (requires { value.size(); }) {
+    using Element = typename Value::value_type;
+    size_t bytes = value.size() * sizeof(Element);
+    if constexpr (!std::is_trivially_copyable_v<Element>)
+      for (const Element& element : value) bytes += allocated_bytes(element);
+    return bytes;
+  } else {
+    return value.visit_fields([](const auto&... fields) { return (allocated_bytes(fields) + ...); });
+  }
+}
+
+[[nodiscard]] size_t memory_bytes(const auto& value) { return sizeof value + allocated_bytes(value); }
+
+struct ResponsePool {
+  const size_t limit_bytes;
+  std::atomic<size_t> used_bytes{0};
+};
+
+class ResponseBudget {
+ public:
+  static constexpr ErrorCode too_large = ErrorCode::message_too_large;
+  static constexpr ErrorCode retry_later = ErrorCode::coordinator_load_in_progress;
+  // What every response may take, whatever the others do.
+  static constexpr size_t allowance_bytes = 16 << 10;
+
+  explicit ResponseBudget(ResponsePool& pool) : pool_(pool) {}
+  ~ResponseBudget() { pool_.used_bytes -= bytes_; }
+
+  // For a part that a client can ask for alone, such as one group. Returns NONE, `too_large` if the part never fits, or
+  // `retry_later`. After an error, all further parts get `retry_later`.
+  [[nodiscard]] ErrorCode take_part(size_t bytes) { return take(bytes, bytes); }
+  // The same for an entry of a list, which must fit as a whole.
+  [[nodiscard]] ErrorCode take_entry(size_t bytes) { return take(bytes, bytes_ + bytes); }
+  [[nodiscard]] static const char* explain(ErrorCode error);
+
+  // Measures a part while it is built. Without a budget, everything fits.
+  class Part {
+   public:
+    explicit Part(ResponseBudget* budget) : budget_(budget) {}
+    void add(const auto& element) { bytes_ += memory_bytes(element); }
+    // Whether building more would be in vain.
+    [[nodiscard]] bool is_full() const {
+      return budget_ != nullptr && (budget_->is_exhausted_ || bytes_ > budget_->pool_.limit_bytes);
+    }
+    // As take_part(). Call it once.
+    [[nodiscard]] ErrorCode take() { return budget_ == nullptr ? ErrorCode::none : budget_->take_part(bytes_); }
+    // Returns the description of a group if it fits, and otherwise only its id and the error.
+    template <class Group>
+    [[nodiscard]] Group finish(Group described) {
+      const ErrorCode error = take();
+      if (error == ErrorCode::none) return described;
+      return {.error_code = error, .error_message = explain(error), .group_id = std::move(described.group_id)};
+    }
+
+   private:
+    ResponseBudget* budget_;
+    size_t bytes_ = 0;
+  };
+
+ private:
+  [[nodiscard]] ErrorCode take(size_t bytes, size_t indivisible_bytes);
+
+  ResponsePool& pool_;
+  std::atomic<size_t> bytes_{0};
+  std::atomic<bool> is_exhausted_{false};
+};
+
+// Coordinators list their groups or transactions in pages of about this size.
+inline constexpr size_t list_page_bytes = 64 << 10;
+
+}  // namespace moldau::protocol
