@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/mutant.h"
+#include "groups/cleanup.h"
 #include "groups/consumer_rebalance.h"
 #include "groups/error_replies.h"
 #include "groups/operations.h"
@@ -92,6 +93,7 @@ void settle_append(Turn& turn, AppendId id) {
   }
   continue_with(turn, std::move(done.then), ErrorCode::none);
   for (WaitingReply& waiting : done.replies) turn.output.replies.push_back(std::move(waiting.reply));
+  continue_cleanup(turn);
 }
 
 void revert_appends(Turn& turn, AppendId first, ErrorCode error) {
@@ -109,6 +111,7 @@ void revert_appends(Turn& turn, AppendId first, ErrorCode error) {
     continue_with(turn, std::move(one.then), told(one));
     fail_replies(turn, std::move(one.replies), told(one));
   }
+  interrupt_cleanup(turn, ErrorCode::coordinator_not_available);
 }
 
 void time_out_append(Turn& turn, AppendId id) {
@@ -123,6 +126,7 @@ void time_out_append(Turn& turn, AppendId id) {
   const ErrorCode told = storing_failed(ErrorCode::request_timed_out);
   continue_with(turn, std::move(then), told);
   fail_replies(turn, std::move(replies), told);
+  interrupt_cleanup(turn, told);
 }
 
 }  // namespace moldau::groups

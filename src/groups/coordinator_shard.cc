@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "groups/cleanup.h"
 #include "groups/consumer_rebalance.h"
 #include "groups/error_replies.h"
 #include "groups/group_kinds.h"
@@ -88,6 +89,13 @@ void refuse_everybody(Turn& turn, ErrorCode error) {
       reply(turn, waiting.reply.token, refuse(std::move(waiting.reply.response), waiting.version, error));
     }
   }
+  interrupt_cleanup(turn, error);
+}
+
+// A member that joined now would find only some of its group's offsets.
+bool meets_deletion(const ShardState& shard, const Request& request) {
+  const std::string* const group = shard.cleanup.half_deleted_group ? growing_group(request) : nullptr;
+  return group != nullptr && *group == shard.cleanup.half_deleted_group;
 }
 
 }  // namespace
@@ -158,7 +166,8 @@ Output CoordinatorShard::step(const Call& call, const Request& request, int64_t 
   Turn turn{*state_, now_ms};
   if (state_->phase == Phase::unloaded)
     reply(turn, call.token, refuse(request, call.version, ErrorCode::not_coordinator));
-  else if (state_->phase == Phase::loading || is_stopped_by_alarm(*state_, call, request))
+  else if (state_->phase == Phase::loading || is_stopped_by_alarm(*state_, call, request) ||
+           meets_deletion(*state_, request))
     reply(turn, call.token, refuse(request, call.version, ErrorCode::coordinator_load_in_progress));
   else
     dispatch(turn, call, request);

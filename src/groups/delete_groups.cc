@@ -1,10 +1,11 @@
 // DeleteGroups, versions 0 to 3: writes tombstones for an empty group and its offsets.
 
+#include <algorithm>
 #include <set>
 
 #include "base/log.h"
+#include "groups/cleanup.h"
 #include "groups/group_kinds.h"
-#include "groups/group_records.h"
 #include "groups/operations.h"
 
 namespace moldau::groups {
@@ -15,43 +16,57 @@ ErrorCode may_delete(const Group* group) {
   return is_empty(*group) ? ErrorCode::none : ErrorCode::non_empty_group;
 }
 
+// False if not all have fitted.
+bool add_offsets(const OffsetStore& offsets, const std::string& group_id, Tombstones& tombstones) {
+  if (const TopicOffsets* topics = offsets.of_group(group_id))
+    for (const auto& [topic, partitions] : *topics)
+      for (const auto& [partition, entry] : partitions)
+        if (entry.latest && !tombstones.add(OffsetKey{group_id, topic, partition})) return false;
+  return std::ranges::all_of(offsets.pending_of_group(group_id),
+                             [&](const OffsetKey& key) { return tombstones.add(key); });
+}
+
+// False if it must go on later.
+bool delete_one_group(Turn& turn, const Group& group, Tombstones& tombstones) {
+  if (tombstones.is_full()) return false;
+  if (!add_offsets(turn.shard.offsets, group.id, tombstones)) {
+    turn.shard.cleanup.half_deleted_group = group.id;
+    return false;
+  }
+  if (const auto* share = std::get_if<ShareGroup>(&group.kind); share != nullptr && !share->initialized.empty()) {
+    DeleteShareState& erased = turn.output.erase.emplace_back(group.id, Partitions{});
+    for (const auto& [topic_id, topic] : share->initialized) erased.partitions.emplace(topic_id, topic.partitions);
+  }
+  tombstones.add(group);
+  log_info("group {}: deleted on request", group.id);
+  return true;
+}
+
 }  // namespace
 
-void add_offset_tombstones(ShardState& shard, const std::string& group_id, std::vector<CoordinatorRecord>& records) {
-  std::set<OffsetKey> keys;
-  if (const TopicOffsets* topics = shard.offsets.of_group(group_id)) {
-    for (const auto& [topic, partitions] : *topics) {
-      for (const auto& [partition, entry] : partitions) {
-        if (entry.latest) keys.insert({group_id, topic, partition});
-      }
+void continue_deleting_groups(Turn& turn, Tombstones& tombstones) {
+  for (Cleanup& cleanup = turn.shard.cleanup; !cleanup.deletions.empty(); cleanup.deletions.pop_front()) {
+    auto& [call, response, done] = cleanup.deletions.front();
+    for (; done < response.results.size(); ++done) {
+      auto& result = response.results[done];
+      const Group* const group = find_group(turn.shard, result.group_id);
+      result.error_code = may_delete(group);
+      if (result.error_code == ErrorCode::none && !delete_one_group(turn, *group, tombstones))
+        return tombstones.flush();
+      cleanup.half_deleted_group.reset();
     }
+    tombstones.flush();
+    reply_when_settled(turn, call, std::move(response));
   }
-  for (OffsetKey& key : shard.offsets.pending_of_group(group_id)) keys.insert(std::move(key));
-  for (const OffsetKey& key : keys) records.push_back(offset_tombstone(key));
 }
 
 void delete_groups(Turn& turn, const Call& call, const protocol::DeleteGroupsRequest& request) {
   protocol::DeleteGroupsResponse response;
-  std::vector<CoordinatorRecord> records;
   std::set<std::string_view> seen;
-  for (const std::string& id : request.groups_names) {
-    if (!seen.insert(id).second) continue;
-    const Group* group = find_group(turn.shard, id);
-    const ErrorCode error = may_delete(group);
-    auto& result = response.results.emplace_back();
-    result.group_id = id;
-    result.error_code = error;
-    if (error != ErrorCode::none) continue;
-    if (const auto* share = std::get_if<ShareGroup>(&group->kind); share != nullptr && !share->initialized.empty()) {
-      DeleteShareState& erased = turn.output.erase.emplace_back(id, Partitions{});
-      for (const auto& [topic_id, topic] : share->initialized) erased.partitions.emplace(topic_id, topic.partitions);
-    }
-    add_offset_tombstones(turn.shard, id, records);
-    add_group_tombstones(*group, records);
-    log_info("group {}: deleted on request", id);
-  }
-  if (!records.empty()) append(turn, std::move(records));
-  reply_when_settled(turn, call, std::move(response));
+  for (const std::string& id : request.groups_names)
+    if (seen.insert(id).second) response.results.emplace_back().group_id = id;
+  turn.shard.cleanup.deletions.push_back({call, std::move(response)});
+  continue_cleanup(turn);
 }
 
 }  // namespace moldau::groups

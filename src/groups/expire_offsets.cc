@@ -1,18 +1,12 @@
 // Expires unused offsets (KIP-211), and deletes offsets of deleted topics and groups without any offsets.
 
-#include <algorithm>
-#include <set>
-
 #include "base/log.h"
+#include "groups/cleanup.h"
 #include "groups/group_kinds.h"
-#include "groups/group_records.h"
 #include "groups/operations.h"
 
 namespace moldau::groups {
 namespace {
-
-// Keeps a batch of tombstones well below any reasonable max.message.bytes.
-constexpr std::size_t tombstones_per_batch = 1'000;
 
 // Since when the offset has been unused; null if it is in use.
 std::optional<int64_t> unused_since_ms(const Group& group, const std::string& topic, const CommittedOffset& offset) {
@@ -39,40 +33,52 @@ bool is_expired(const Turn& turn, const Group& group, const OffsetKey& key, cons
 
 bool may_vanish(const Group& group) { return type_of(group) != GroupType::share && is_empty(group); }
 
-void expire_group(Turn& turn, const Group& group) {
-  std::vector<CoordinatorRecord> records;
+// False if not all tombstones have fitted.
+bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   bool all_expired = true;
+  size_t expired = 0;
   if (const TopicOffsets* topics = turn.shard.offsets.of_group(group.id)) {
     for (const auto& [topic, partitions] : *topics) {
       for (const auto& [partition, entry] : partitions) {
         if (!entry.latest) continue;
         const OffsetKey key{group.id, topic, partition};
-        if (is_expired(turn, group, key, *entry.latest)) {
-          records.push_back(offset_tombstone(key));
+        if (is_expired(turn, group, key, *entry.latest) && tombstones.add(key)) {
+          ++expired;
         } else {
           all_expired = false;
         }
       }
     }
   }
-  turn.shard.expired_offsets += records.size();
-  if (all_expired && may_vanish(group) && !turn.shard.offsets.has_pending(group.id)) {
-    add_group_tombstones(group, records);
+  turn.shard.expired_offsets += expired;
+  if (expired > 0) log_info("group {}: writing {} tombstones for expired offsets", group.id, expired);
+  if (tombstones.is_full()) return false;
+  if (all_expired && may_vanish(group) && !turn.shard.offsets.has_pending(group.id)) tombstones.add(group);
+  return true;
+}
+
+// False if not all have fitted.
+bool add_offsets_of_deleted_topics(ShardState& shard, Tombstones& tombstones) {
+  // Pending ones first, or a transaction could commit them in a group that the search has passed.
+  if (shard.cleanup.deleted_topics_from.empty())
+    for (const auto& [producer_id, offsets] : shard.offsets.pending())
+      for (const auto& [key, offset] : offsets)
+        if (is_of_deleted_topic(shard, key.topic, offset) && !tombstones.add(key)) return false;
+  const auto& groups = shard.offsets.all();
+  for (auto group = groups.lower_bound(shard.cleanup.deleted_topics_from); group != groups.end(); ++group) {
+    shard.cleanup.deleted_topics_from = group->first;
+    for (const auto& [topic, partitions] : group->second) {
+      if (!shard.cleanup.deleted_topics.contains(topic)) continue;
+      for (const auto& [partition, entry] : partitions)
+        if (entry.latest && is_of_deleted_topic(shard, topic, *entry.latest) &&
+            !tombstones.add(OffsetKey{group->first, topic, partition}))
+          return false;
+    }
   }
-  if (records.empty()) return;
-  log_info("group {}: writing {} tombstones for expired offsets", group.id, records.size());
-  append_in_batches(turn, std::move(records));
+  return true;
 }
 
 }  // namespace
-
-void append_in_batches(Turn& turn, std::vector<CoordinatorRecord> records) {
-  for (std::size_t from = 0; from < records.size(); from += tombstones_per_batch) {
-    const auto first = records.begin() + static_cast<std::ptrdiff_t>(from);
-    const auto count = std::min(tombstones_per_batch, records.size() - from);
-    append(turn, {std::make_move_iterator(first), std::make_move_iterator(first + static_cast<std::ptrdiff_t>(count))});
-  }
-}
 
 void schedule_expiry(Turn& turn) {
   turn.shard.deadlines.set({DeadlineKind::expire_offsets, "", ""},
@@ -80,38 +86,31 @@ void schedule_expiry(Turn& turn) {
 }
 
 void expire_offsets(Turn& turn) {
-  std::vector<std::string> ids;
-  for (const auto& [id, group] : turn.shard.groups) ids.push_back(id);
-  for (const std::string& id : ids) {
-    if (const Group* group = find_group(turn.shard, id)) expire_group(turn, *group);
-  }
+  if (!turn.shard.cleanup.expiry_from) turn.shard.cleanup.expiry_from.emplace();
+  continue_cleanup(turn);
   schedule_expiry(turn);
 }
 
+void continue_expiry(Turn& turn, Tombstones& tombstones) {
+  std::optional<std::string>& from = turn.shard.cleanup.expiry_from;
+  if (!from || tombstones.is_full()) return;
+  const auto& groups = turn.shard.groups;
+  auto next = groups.lower_bound(*from);
+  while (next != groups.end() && expire_group(turn, *next->second, tombstones)) ++next;
+  from = next == groups.end() ? std::nullopt : std::optional(next->first);
+  tombstones.flush();
+}
+
 void delete_topics(Turn& turn, std::span<const DeletedTopic> topics) {
-  std::set<OffsetKey> keys;
-  // Keep offsets committed under another topic id: they belong to a new topic with the same name.
-  const auto collect = [&](const OffsetKey& key, const CommittedOffset& offset) {
-    const bool is_deleted = std::ranges::any_of(topics, [&](const DeletedTopic& topic) {
-      return topic.name == key.topic && (offset.topic_id.is_zero() || offset.topic_id == topic.topic_id);
-    });
-    if (is_deleted) keys.insert(key);
-  };
-  for (const auto& [group, offsets] : turn.shard.offsets.all()) {
-    for (const DeletedTopic& topic : topics) {
-      const auto at = offsets.find(topic.name);
-      if (at == offsets.end()) continue;
-      for (const auto& [partition, entry] : at->second) {
-        if (entry.latest) collect({group, topic.name, partition}, *entry.latest);
-      }
-    }
-  }
-  for (const auto& [producer_id, offsets] : turn.shard.offsets.pending()) {
-    for (const auto& [key, offset] : offsets) collect(key, offset);
-  }
-  std::vector<CoordinatorRecord> records;
-  for (const OffsetKey& key : keys) records.push_back(offset_tombstone(key));
-  append_in_batches(turn, std::move(records));
+  for (const DeletedTopic& topic : topics) turn.shard.cleanup.deleted_topics.emplace(topic.name, topic.topic_id);
+  turn.shard.cleanup.deleted_topics_from.clear();
+  continue_cleanup(turn);
+}
+
+void continue_deleting_topics(Turn& turn, Tombstones& tombstones) {
+  if (turn.shard.cleanup.deleted_topics.empty() || tombstones.is_full()) return;
+  if (add_offsets_of_deleted_topics(turn.shard, tombstones)) turn.shard.cleanup.deleted_topics.clear();
+  tombstones.flush();
 }
 
 }  // namespace moldau::groups

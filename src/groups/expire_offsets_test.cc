@@ -97,23 +97,6 @@ TEST(OffsetExpiry, the_next_run_deletes_an_empty_group_without_offsets) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
-TEST(OffsetExpiry, deletes_many_offsets_in_batches_of_a_thousand) {
-  TestWorld world(one_day());
-  Member simple{world};
-  auto request = simple.commit_request("t", 0, 1);
-  auto& partitions = request.topics[0].partitions;
-  for (int32_t i = 1; i < 5'000; ++i) {
-    partitions.push_back(partitions[0]);
-    partitions.back().partition_index = i;
-  }
-  world.send(request, 9);
-  world.hold();
-  world.advance(day_ms + 10 * minute_ms);
-  EXPECT_GE(world.held(), 6u);
-  world.release();
-  EXPECT_EQ(world.shard().durable_state(), "");
-}
-
 TEST(TopicDeletion, removes_its_offsets_from_every_group) {
   TestWorld world;
   Member a{world}, b{world};

@@ -2,6 +2,7 @@
 // does not exist.
 
 #include "base/mutant.h"
+#include "groups/cleanup.h"
 #include "groups/consumer_commits.h"
 #include "groups/error_replies.h"
 #include "groups/operations.h"
@@ -66,7 +67,8 @@ void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool 
       if (entry != nullptr && seen(shard, request, *entry)) offset = &*seen(shard, request, *entry);
       if (request.require_stable && shard.offsets.has_pending(id, topic.name, partition)) {
         out.partitions.push_back(no_offset(partition, ErrorCode::unstable_offset_commit));
-      } else if (offset == nullptr || !is_of_topic(*offset, topic.topic_id)) {
+      } else if (offset == nullptr || !is_of_topic(*offset, topic.topic_id) ||
+                 is_of_deleted_topic(shard, topic.name, *offset)) {
         out.partitions.push_back(no_offset(partition, ErrorCode::none));
       } else {
         out.partitions.push_back(answered(partition, *offset));
@@ -88,7 +90,7 @@ void fetch_all(const ShardState& shard, const OffsetFetchGroup& request, bool ex
     for (const auto& [partition, entry] : partitions) {
       if (part.is_full()) return;
       const auto& offset = seen(shard, request, entry);
-      if (!offset) continue;
+      if (!offset || is_of_deleted_topic(shard, topic, *offset)) continue;
       const bool is_unstable = request.require_stable && shard.offsets.has_pending(id, topic, partition);
       out.partitions.push_back(is_unstable ? no_offset(partition, ErrorCode::unstable_offset_commit)
                                            : answered(partition, *offset));

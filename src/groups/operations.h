@@ -40,10 +40,6 @@ void expire_offsets(Turn& turn);
 void schedule_expiry(Turn& turn);
 void delete_topics(Turn& turn, std::span<const DeletedTopic> topics);
 
-// Tombstones for all offsets of a group; append_in_batches() writes a thousand per append.
-void add_offset_tombstones(ShardState& shard, const std::string& group_id, std::vector<CoordinatorRecord>& records);
-void append_in_batches(Turn& turn, std::vector<CoordinatorRecord> records);
-
 // The possible outcomes of an append.
 void settle_append(Turn& turn, AppendId id);
 void revert_appends(Turn& turn, AppendId first, ErrorCode error);  // this one and all later ones

@@ -63,7 +63,22 @@ struct InFlight {
   std::vector<std::unique_ptr<Group>> removed_groups;  // groups removed or changed, in their previous state, each once
   std::vector<WaitingReply> replies;
   Continuation then;
-  bool is_late = false;  // its commit has timed out
+  size_t cleanup_bytes = 0;  // see cleanup.h
+  bool is_late = false;      // its commit has timed out
+};
+
+// Tombstones that are still to be written; see cleanup.h.
+struct Cleanup {
+  struct Deletion {  // a DeleteGroups request
+    Call call;
+    protocol::DeleteGroupsResponse response;
+    size_t done = 0;  // of its results
+  };
+  std::deque<Deletion> deletions;
+  std::optional<std::string> half_deleted_group;
+  std::multimap<std::string, Uuid> deleted_topics;
+  std::string deleted_topics_from;         // the next group to search for their offsets
+  std::optional<std::string> expiry_from;  // the next group of the current round, if there is one
 };
 
 enum class Phase : uint8_t { loading, running, unloaded };
@@ -77,6 +92,7 @@ struct ShardState {
   std::map<std::string, std::unique_ptr<Group>, std::less<>> groups;
   OffsetStore offsets;
   Deadlines deadlines;
+  Cleanup cleanup;
   std::deque<InFlight> in_flight;
   AppendId last_append = 0;
   // Records that were loaded above the high watermark, until it passes them; 0: none. Clients may have been told by the

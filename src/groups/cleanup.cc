@@ -1,0 +1,62 @@
+#include "groups/cleanup.h"
+
+#include <algorithm>
+
+#include "groups/error_replies.h"
+#include "groups/group_kinds.h"
+#include "groups/group_records.h"
+
+namespace moldau::groups {
+
+static size_t tombstone_bytes(const CoordinatorRecord& record) { return sizeof record + record.key.size(); }
+
+Tombstones::Tombstones(Turn& turn) : turn_(turn) {
+  for (const InFlight& one : turn.shard.in_flight) in_flight_bytes_ += one.cleanup_bytes;
+}
+
+bool Tombstones::add(const OffsetKey& key) {
+  if (is_full()) return false;
+  if (keys_.insert(key).second) bytes_ += tombstone_bytes(records_.emplace_back(offset_tombstone(key)));
+  return true;
+}
+
+void Tombstones::add(const Group& group) {
+  const size_t before = records_.size();
+  add_group_tombstones(group, records_);
+  for (const CoordinatorRecord& record : std::span(records_).subspan(before)) bytes_ += tombstone_bytes(record);
+}
+
+void Tombstones::flush() {
+  if (records_.empty()) return;
+  append(turn_, std::exchange(records_, {})).cleanup_bytes = bytes_;
+  in_flight_bytes_ += std::exchange(bytes_, 0);
+  keys_.clear();
+}
+
+void continue_cleanup(Turn& turn) {
+  const Cleanup& cleanup = turn.shard.cleanup;
+  if (cleanup.deletions.empty() && cleanup.deleted_topics.empty() && !cleanup.expiry_from) return;
+  Tombstones tombstones(turn);
+  continue_deleting_topics(turn, tombstones);
+  continue_deleting_groups(turn, tombstones);
+  continue_expiry(turn, tombstones);
+  if (!cleanup.deletions.empty() && turn.shard.in_flight.back().is_late)
+    interrupt_cleanup(turn, ErrorCode::coordinator_not_available);
+}
+
+void interrupt_cleanup(Turn& turn, ErrorCode error) {
+  Cleanup& cleanup = turn.shard.cleanup;
+  for (Cleanup::Deletion& deletion : std::exchange(cleanup.deletions, {}))
+    reply(turn, deletion.call.token, refuse(Response(std::move(deletion.response)), deletion.call.version, error));
+  cleanup.half_deleted_group.reset();
+  cleanup.deleted_topics_from.clear();
+}
+
+bool is_of_deleted_topic(const ShardState& shard, const std::string& topic, const CommittedOffset& offset) {
+  const auto [first, last] = shard.cleanup.deleted_topics.equal_range(topic);
+  // An offset with another topic id belongs to a new topic with the same name.
+  return std::any_of(
+      first, last, [&](const auto& deleted) { return offset.topic_id.is_zero() || offset.topic_id == deleted.second; });
+}
+
+}  // namespace moldau::groups

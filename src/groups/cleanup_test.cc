@@ -1,0 +1,94 @@
+#include <gtest/gtest.h>
+
+#include "groups/test_clients.h"
+
+namespace moldau::groups {
+namespace {
+
+// Two groups whose tombstones have 2 MB together.
+struct CleanupTest : testing::Test {
+  static constexpr int32_t partitions = 1000;
+
+  CleanupTest() {
+    first.group = std::string(1000, 'a');
+    second.group = std::string(1000, 'b');
+    for (Member* member : {&first, &second})
+      for (int32_t partition = 0; partition < partitions; ++partition) member->commit("t", partition, 1);
+    world.hold();
+  }
+
+  ReplyToken delete_both() {
+    protocol::DeleteGroupsRequest request;
+    request.groups_names = {first.group, second.group};
+    return world.send(request, 2);
+  }
+  ErrorCode error_of(ReplyToken token) {
+    return world.answer<protocol::DeleteGroupsResponse>(token).results.at(1).error_code;
+  }
+  void delete_topic() {
+    world.take(world.shard().on_topics_deleted(std::array{DeletedTopic{"t", {1, 1}}}, world.now_ms));
+  }
+
+  void expect_all_to_go_in_small_batches() {
+    while (world.held() > 0) {
+      EXPECT_EQ(world.held(), 1u);
+      const size_t before = world.log.size();
+      world.commit();
+      EXPECT_LT(world.log.size() - before, 200u);
+    }
+    EXPECT_EQ(world.shard().stats().offsets, 0u);
+  }
+
+  TestWorld world{GroupConfig{.offsets_retention_ms = 1}};
+  Member first{world}, second{world};
+};
+
+TEST_F(CleanupTest, expires_offsets_a_batch_at_a_time) {
+  world.advance(GroupConfig{}.offsets_retention_check_interval_ms);
+  expect_all_to_go_in_small_batches();
+  EXPECT_EQ(world.shard().stats().expired_offsets, 2u * partitions);
+  world.restart();
+  EXPECT_EQ(world.shard().durable_state(), "");
+}
+
+TEST_F(CleanupTest, admits_nobody_to_a_half_deleted_group) {
+  const ReplyToken token = delete_both();
+  EXPECT_EQ(first.commit("t", 0, 2), ErrorCode::coordinator_load_in_progress);
+  EXPECT_FALSE(world.answered(token));
+  expect_all_to_go_in_small_batches();
+  EXPECT_EQ(error_of(token), ErrorCode::none);
+  world.release();
+  EXPECT_EQ(second.commit("t", 0, 2), ErrorCode::none);
+}
+
+TEST_F(CleanupTest, fails_a_deletion_that_cannot_go_on) {
+  ReplyToken token = delete_both();
+  world.fail(ErrorCode::not_enough_replicas);
+  EXPECT_EQ(error_of(token), ErrorCode::coordinator_not_available);
+  token = delete_both();
+  world.time_out();
+  EXPECT_EQ(error_of(token), ErrorCode::coordinator_not_available);
+  EXPECT_EQ(error_of(delete_both()), ErrorCode::coordinator_not_available);
+  world.commit();
+  token = delete_both();
+  world.take(world.shard().unload());
+  EXPECT_EQ(error_of(token), ErrorCode::not_coordinator);
+}
+
+TEST_F(CleanupTest, hides_the_offsets_of_a_deleted_topic_at_once) {
+  delete_topic();
+  EXPECT_EQ(committed(world, second.group, "t", partitions - 1), -1);
+  expect_all_to_go_in_small_batches();
+}
+
+TEST_F(CleanupTest, resumes_the_deletion_of_a_topic_after_a_failure) {
+  delete_topic();
+  while (world.shard().stats().offsets >= partitions) world.commit();
+  world.fail(ErrorCode::not_enough_replicas);
+  world.release();
+  first.commit("other", 0, 1);
+  EXPECT_EQ(world.shard().stats().offsets, 1u);
+}
+
+}  // namespace
+}  // namespace moldau::groups
