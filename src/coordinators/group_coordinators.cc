@@ -17,7 +17,7 @@ using replicas::ReplicaShard;
 using runtime::task;
 using Answer = GroupCoordinators::Hosts::Answer;
 
-static groups::GroupConfig group_config(const metadata::GroupsConfig& from) {
+static groups::GroupConfig group_config(const metadata::GroupsConfig& from, const runtime::MemoryPlan& plan) {
   groups::GroupConfig to;
   to.min_session_timeout_ms = from.group_min_session_timeout_ms;
   to.max_session_timeout_ms = from.group_max_session_timeout_ms;
@@ -26,6 +26,7 @@ static groups::GroupConfig group_config(const metadata::GroupsConfig& from) {
   to.offset_metadata_max_length = from.offset_metadata_max_bytes;
   to.offsets_retention_ms = from.offsets_retention_ms;
   to.offsets_retention_check_interval_ms = from.offsets_retention_check_interval_ms;
+  to.max_classic_group_bytes = plan.descriptions_bytes;
   to.consumer = from.consumer;
   to.share = from.share;
   to.streams = from.streams;
@@ -64,7 +65,8 @@ task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition)
   if (partition.topic() != protocol::offsets_topic || is_stopped_) return runtime::ready();
   const auto make = [this] {
     return groups::CoordinatorShard(
-        group_config(replicas_.config.groups), [this] { return replicas_.environment.random(); },
+        group_config(replicas_.config.groups, replicas_.environment.memory_plan()),
+        [this] { return replicas_.environment.random(); },
         [this] { return replicas_.shards.of(runtime::Shard::current()).image; });
   };
   const auto perform = [this, index = partition.index(),

@@ -11,6 +11,7 @@ namespace moldau::groups {
 namespace {
 
 void count_protocols(ClassicGroup& group, const ClassicMember& member, int32_t by) {
+  group.metadata_bytes += by * metadata_bytes(member.client_id, member.instance_id, member.protocols);
   for (const MemberProtocol& protocol : member.protocols) {
     const auto at = group.protocol_support.try_emplace(protocol.name, 0).first;
     at->second += by;
@@ -46,6 +47,14 @@ bool may_follow(ClassicState from, ClassicState to) {
 const Bytes* ClassicMember::metadata(std::string_view protocol) const {
   const auto at = std::ranges::find(protocols, protocol, &MemberProtocol::name);
   return at == protocols.end() ? nullptr : &at->metadata;
+}
+
+int64_t metadata_bytes(std::string_view client_id, const std::optional<std::string>& instance_id,
+                       const std::vector<MemberProtocol>& protocols) {
+  constexpr int64_t entry_bytes = 128;
+  int64_t bytes = entry_bytes + std::ssize(client_id) + (instance_id ? 2 * std::ssize(*instance_id) : 0);
+  for (const MemberProtocol& protocol : protocols) bytes += std::ssize(protocol.metadata);
+  return bytes;
 }
 
 std::string_view state_name(ClassicState state) {

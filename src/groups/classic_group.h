@@ -62,7 +62,12 @@ struct ClassicGroup {
   int32_t initial_remaining_ms = 0;                        // and the maximum that may be added to it
   std::optional<std::set<std::string>> subscribed_topics;  // null: unknown
   uint64_t next_joined = 0;
+  int64_t metadata_bytes = 0;  // of all members
 };
+
+// About what a member adds to its leader's JoinGroup response.
+[[nodiscard]] int64_t metadata_bytes(std::string_view client_id, const std::optional<std::string>& instance_id,
+                                     const std::vector<MemberProtocol>& protocols);
 
 [[nodiscard]] std::string_view state_name(ClassicState state);
 

@@ -54,6 +54,18 @@ bool has_room(const ShardState& shard, ClassicGroup& group, std::string_view mem
   return false;
 }
 
+bool has_room_for_metadata(const ShardState& shard, ClassicGroup& group, const Joining& joining) {
+  const std::optional<std::string>& instance_id = joining.request.group_instance_id;
+  const auto replaced = instance_id ? group.static_members.find(*instance_id) : group.static_members.end();
+  const ClassicMember* const before =
+      find_member(group, replaced != group.static_members.end() ? replaced->second : joining.request.member_id);
+  const int64_t added_bytes =
+      metadata_bytes(joining.call.client_id, instance_id, joining.protocols) -
+      (before == nullptr ? 0 : metadata_bytes(before->client_id, before->instance_id, before->protocols));
+  return added_bytes <= 0 ||
+         std::cmp_less_equal(group.metadata_bytes + added_bytes, shard.config.max_classic_group_bytes);
+}
+
 // Stores the request's protocols and timeouts and parks the request. If the member already has a parked request from
 // another connection, that one gets REBALANCE_IN_PROGRESS.
 void update_member(Turn& turn, const ClassicRef& at, ClassicMember& member, const Joining& joining) {
@@ -247,6 +259,8 @@ void join_group(Turn& turn, const Call& call, const JoinGroupRequest& request) {
     remove_member(at.group, request.member_id);
     return refuse_join(turn, joining, "", ErrorCode::group_max_size_reached);
   }
+  if (!has_room_for_metadata(turn.shard, at.group, joining))
+    return refuse_join(turn, joining, request.member_id, ErrorCode::group_max_size_reached);
   if (request.member_id.empty()) {
     join_new(turn, at, joining);
   } else {

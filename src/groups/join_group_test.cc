@@ -245,5 +245,17 @@ TEST(JoinGroup, a_protocol_listed_twice_counts_once) {
   EXPECT_EQ(a.take_join().error_code, ErrorCode::none);
 }
 
+TEST(JoinGroup, limits_the_metadata_that_the_leader_gets) {
+  TestWorld world(GroupConfig{.max_classic_group_bytes = 25'000});
+  Member a{world}, b{world}, c{world};
+  for (Member* member : {&a, &b, &c}) member->protocols = {{"range", Bytes(10'000, std::byte{0})}};
+  settle(world, {&a, &b});
+  EXPECT_EQ(world.ask<JoinGroupResponse>(c.join_request(), 9).error_code, ErrorCode::group_max_size_reached);
+  b.join();
+  EXPECT_EQ(b.take_join().error_code, ErrorCode::none);
+  b.leave();
+  EXPECT_EQ(world.ask<JoinGroupResponse>(c.join_request(), 9).error_code, ErrorCode::member_id_required);
+}
+
 }  // namespace
 }  // namespace moldau::groups

@@ -50,6 +50,9 @@ result<void, Refusal> validate(const StreamsGroupHeartbeatRequest& request) {
       if (!subtopology.source_topic_regex.empty())
         return invalid("Regular expressions for source topics are not supported yet.");
   if (is_blank(request.member_id)) return invalid("MemberId can't be empty.");
+  // Each member is told the endpoints of all. The limit is that of DNS (RFC 1035).
+  if (request.user_endpoint && request.user_endpoint->host.size() > 255)
+    return invalid("The host of application.server has more than 255 bytes.");
   if (is_blank(request.group_id)) return invalid("GroupId can't be empty.");
   if (request.instance_id && is_blank(*request.instance_id)) return invalid("InstanceId can't be empty.");
   if (request.rack_id && is_blank(*request.rack_id)) return invalid("RackId can't be empty.");
