@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "metadata/section_sizes.h"
 #include "sasl/delegation_token.h"
 
 namespace moldau::controller {
@@ -54,6 +55,14 @@ result<const DelegationToken*, ErrorCode> find_token(const MetadataImage& image,
     return &token;
   }
   return fail(ErrorCode::delegation_token_not_found);
+}
+
+bool has_room_for(const DelegationToken& token, const MetadataImage& image, const TokenRules& rules) {
+  int64_t bytes = metadata::stored_bytes(token);
+  if (image.section_bytes[metadata::Section::tokens] + bytes > rules.max_bytes) return false;
+  for (const auto& [id, other] : image.delegation_tokens)
+    if (other.owner == token.owner) bytes += metadata::stored_bytes(other);
+  return bytes <= rules.max_bytes / 4;
 }
 
 template <class Response>
@@ -109,6 +118,8 @@ Answer<protocol::CreateDelegationTokenResponse> create_token(const MetadataImage
     }
     token.renewers.push_back(renewer.principal_type + ":" + renewer.principal_name);
   }
+  if (!has_room_for(token, image, rules))
+    return refuse_token<protocol::CreateDelegationTokenResponse>(ErrorCode::policy_violation);
   const int64_t lifetime_ms =
       request.max_lifetime_ms > 0 ? std::min(request.max_lifetime_ms, rules.max_lifetime_ms) : rules.max_lifetime_ms;
   token.max_timestamp_ms = later_by(caller.now_ms, lifetime_ms);

@@ -24,6 +24,8 @@ struct TokenRules {
   std::string secret_key;  // empty: there are no tokens
   int64_t max_lifetime_ms = 604'800'000;
   int64_t expiry_time_ms = 86'400'000;
+  // Of all tokens. Creating one needs no ACL, so an owner gets only a quarter. Beyond either: POLICY_VIOLATION.
+  int64_t max_bytes = INT64_MAX;
 };
 [[nodiscard]] TokenRules token_rules(const metadata::ConfigMap& given);
 

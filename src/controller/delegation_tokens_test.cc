@@ -120,5 +120,23 @@ TEST_F(DelegationTokens, are_small_records) {
   EXPECT_EQ(create(many).error_code, ErrorCode::invalid_request);
 }
 
+TEST_F(DelegationTokens, are_limited_for_each_owner_and_for_all) {
+  rules.max_bytes = 10'000;
+  const auto create_all = [&](const std::string& owner) {
+    int created = 0;
+    for (; created < 100; ++created) {
+      const auto answer = create_token(image(), {}, {owner, now_ms}, rules, Uuid{7, image().offset.value()});
+      if (answer.response.error_code == ErrorCode::policy_violation) break;
+      world.append(answer.records);
+    }
+    return created;
+  };
+  for (const char* owner : {"User:a", "User:b", "User:c", "User:d"}) EXPECT_EQ(create_all(owner), 10);
+  EXPECT_EQ(create_all("User:e"), 1);
+  EXPECT_EQ(renew("User:bob", 10).first, ErrorCode::none);
+  EXPECT_EQ(expire("User:alice", -1), ErrorCode::none);
+  EXPECT_EQ(create_all("User:e"), 1);
+}
+
 }  // namespace
 }  // namespace moldau::controller::test

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "metadata/section_sizes.h"
 
 namespace moldau::metadata {
 
@@ -12,6 +13,7 @@ MetadataDelta::MetadataDelta(MetadataImagePtr base) {
 }
 
 result<void, std::string> MetadataDelta::apply(const MetadataRecord& record) {
+  add_size_change(image_, record, image_.section_bytes);
   return std::visit([this](const auto& message) { return replay(message); }, record.message);
 }
 

@@ -5,6 +5,7 @@
 // does not use yet (tokens), because snapshots must contain it.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -163,6 +164,23 @@ struct DelegationToken {
   friend bool operator==(const DelegationToken&, const DelegationToken&) = default;
 };
 
+// The parts of an image that clients can fill; see section_sizes.h.
+enum class Section : uint8_t {
+  topic_configs,
+  group_configs,
+  cluster_configs,
+  acls,
+  quotas,
+  credentials,
+  tokens,
+  count
+};
+struct SectionBytes {
+  std::array<int64_t, static_cast<size_t>(Section::count)> of{};
+  int64_t& operator[](Section section) { return of[static_cast<size_t>(section)]; }
+  int64_t operator[](Section section) const { return of[static_cast<size_t>(section)]; }
+};
+
 struct MetadataImage {
   // Offset, epoch and timestamp of the last record in this image; -1 if there is none.
   Offset offset{-1};
@@ -183,6 +201,7 @@ struct MetadataImage {
   PersistentMap<Uuid, Acl> acls;
   PersistentMap<ScramKey, ScramCredential> scram_credentials;
   PersistentMap<std::string, DelegationToken> delegation_tokens;
+  SectionBytes section_bytes;
 
   [[nodiscard]] const Topic* find_topic(std::string_view name) const;
   [[nodiscard]] const Topic* find_topic(const Uuid& id) const;

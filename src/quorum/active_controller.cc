@@ -9,7 +9,7 @@
 #include "base/mutant.h"
 #include "controller/delegation_tokens.h"
 #include "metadata/metadata_record.h"
-#include "protocol/topic_name.h"
+#include "quorum/metadata_limits.h"
 
 namespace moldau::quorum {
 
@@ -167,23 +167,8 @@ task<ErrorCode> ActiveController::upgrade_kraft_version(metadata::MetadataRecord
   co_return ErrorCode::none;
 }
 
-// Whether the records put more replicas on this node than it has memory for. A request of forty bytes makes ten
-// thousand. The limits of other nodes are not known here. Kafka's internal topics are exempt.
-static bool exceeds_own_replicas(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
-                                 int32_t node_id, size_t max_replicas) {
-  if (image.partition_count + records.size() <= max_replicas) return false;
-  size_t replicas = 0;
-  for (const metadata::MetadataRecord& record : records) {
-    const auto* topic = std::get_if<protocol::TopicRecord>(&record.message);
-    if (topic != nullptr && protocol::is_internal_topic(topic->name) && records.size() < 1000) return false;
-    if (const auto* partition = std::get_if<protocol::PartitionRecord>(&record.message))
-      replicas += static_cast<size_t>(std::ranges::count(partition->replicas, node_id));
-  }
-  if (replicas == 0) return false;
-  for (const auto& [id, topic] : image.topics_by_id)
-    for (const metadata::Partition& partition : topic->partitions)
-      replicas += static_cast<size_t>(std::ranges::count(partition.replicas, node_id));
-  return replicas > max_replicas;
+std::optional<std::string> ActiveController::exceeded_limit(const metadata::MetadataRecords& records) const {
+  return quorum::exceeded_limit(records, *state_.image(), options_.node_id, environment_.memory_plan());
 }
 
 task<ErrorCode> ActiveController::change(int16_t version, Until until, const Decide& decide) {
@@ -203,8 +188,6 @@ task<ErrorCode> ActiveController::change(int16_t version, Until until, const Dec
                                            .obstacle_to_kraft_upgrade = quorum_.obstacle_to_upgrade()});
     // The decision has shaped the response, which now says so in each of its parts.
     if (!is_active_) co_return ErrorCode::not_controller;
-    if (exceeds_own_replicas(records, *state_.image(), options_.node_id, environment_.memory_plan().replicas))
-      co_return ErrorCode::policy_violation;
     epoch = quorum_.epoch();
     error = co_await upgrade_kraft_version(records);
     if (error == ErrorCode::none && !records.empty()) error = co_await append(epoch, records);

@@ -46,6 +46,8 @@ class ActiveController {
   // if the records could not be written, not_controller if this node does not lead, or not any more: then the change
   // may still take effect.
   [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, Until until, const Decide& decide);
+  // For a Decide; see metadata_limits.h.
+  [[nodiscard]] std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& records) const;
 
   // Changes the voters of the metadata quorum: `decide` gets those of now, and returns the next ones or why there are
   // none. Returns once a majority of the new voters has the change or, unless `until_committed`, once this node has.

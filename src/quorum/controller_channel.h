@@ -131,17 +131,16 @@ class ControllerChannel {
       context.requester = requester;
       auto answer = controller.handle(request, context);
       response = std::move(answer.response);
+      if (const auto reason = controller_->exceeded_limit(answer.records)) {
+        refuse(response, protocol::ErrorCode::policy_violation, *reason, true);
+        answer.records.clear();
+      }
       return std::move(answer.records);
     };
     const protocol::ErrorCode error = co_await change(version, until, decide);
     // If only the log failed, parts that were refused before keep their reason.
     if (error == protocol::ErrorCode::kafka_storage_error)
       refuse(response, error, "The metadata log cannot be written.", true);
-    else if (error == protocol::ErrorCode::policy_violation)
-      refuse(response, error,
-             "A broker would have more partitions than its memory limit allows. Delete topics, add brokers, or give it "
-             "more memory (moldau.memory.limit.bytes).",
-             true);
     else if (error != protocol::ErrorCode::none)
       refuse(response, error, std::string(protocol::error_message(error)), false);
     co_return response;

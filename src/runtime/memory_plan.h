@@ -21,6 +21,8 @@ struct MemoryPlan {
   size_t replicas = 0;                  // a number
   size_t frames_bytes = 0;              // requests as they arrive
   size_t offset_map_bytes = 0;          // compaction
+  size_t metadata_section_bytes = 0;    // ACLs, and settings of topics; see quorum/metadata_limits.h
+  size_t tokens_bytes = 0;              // delegation tokens; a request may compute the HMAC of each
   std::array<size_t, 3> alarm_bytes{};  // the whole heap, for each AlarmLevel
   // Of each shard:
   size_t requests_bytes = 0;      // decoded requests, the work on them, and responses that are not sent yet
@@ -40,6 +42,8 @@ struct MemoryPlan {
             .replicas = limit_bytes / 6 / replica_bytes,
             .frames_bytes = std::min(limit_bytes / 16, 512 * mib),
             .offset_map_bytes = limit_bytes / 16,
+            .metadata_section_bytes = limit_bytes / 32,
+            .tokens_bytes = std::min(limit_bytes / 256, 8 * mib),
             .alarm_bytes = {limit_bytes / 16 * 8, limit_bytes / 16 * 9, limit_bytes / 16 * 10},
             .requests_bytes = shard_bytes / 8,
             .descriptions_bytes = std::clamp(shard_bytes / 16, 8 * mib, 128 * mib),

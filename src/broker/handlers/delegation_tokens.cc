@@ -5,8 +5,10 @@
 #include "controller/delegation_tokens.h"
 
 #include <algorithm>
+#include <set>
 
 #include "broker/api_handlers.h"
+#include "broker/api_shard.h"
 #include "broker/broker.h"
 #include "broker/reply.h"
 #include "protocol/messages/describe_delegation_token_request.h"
@@ -35,7 +37,8 @@ static bool may_ask_for_tokens(const security::Principal& principal) {
 // Lets the controller of this node decide; others have forwarded the request to it.
 template <class Response, class Decide>
 static task<Response> decide_on_token(RequestContext& context, Decide decide) {
-  const controller::TokenRules rules = controller::token_rules(context.broker.replicas.given_config);
+  controller::TokenRules rules = controller::token_rules(context.broker.replicas.given_config);
+  rules.max_bytes = static_cast<int64_t>(context.shard.memory_plan.tokens_bytes);
   const controller::TokenCaller caller{text_of_principal(context.connection.principal),
                                        context.broker.replicas.environment.wall_clock_ms()};
   Response response;
@@ -130,9 +133,9 @@ static DescribedToken describe_token(const metadata::DelegationToken& token, con
   return described;
 }
 
-static bool is_token_of(const metadata::DelegationToken& token, const std::string& principal) {
-  return token.owner == principal || token.requester == principal ||
-         std::ranges::find(token.renewers, principal) != token.renewers.end();
+static bool is_token_of(const metadata::DelegationToken& token, const std::set<std::string>& principals) {
+  const auto is_meant = [&principals](const std::string& principal) { return principals.contains(principal); };
+  return is_meant(token.owner) || is_meant(token.requester) || std::ranges::any_of(token.renewers, is_meant);
 }
 
 task<Reply> handle_describe_delegation_token(RequestContext& context, Gate<ApiKey::describe_delegation_token> gate) {
@@ -145,16 +148,15 @@ task<Reply> handle_describe_delegation_token(RequestContext& context, Gate<ApiKe
     response.error_code = ErrorCode::delegation_token_auth_disabled;
   if (response.error_code != ErrorCode::none) co_return make_reply(context, response);
 
-  const std::string caller = text_of_principal(context.connection.principal);
-  const auto is_wanted = [&](const metadata::DelegationToken& token) {
-    return !request.owners || std::ranges::any_of(*request.owners, [&](const auto& owner) {
-      return is_token_of(token, text_of_principal(owner.principal_type, owner.principal_name));
-    });
-  };
+  const std::set caller{text_of_principal(context.connection.principal)};
+  std::set<std::string> owners;
+  if (request.owners)
+    for (const auto& owner : *request.owners)
+      owners.insert(text_of_principal(owner.principal_type, owner.principal_name));
   using enum security::Operation;
   const metadata::MetadataImagePtr image = context.image();
   for (const auto& [id, token] : image->delegation_tokens)
-    if (is_wanted(token) &&
+    if ((!request.owners || is_token_of(token, owners)) &&
         (is_token_of(token, caller) || gate.may<describe, security::ResourceType::delegation_token>(id, false) ||
          gate.may<describe_tokens, security::ResourceType::user>(token.owner, false)))
       response.tokens.push_back(describe_token(token, secret_key));

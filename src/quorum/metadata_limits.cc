@@ -1,0 +1,67 @@
+#include "quorum/metadata_limits.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "metadata/section_sizes.h"
+#include "protocol/topic_name.h"
+
+namespace moldau::quorum {
+
+static bool creates_internal_topic(const metadata::MetadataRecord& record) {
+  const auto* topic = std::get_if<protocol::TopicRecord>(&record.message);
+  return topic != nullptr && protocol::is_internal_topic(topic->name);
+}
+
+// A request of forty bytes makes ten thousand.
+static bool exceeds_own_replicas(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
+                                 int32_t node_id, size_t max_replicas) {
+  if (image.partition_count + records.size() <= max_replicas) return false;
+  size_t replicas = 0;
+  for (const metadata::MetadataRecord& record : records)
+    if (const auto* partition = std::get_if<protocol::PartitionRecord>(&record.message))
+      replicas += static_cast<size_t>(std::ranges::count(partition->replicas, node_id));
+  if (replicas == 0) return false;
+  for (const auto& [id, topic] : image.topics_by_id)
+    for (const metadata::Partition& partition : topic->partitions)
+      replicas += static_cast<size_t>(std::ranges::count(partition.replicas, node_id));
+  return replicas > max_replicas;
+}
+
+std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& records,
+                                          const metadata::MetadataImage& image, int32_t node_id,
+                                          const runtime::MemoryPlan& plan) {
+  if (records.size() < 1000 && std::ranges::any_of(records, creates_internal_topic)) return std::nullopt;
+  if (exceeds_own_replicas(records, image, node_id, plan.replicas))
+    return "A broker would have more partitions than its memory limit allows. Delete topics, add brokers, or give it "
+           "more memory (moldau.memory.limit.bytes).";
+
+  struct Share {
+    metadata::Section section;
+    const char* name;
+    size_t bytes;
+  };
+  using enum metadata::Section;
+  const size_t bytes = plan.metadata_section_bytes;
+  // Tokens have their limits in controller/delegation_tokens.h.
+  const Share shares[] = {
+      {acls, "ACLs", bytes},
+      {topic_configs, "settings of topics", bytes},
+      {group_configs, "settings of groups", bytes / 4},
+      {cluster_configs, "settings of brokers and client metrics", bytes / 4},
+      {quotas, "client quotas", bytes / 4},
+      {credentials, "SCRAM credentials", bytes / 4},
+  };
+  metadata::SectionBytes added;
+  for (const metadata::MetadataRecord& record : records) metadata::add_size_change(image, record, added);
+  for (const Share& share : shares)
+    if (added[share.section] > 0 &&
+        std::cmp_greater(image.section_bytes[share.section] + added[share.section], share.bytes))
+      return fmt::format(
+          "The {} would take more than {} KiB. Delete some, or give the nodes more memory (moldau.memory.limit.bytes).",
+          share.name, share.bytes >> 10);
+  return std::nullopt;
+}
+
+}  // namespace moldau::quorum
