@@ -155,31 +155,28 @@ Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAc
                                                         const RequestContext&) {
   Answer<protocol::DeleteAclsResponse> answer;
   std::set<Uuid> removed;
-  // Each filter is compared with every ACL, and its result lists all that match.
-  constexpr size_t max_comparisons = 10'000'000;
-  size_t comparisons = 0;
-  size_t matches = 0;
-  for (const auto& asked : request.filters) {
-    const metadata::AclFilter filter = metadata::filter_of(asked);
+  std::vector<metadata::AclFilter> filters;
+  for (const auto& asked : request.filters) filters.push_back(metadata::filter_of(asked));
+  metadata::AclSearch search(*image(), filters);
+  for (const metadata::AclFilter& filter : filters) {
     auto& result = answer.response.filter_results.emplace_back();
     result.error_message = filter.problem();
     if (result.error_message) {
       result.error_code = ErrorCode::invalid_request;
       continue;
     }
-    if (comparisons > max_comparisons || matches > 2 * max_records_per_request) {
+    const auto found = search.find(filter);
+    if (!found) {
       result.error_code = ErrorCode::invalid_request;
       result.error_message = "The request has too many filters. Send this one in another request.";
       continue;
     }
-    comparisons += image()->acls.size();
-    for (const auto& [id, acl] : image()->acls) {
-      if (!filter.matches(acl)) continue;
-      ++matches;
-      result.matching_acls.push_back(shown(acl));
-      if (!removed.insert(id).second) continue;
+    for (const Acl* acl : *found) {
+      if (removed.size() > max_records_per_request) break;
+      result.matching_acls.push_back(shown(*acl));
+      if (!removed.insert(acl->id).second) continue;
       protocol::RemoveAccessControlEntryRecord record;
-      record.id = id;
+      record.id = acl->id;
       answer.records.push_back({std::move(record), 0});
     }
   }
@@ -189,8 +186,7 @@ Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAc
       result.matching_acls.clear();
       result.error_code = ErrorCode::invalid_request;
       result.error_message =
-          fmt::format("This would delete {} ACLs, and one request deletes at most {}: narrow the filter.",
-                      removed.size(), max_records_per_request);
+          fmt::format("One request deletes at most {} ACLs: narrow the filter.", max_records_per_request);
     }
   }
   return answer;

@@ -15,6 +15,10 @@ bool is_term(std::span<const AclTerm> terms, int8_t code) {
   return code == any_acl_term || std::ranges::find(terms, code, &AclTerm::code) != terms.end();
 }
 
+bool names_one_resource(const AclFilter& filter) {
+  return filter.resource_name && filter.pattern_type != static_cast<int8_t>(AclPattern::match);
+}
+
 }  // namespace
 
 bool AclFilter::matches(const Acl& acl) const {
@@ -36,6 +40,35 @@ std::optional<std::string> AclFilter::problem() const {
   if (permission_type < 1 || permission_type > 3)
     return fmt::format("There is no permission type {}.", permission_type);
   return std::nullopt;
+}
+
+AclSearch::AclSearch(const MetadataImage& image, std::span<const AclFilter> filters) {
+  for (const AclFilter& filter : filters) {
+    if (names_one_resource(filter)) by_resource_.try_emplace(*filter.resource_name);
+    if (filter.principal) by_principal_.try_emplace(*filter.principal);
+  }
+  for (const auto& [id, acl] : image.acls) {
+    all_.push_back(&acl);
+    if (const auto same = by_resource_.find(acl.resource_name); same != by_resource_.end())
+      same->second.push_back(&acl);
+    if (const auto same = by_principal_.find(acl.principal); same != by_principal_.end()) same->second.push_back(&acl);
+  }
+}
+
+std::optional<AclSearch::Acls> AclSearch::find(const AclFilter& filter) {
+  if (cost_ > 1'000'000 + 4 * all_.size()) return std::nullopt;
+  const Acls* candidates = names_one_resource(filter) ? &by_resource_.at(*filter.resource_name) : &all_;
+  if (filter.principal && by_principal_.at(*filter.principal).size() < candidates->size())
+    candidates = &by_principal_.at(*filter.principal);
+  Acls found;
+  for (const Acl* acl : *candidates) {
+    // A comparison of short names costs 1. A match is copied into the response.
+    const size_t weight = 1 + (acl->resource_name.size() + acl->principal.size() + acl->host.size()) / 256;
+    const bool is_match = filter.matches(*acl);
+    cost_ += is_match ? 32 * weight : weight;
+    if (is_match) found.push_back(acl);
+  }
+  return found;
 }
 
 }  // namespace moldau::metadata

@@ -3,7 +3,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
+#include <unordered_map>
+#include <vector>
 
 #include "metadata/acl_terms.h"
 #include "metadata/image.h"
@@ -23,6 +26,23 @@ struct AclFilter {
   [[nodiscard]] bool matches(const Acl& acl) const;
   // Says which field has a number without a meaning; null if none has.
   [[nodiscard]] std::optional<std::string> problem() const;
+};
+
+// Finds the ACLs of many filters. One that names a resource or a principal is compared only with the ACLs of that. The
+// image must outlive the search.
+class AclSearch {
+ public:
+  using Acls = std::vector<const Acl*>;
+
+  AclSearch(const MetadataImage& image, std::span<const AclFilter> filters);
+  // `filter` must be one of those. Null once the search has cost as much as a few passes over all ACLs.
+  [[nodiscard]] std::optional<Acls> find(const AclFilter& filter);
+
+ private:
+  Acls all_;
+  std::unordered_map<std::string, Acls> by_resource_;
+  std::unordered_map<std::string, Acls> by_principal_;
+  size_t cost_ = 0;
 };
 
 // Reads the filter of a DescribeAcls request, or one of a DeleteAcls request.
