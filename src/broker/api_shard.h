@@ -37,6 +37,7 @@ class ApiShard {
   RequestMemory request_memory;
   protocol::ResponsePool descriptions{memory_plan.descriptions_bytes};
   DescriptionTurns description_turns;
+  runtime::Mutex regex_matching;  // see match_names.h
   FetchSessionCache fetch_sessions;
   ShareSessions share_sessions;
   NotableWriters notable_writers;

@@ -1,5 +1,6 @@
 #include "broker/match_names.h"
 
+#include "broker/api_shard.h"
 #include "broker/broker.h"
 #include "metadata/client_regex.h"
 
@@ -30,7 +31,9 @@ runtime::task<std::optional<std::vector<std::string>>> match_names(const Request
   };
   const ClientConnection& connection = context.connection;
   RequestMemory::Charge memory;
-  for (bool is_first = true; connection.watch == nullptr || !connection.watch->closed(); is_first = false) {
+  for (bool is_first = true;; is_first = false) {
+    const runtime::Mutex::Held turn = co_await context.shard.regex_matching.lock();
+    if (connection.watch != nullptr && connection.watch->closed()) co_return std::nullopt;
     co_await context.broker.replicas.environment.run_off_shard([&] {
       if (!match_slice()) expression = nullptr;
     });
@@ -38,7 +41,6 @@ runtime::task<std::optional<std::vector<std::string>>> match_names(const Request
     if (is_first && connection.memory != nullptr)
       memory = RequestMemory::Charge(*connection.memory, metadata::max_client_regex_bytes);
   }
-  co_return std::nullopt;
 }
 
 }  // namespace moldau::broker

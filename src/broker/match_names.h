@@ -1,5 +1,6 @@
 // Matches a client's regular expression against many names. That takes up to the size of its program times the length
-// of the names, so it leaves the shard, in slices between which the jobs of other clients run.
+// of the names, so it leaves the shard, in slices between which the jobs of other clients run. A shard submits
+// one slice at a time, so that a compressed batch never queues behind many.
 #pragma once
 
 #include <functional>

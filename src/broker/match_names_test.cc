@@ -73,5 +73,22 @@ TEST(MatchNames, leaves_the_shard_and_takes_turns_with_other_jobs) {
   });
 }
 
+task<void> subscribe_in_group(TestBroker& broker, int group) {
+  EXPECT_EQ(co_await subscribe(broker, "b", std::to_string(group)), 0u);
+}
+
+TEST(MatchNames, submits_one_job_of_a_shard_at_a_time) {
+  replicas::Machine machine;
+  machine.run([&machine](TestBroker& broker) -> task<void> {
+    co_await subscribe_in_group(broker, 0);
+    machine.world.off_shard_ms = 1000;
+    const int64_t began_us = machine.world.now_us();
+    runtime::Scope members;
+    for (int group = 1; group <= 10; ++group) members.spawn(subscribe_in_group(broker, group));
+    co_await members.join();
+    EXPECT_GE(machine.world.now_us() - began_us, 10'000'000);
+  });
+}
+
 }  // namespace
 }  // namespace moldau::broker

@@ -54,7 +54,7 @@ int64_t SimulatedEnvironment::wall_clock_ms() const {
 
 task<void> SimulatedEnvironment::run_off_shard(Job work) {
   world_.off_shard ? world_.off_shard(work) : work();
-  return ready();
+  if (world_.off_shard_ms > 0) co_await sleep_ms(world_.off_shard_ms);
 }
 
 task<result<WebAnswer, std::string>> SimulatedEnvironment::fetch(WebRequest request) {

@@ -119,6 +119,7 @@ class World {
   // For tests that measure the node's work; these make a run depend on more than the seed.
   std::function<int64_t()> turn_us;          // how long the current turn has taken; null: no time
   std::function<void(Job& work)> off_shard;  // runs what a shard hands to another thread; null: just runs it
+  int64_t off_shard_ms = 0;                  // how long such a job takes
 
   // For the parts of the world: adds to the trace.
   void trace(std::string_view what, std::string_view subject, uint64_t a = 0, uint64_t b = 0);
