@@ -27,6 +27,7 @@ struct Destination {
   int32_t partition = 0;
   int32_t leader = -1;
   bool copies_records = false;
+  protocol::Codec codec = protocol::Codec::none;
 };
 
 const metadata::EffectiveConfig& effective_config(const replicas::Replicas& replicas) {
@@ -132,7 +133,7 @@ result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const D
                                                          const share::StateBatch& records, bool was_rejected,
                                                          size_t max_bytes, int32_t max_record_bytes, int64_t now_ms,
                                                          int64_t& at) {
-  protocol::BatchBuilder letters(protocol::BatchOptions{});
+  protocol::BatchBuilder letters(protocol::BatchOptions{.codec = to.codec});
   protocol::BatchCursor cursor(bytes);
   while (at <= records.last_offset) {
     const auto batch = cursor.next();
@@ -181,7 +182,7 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
                                                       std::shared_ptr<replicas::Partition> partition,
                                                       share::StateBatch records, bool was_rejected) {
   if (const auto missing = topic_to_create(replicas, group)) co_await create_topic(*missing);
-  MOLDAU_CO_TRY(const Destination to, destination(replicas, group, partition->index()));
+  MOLDAU_CO_TRY(Destination to, destination(replicas, group, partition->index()));
   const replicas::ReadAnswer read =
       co_await partition->read(Offset(records.first_offset), {.max_bytes = read_bytes, .at_least_one = true});
   const int64_t log_start = partition->log().log_start_offset().value();
@@ -205,9 +206,15 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
     next = std::min(next, records.last_offset + 1);
     const int count = static_cast<int>(letters.count());
     if (count == 0) co_return next;  // compaction has removed them
-    const ErrorCode error = co_await produce(replicas, peers, to, letters.finish());
+    Bytes batch;
+    co_await replicas.environment.run_off_shard([&] { batch = letters.finish(); });
+    const ErrorCode error = co_await produce(replicas, peers, to, std::move(batch));
     if (error == ErrorCode::none) co_return next;
     if (error == ErrorCode::message_too_large && count > 1) continue;
+    // Its own topic may have taken the record only because it was compressed. Every client reads gzip.
+    if (error == ErrorCode::message_too_large &&
+        std::exchange(to.codec, protocol::Codec::gzip) == protocol::Codec::none)
+      continue;
     co_return fail(fmt::format("cannot write to {}-{}: {}{}", to.topic, to.partition, protocol::error_name(error),
                                error == ErrorCode::message_too_large ? ". Raise its max.message.bytes" : ""));
   }

@@ -46,11 +46,11 @@ const std::vector<std::string> few_partitions = {"share.coordinator.state.topic.
 constexpr int8_t accept = 1, release = 2, reject = 3;
 
 // With `keys`, the records have so many different ones, in turns.
-task<void> write(TestBroker& broker, int records, int keys = 0) {
+task<void> write(TestBroker& broker, int records, int keys = 0, std::string value = "value") {
   BatchBuilder builder({.codec = keys > 0 ? Codec::zstd : Codec::none});
   for (int i = 0; i < records; ++i) {
     const std::string key = fmt::format("key {}", keys > 0 ? i % keys : 0);
-    builder.append(1'750'000'000'000, keys > 0 ? std::optional(as_bytes(key)) : std::nullopt, as_bytes("value"));
+    builder.append(1'750'000'000'000, keys > 0 ? std::optional(as_bytes(key)) : std::nullopt, as_bytes(value));
   }
   const Bytes batch = builder.finish();
   ProduceRequest request;
@@ -401,6 +401,22 @@ TEST(ShareReaders, many_rejected_records_get_their_letters_once) {
     EXPECT_EQ(co_await member.acknowledge(0, 5'999, reject), ErrorCode::none);
     co_await runtime::sleep_ms(1'000);
     EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 6'000);
+  };
+  server::with_broker(story, 2, few_partitions);
+}
+
+TEST(ShareReaders, a_letter_that_fits_only_compressed_is_written) {
+  const server::Story story = [](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await replicas::create(broker, "dlq.t", 1, {{"errors.deadletterqueue.group.enable", "true"}});
+    co_await begin_at_first(broker, "dlq.t");
+    co_await write(broker, 1, 1, std::string(1'200'000, 'v'));
+    Member member{broker};
+    co_await member.join();
+    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 0, 1)));
+    EXPECT_EQ(co_await member.acknowledge(0, 0, reject), ErrorCode::none);
+    co_await runtime::sleep_ms(1'000);
+    EXPECT_EQ(co_await broker.broker().shares.end_offset("dlq.t", 0), 1);
   };
   server::with_broker(story, 2, few_partitions);
 }
