@@ -75,8 +75,8 @@ void play(const Story& story, const Round* round, RequestMaker& maker, WatchedNo
     RequestMaker::Request request = maker.make(step, attack, node.wall_clock_ms());
     std::string outcome = "no response";
     if (attack != nullptr && attack->kind == "flood") {
-      node.flood(request.frame, request.is_for_controller, 24);
-    } else if (const auto response = node.exchange(request.frame, request.is_for_controller)) {
+      node.flood(request.frame, request.listener, 24);
+    } else if (const auto response = node.exchange(request.frame, request.listener)) {
       const auto errors = maker.learn(step, request.version, *response);
       MOLDAU_ASSERT_MSG(errors.has_value(), "a response cannot be decoded");
       outcome = fmt::format("{} bytes {}", response->size(), *errors);

@@ -251,8 +251,11 @@ std::vector<Attack> attacks_on(const protocol::ApiInfo& api) {
 RequestMaker::Request RequestMaker::make(const Step& step, const Attack* attack, int64_t now_ms) {
   const protocol::ApiInfo& api = *step.api;
   const MessageType& type = type_of(api, MessageKind::request);
-  Request request{.is_for_controller = api.broker_versions.is_empty() || step.values.contains("listener")};
-  const protocol::VersionRange served = request.is_for_controller ? api.controller_versions : api.broker_versions;
+  Request request{.listener = api.broker_versions.is_empty() ? Listener::controller : Listener::broker};
+  if (const auto named = step.values.find("listener"); named != step.values.end())
+    request.listener = named->second == "sasl" ? Listener::sasl : Listener::controller;
+  const protocol::VersionRange served =
+      request.listener == Listener::controller ? api.controller_versions : api.broker_versions;
   protocol::VersionRange versions{std::max(served.min, type.valid_versions.min), served.max};
   for (const FieldType* field : attack == nullptr ? std::vector<const FieldType*>() : attack->path)
     if (field->versions.min <= versions.max && field->versions.max >= versions.min)

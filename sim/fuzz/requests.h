@@ -38,7 +38,7 @@ class RequestMaker {
   struct Request {
     Bytes frame;  // with its size
     int16_t version = 0;
-    bool is_for_controller = false;
+    Listener listener = Listener::broker;
   };
   // `attack` may be null.
   [[nodiscard]] Request make(const Step& step, const Attack* attack, int64_t now_ms);

@@ -195,10 +195,14 @@ story security plain
   AlterUserScramCredentials deletions#=0 name=$resourceName mechanism=1 iterations=4096 salt=salt
     saltedPassword=0123456789abcdef0123456789abcdef
   DescribeUserScramCredentials name=$resourceName
-  CreateDelegationToken ownerPrincipalType=User ownerPrincipalName=a
-  RenewDelegationToken
-  DescribeDelegationToken
-  ExpireDelegationToken
+
+story tokens plain
+  SaslHandshake listener=sasl mechanism=PLAIN
+  SaslAuthenticate listener=sasl authBytes=hex:00610062
+  CreateDelegationToken listener=sasl ownerPrincipalType=User ownerPrincipalName=a
+  RenewDelegationToken listener=sasl
+  DescribeDelegationToken listener=sasl
+  ExpireDelegationToken listener=sasl
 
 story brokers plain
   BrokerRegistration logDirs=AAAAAAAAAAgAAAAAAAAACA features.minSupportedVersion=0 features#=7

@@ -17,6 +17,8 @@ namespace moldau::sim::fuzz {
 // elements take turns among alternatives `a|b`.
 using Values = std::map<std::string, std::string, std::less<>>;
 
+enum class Listener : uint8_t { broker, controller, sasl };  // on the ports from 9092 on
+
 struct Step {
   const protocol::ApiInfo* api = nullptr;
   Values values;

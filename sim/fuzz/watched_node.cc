@@ -76,13 +76,15 @@ static metadata::LoadedConfig fuzzed_config() {
   auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = R"(
 process.roles=broker,controller
 node.id=1
-listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
+listeners=PLAINTEXT://10.0.0.1:9092,CONTROLLER://10.0.0.1:9093,SASL://10.0.0.1:9094
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT
+sasl.enabled.mechanisms=PLAIN
+listener.name.sasl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_a="b";
 controller.listener.names=CONTROLLER
 controller.quorum.bootstrap.servers=10.0.0.1:9093
 log.dirs=/data,/more
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users=User:ANONYMOUS
+super.users=User:ANONYMOUS;User:a
 delegation.token.secret.key=secret
 offsets.topic.replication.factor=1
 offsets.topic.num.partitions=2
@@ -183,9 +185,9 @@ void WatchedNode::on_client(std::function<task<void>()> work) {
 }
 
 // Connects first if `connection` is null.
-task<void> WatchedNode::send(ConnectionPtr& connection, const Bytes& frame, bool is_for_controller) {
+task<void> WatchedNode::send(ConnectionPtr& connection, const Bytes& frame, Listener listener) {
   if (connection == nullptr) {
-    const runtime::Address address{machine_.host, static_cast<uint16_t>(is_for_controller ? 9093 : 9092)};
+    const runtime::Address address{machine_.host, static_cast<uint16_t>(9092 + std::to_underlying(listener))};
     auto connected = co_await client_.environment()->network().connect(address, 1000);
     if (!connected) fail_round("the node takes no connection");
     connection = std::move(*connected);
@@ -203,14 +205,14 @@ static task<bool> read_fully(runtime::Connection& connection, MutableByteView in
   co_return true;
 }
 
-std::optional<Bytes> WatchedNode::exchange(const Bytes& frame, bool is_for_controller) {
-  ConnectionPtr& connection = connections_[is_for_controller ? 1 : 0];
+std::optional<Bytes> WatchedNode::exchange(const Bytes& frame, Listener listener) {
+  ConnectionPtr& connection = connections_[std::to_underlying(listener)];
   Bytes response(sizeof(int32_t));
   bool is_sent = false;
   std::optional<bool> has_response;
   client_bytes_ = frame.capacity();
   on_client([&]() -> task<void> {
-    co_await send(connection, frame, is_for_controller);
+    co_await send(connection, frame, listener);
     is_sent = true;
     const bool has_size = co_await read_fully(*connection, response);
     if (has_size) {
@@ -231,11 +233,11 @@ std::optional<Bytes> WatchedNode::exchange(const Bytes& frame, bool is_for_contr
   return std::nullopt;
 }
 
-void WatchedNode::flood(Bytes frame, bool is_for_controller, int count) {
+void WatchedNode::flood(Bytes frame, Listener listener, int count) {
   flooded_frame_ = std::move(frame);
   for (int i = 0; i < count; ++i)
-    on_client([this, is_for_controller, &connection = flooding_.emplace_back()] {
-      return send(connection, flooded_frame_, is_for_controller);
+    on_client([this, listener, &connection = flooding_.emplace_back()] {
+      return send(connection, flooded_frame_, listener);
     });
   run_for(2000);
 }

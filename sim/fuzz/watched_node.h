@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "fuzz/stories.h"
 #include "runtime/simulated/simulated_environment.h"
 #include "server/node.h"
 
@@ -27,9 +28,9 @@ class WatchedNode {
   [[nodiscard]] int64_t wall_clock_ms() const;
 
   // Returns the response without its size; null if none comes within a few seconds, or the connection closes.
-  [[nodiscard]] std::optional<Bytes> exchange(const Bytes& frame, bool is_for_controller);
+  [[nodiscard]] std::optional<Bytes> exchange(const Bytes& frame, Listener listener);
   // Sends the frame on each of `count` new connections, which stay open and read nothing.
-  void flood(Bytes frame, bool is_for_controller, int count);
+  void flood(Bytes frame, Listener listener, int count);
 
   [[nodiscard]] server::Node& node() { return *node_; }
   // The largest figures since the last call, as text.
@@ -41,7 +42,7 @@ class WatchedNode {
   void boot();
   bool run_until(const std::function<bool()>& done, int64_t limit_ms);
   void on_client(std::function<runtime::task<void>()> work);
-  runtime::task<void> send(ConnectionPtr& connection, const Bytes& frame, bool is_for_controller);
+  runtime::task<void> send(ConnectionPtr& connection, const Bytes& frame, Listener listener);
 
   runtime::simulated::World world_{1};
   runtime::simulated::Node& machine_;
@@ -50,7 +51,7 @@ class WatchedNode {
   bool should_stop_ = false;
   runtime::Scope client_tasks_;
   std::deque<std::function<runtime::task<void>()>> client_work_;  // kept for the captures
-  ConnectionPtr connections_[2];                                  // to the broker, to the controller
+  ConnectionPtr connections_[3];                                  // by Listener
   std::deque<ConnectionPtr> flooding_;
   Bytes flooded_frame_;
   size_t client_bytes_ = 0;
