@@ -1,5 +1,6 @@
 #include "broker/api_shard.h"
 
+#include "base/mutant.h"
 #include "protocol/api_table.h"
 #include "security/acl_authorizer.h"
 
@@ -37,6 +38,7 @@ ApiShard::ApiShard(replicas::ReplicaShard& of, SharedBuckets& buckets)
       refusals(of.metrics),
       memory_plan(of.replicas.environment.memory_plan()),
       request_memory(memory_plan.requests_bytes),
+      descriptions{MOLDAU_MUTANT("descriptions-unbounded") ? SIZE_MAX : memory_plan.descriptions_bytes},
       fetch_sessions(session_slots(of.replicas), of.replicas.environment.random(), SessionMemory::of(memory_plan)),
       share_sessions(share_session_slots(of.replicas), of.shard.index(), SessionMemory::of(memory_plan)),
       metered_clients(buckets, of.replicas.given_config, of.metrics) {}

@@ -35,7 +35,7 @@ class ApiShard {
   Refusals refusals;
   const runtime::MemoryPlan memory_plan;
   RequestMemory request_memory;
-  protocol::ResponsePool descriptions{memory_plan.descriptions_bytes};
+  protocol::ResponsePool descriptions;
   DescriptionTurns description_turns;
   runtime::Mutex regex_matching;  // see match_names.h
   FetchSessionCache fetch_sessions;

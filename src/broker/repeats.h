@@ -1,12 +1,10 @@
-// Repeats: keeps a request from multiplying what the node has stored by naming one thing thousands of times.
+// Repeats: keeps a request from multiplying the work on stored state by naming one thing thousands of times.
 //
 // Kafka answers each mention. So does this node, up to a few repeats in a request.
 #pragma once
 
 #include <set>
 #include <vector>
-
-#include "base/mutant.h"
 
 namespace moldau::broker {
 
@@ -17,9 +15,7 @@ class Repeats {
   explicit Repeats(size_t max_repeats = 16) : max_repeats_(max_repeats) {}
 
   // Notes a mention, and returns whether it is one too many.
-  [[nodiscard]] bool is_excess(Key key) {
-    return !seen_.insert(std::move(key)).second && ++repeats_ > max_repeats_ && !MOLDAU_MUTANT("repeats-answered");
-  }
+  [[nodiscard]] bool is_excess(Key key) { return !seen_.insert(std::move(key)).second && ++repeats_ > max_repeats_; }
 
   // Removes the excess mentions from `things`.
   template <class Thing, class KeyOf>

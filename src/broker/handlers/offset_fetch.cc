@@ -2,7 +2,6 @@
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
 #include "broker/group_request.h"
-#include "broker/repeats.h"
 #include "broker/reply.h"
 #include "groups/error_replies.h"
 #include "groups/offset_fetch_shape.h"
@@ -38,11 +37,6 @@ void refuse_topic(const protocol::OffsetFetchRequest::OffsetFetchRequestTopics& 
 void settle_topics(groups::OffsetFetchGroup& asked, Gate<ApiKey::offset_fetch> gate,
                    const metadata::MetadataImage& image, bool by_id, GroupAnswer& refused) {
   if (!asked.group.topics) return;
-  Repeats<std::tuple<std::string_view, Uuid, int32_t>> repeats;
-  for (auto& topic : *asked.group.topics)
-    repeats.drop_from(topic.partition_indexes, [&topic](int32_t index) {
-      return std::tuple(std::string_view(topic.name), topic.topic_id, index);
-    });
   std::erase_if(*asked.group.topics, [&](auto& topic) {
     if (by_id) {
       const metadata::Topic* found = image.find_topic(topic.topic_id);
@@ -73,7 +67,6 @@ task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fet
   const bool by_id = context.version >= first_offset_fetch_version_by_id;
   protocol::ResponseBudget budget(context.shard.descriptions);
   std::vector<GroupAnswer> answers;
-  Repeats<std::string>(1).drop_from(request.groups, [](const auto& group) { return group.group_id; });
   for (groups::OffsetFetchGroup& asked : groups::offset_fetch_groups(request, context.version)) {
     if (context.shard.shard.is_turn_long()) co_await runtime::yield();
     const auto access = gate.may<Operation::describe, ResourceType::group>(asked.group.group_id);
