@@ -136,7 +136,7 @@ def test_stored_offsets_raise_the_memory_alarm(world):
     equal(node.metric("moldau_memory_alarm"), 1.0, "the metric")
     check("memory alarm" in node.http("/health"), "/health does not name the alarm")
     equal(commit(node, "new", range(1)), {COORDINATOR_LOAD_IN_PROGRESS}, "the error for a new offset")
-    equal(commit(node, "running", range(200), "m" * 4000), {COORDINATOR_LOAD_IN_PROGRESS}, "the error for longer metadata")
+    equal(commit(node, "running", range(200), "m" * 4000), {0}, "the error for longer metadata in a known group")
     equal(init_producer(node, "new"), COORDINATOR_LOAD_IN_PROGRESS, "the error for a new transactional id")
     equal(produce(2, 0), NOT_ENOUGH_REPLICAS, "the error for a new producer")
     equal((commit(node, "running", range(200)), init_producer(node, "running"), produce(1, 1)), ({0}, 0, 0), "the errors for known clients")

@@ -1,0 +1,121 @@
+"""A node with a memory limit of 512 MiB is filled with groups, offsets, transactions or metadata, and then asked for all of them."""
+import contextlib
+import itertools
+import subprocess
+
+import pytest
+
+from tests.faults.test_memory_limit import LIMIT, check_peak, commit, init_producer
+from tests.harness import messages, raw
+from tests.harness.checks import check, equal, eventually
+from tests.harness.node import moldau_binary
+
+RETRY, TOO_LARGE = "COORDINATOR_LOAD_IN_PROGRESS", "MESSAGE_TOO_LARGE"
+
+
+@pytest.fixture
+def node(world):
+    world.shards = 2
+    world.node = world.start_node(moldau_memory_limit_bytes=LIMIT, group_initial_rebalance_delay_ms=0, offsets_topic_num_partitions=8,
+                                  group_consumer_session_timeout_ms=600_000, group_consumer_max_session_timeout_ms=600_000,
+                                  group_share_session_timeout_ms=600_000, group_share_max_session_timeout_ms=600_000)
+    world.create("topic", 200)
+    for group in "abcdefgh":  # one at each coordinator
+        eventually(lambda: not any(commit(world.node, group, [0])), "the coordinator is loaded")
+    return world.node
+
+
+def call(node, api, version, **request):
+    return messages.call(node.port, api, version, request)
+
+
+def errors(parts):
+    return {part.get("errorCode") for part in parts}
+
+
+def ask_at_once(node, api, version, **request):
+    """On many connections, which read nothing. Checks the node's memory."""
+    before = node.metric("moldau_requests_total", api=api)
+    with contextlib.ExitStack() as stack:
+        for _ in range(30):
+            stack.enter_context(raw.Connection(node.port)).send(messages.encode_request(api, version, request))
+        eventually(lambda: node.metric("moldau_requests_total", api=api) == before + 30, "all are served")
+    check_peak(node)
+
+
+def fill(node, name, partitions, metadata=""):
+    """Commits in new groups until the alarm stops it. Returns their ids."""
+    return list(itertools.takewhile(lambda group: not any(commit(node, group, partitions, metadata)), map(name.format, range(20_000))))
+
+
+@pytest.mark.parametrize("kind", ["Consumer", "Share"])
+def test_one_large_group(node, kind):
+    topics = [f"{number:0240}" for number in range(2000)]
+    for group, members in ("large", 40), ("small", 1):
+        for member in range(members):
+            equal(errors([call(node, f"{kind}GroupHeartbeat", 1, groupId=group, memberId=str(member), rebalanceTimeoutMs=1000,
+                               subscribedTopicNames=topics, topicPartitions=[])]), {None}, "the error for a member")
+    for group, error in ("large", TOO_LARGE), ("small", None):
+        equal(errors(call(node, f"{kind}GroupDescribe", 1, groupIds=[group])["groups"]), {error}, f"the error for the {group} group")
+    ask_at_once(node, f"{kind}GroupDescribe", 1, groupIds=["large"])
+
+
+def test_many_classic_groups(node):
+    groups = [f"group-{number}" for number in range(250)]
+    for group in groups:
+        joined = call(node, "JoinGroup", 3, groupId=group, sessionTimeoutMs=600_000, rebalanceTimeoutMs=600_000, protocolType="other",
+                      protocols=[{"name": "p", "metadata": bytes(900_000)}])
+        equal(call(node, "SyncGroup", 2, groupId=group, generationId=1, memberId=joined["memberId"]), {}, "the response to the leader")
+    equal(errors(call(node, "DescribeGroups", 5, groups=groups)["groups"]), {None, RETRY}, "the errors")
+    ask_at_once(node, "DescribeGroups", 5, groups=groups)
+
+
+def test_retries_fetch_all_offsets(node):
+    left = groups = [{"groupId": group, "topics": None} for group in fill(node, "group-{}", range(200), "m" * 4000)]
+    while left:
+        fetched = call(node, "OffsetFetch", 8, groups=left)["groups"]
+        equal({len(group["topics"][0]["partitions"]) for group in fetched if group.get("errorCode") != RETRY}, {200}, "offsets of a group")
+        left = [{"groupId": group["groupId"], "topics": None} for group in fetched if "errorCode" in group]
+    ask_at_once(node, "OffsetFetch", 8, groups=groups)
+
+
+def test_a_list_of_long_group_ids(node):
+    for number in range(3000):
+        call(node, "JoinGroup", 4, groupId=f"{number:032000}", sessionTimeoutMs=600_000, protocolType="other", protocols=[{"name": "p"}])
+    equal(call(node, "ListGroups", 5).get("errorCode"), TOO_LARGE, "the error for all groups")
+    equal(call(node, "ListGroups", 5, statesFilter=["Stable"]), {}, "the stable groups")
+    listed = subprocess.run([moldau_binary(), "group", "list", "-b", node.bootstrap], capture_output=True, text=True)
+    check("0" * 100 in listed.stdout and "the list is incomplete" in listed.stderr, "the command does not show a part of the list")
+    ask_at_once(node, "ListGroups", 5)
+
+
+def test_a_list_of_long_transactional_ids(node):
+    for number in range(6000):
+        eventually(lambda: init_producer(node, f"{number:<32000}") == 0, "the producer is initialized")
+    equal(call(node, "ListTransactions", 2).get("errorCode"), TOO_LARGE, "the error for all transactions")
+    listed = call(node, "ListTransactions", 2, transactionalIdPattern="12.. .*")["transactionStates"]
+    equal(sorted(int(one["transactionalId"].strip()) for one in listed), [12, *range(120, 130), *range(1200, 1300)], "the ids that match")
+    ask_at_once(node, "ListTransactions", 2)
+
+
+@pytest.mark.parametrize("what", ["groups", "topic"])
+def test_deleting_all_offsets_at_once(node, what):
+    groups = [f"{number:01000}" for number in range(1500)]
+    for group in groups:
+        equal(commit(node, group, range(200)), {0}, "the errors of a commit")
+    if what == "groups":
+        equal(errors(call(node, "DeleteGroups", 2, groupsNames=groups + list("abcdefgh"))["results"]), {None}, "the errors")
+    else:
+        call(node, "DeleteTopics", 4, topicNames=["topic"], timeoutMs=60_000)
+    eventually(lambda: "moldau_group_committed_offset{" not in node.http("/metrics"), "the offsets are gone")
+    check_peak(node)
+
+
+def test_settings_of_groups(node):
+    def alter(first, operation):
+        setting = {"name": "share.auto.offset.reset", "configOperation": operation, "value": "earliest"}
+        return errors(call(node, "IncrementalAlterConfigs", 1, resources=[
+            {"resourceType": 32, "resourceName": f"{number:030000}", "configs": [setting]} for number in range(first, first + 20)])["responses"])
+
+    equal([alter(first, 0) for first in range(0, 140, 20)], [{None}] * 6 + [{"POLICY_VIOLATION"}], "the errors")
+    equal((alter(0, 1), alter(120, 0)), ({None}, {None}), "the errors for removing some, and adding others")
