@@ -9,7 +9,7 @@
 #pragma once
 
 #include <cstdint>
-#include <unordered_map>
+#include <map>
 
 namespace moldau::broker {
 
@@ -45,7 +45,7 @@ class UnconfirmedBatches {
     forget_us_ = now_us + kept_us;
   }
 
-  std::unordered_map<Key, First> first_;
+  std::map<Key, First> first_;
   int64_t forget_us_ = 0;
 };
 

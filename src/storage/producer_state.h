@@ -7,7 +7,6 @@
 
 #include <map>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
 #include "storage/log_config.h"
@@ -26,7 +25,7 @@ class ProducerState {
   [[nodiscard]] size_t producer_count() const { return producers_.size(); }
   [[nodiscard]] bool is_empty() const { return producers_.empty() && unreplicated_.empty(); }
   [[nodiscard]] const ProducerEntry* find(ProducerId id) const;
-  [[nodiscard]] const std::unordered_map<ProducerId, ProducerEntry>& producers() const { return producers_; }
+  [[nodiscard]] const std::map<ProducerId, ProducerEntry>& producers() const { return producers_; }
 
   // The three steps of an append: prepare, feed the batches to what it gives, and apply it once they are in the log.
   [[nodiscard]] ProducerAppend prepare(ProducerId id, AppendOrigin origin) const;
@@ -73,8 +72,9 @@ class ProducerState {
   void forget_replicated(Offset below);
 
   ProducerStateConfig config_;
-  std::unordered_map<ProducerId, ProducerEntry> producers_;
-  std::unordered_map<ProducerId, Verification> verifications_;
+  // Not hashed: clients choose the ids, and could put all into one bucket.
+  std::map<ProducerId, ProducerEntry> producers_;
+  std::map<ProducerId, Verification> verifications_;
   std::map<Offset, Transaction> ongoing_;       // by first offset
   std::map<Offset, Transaction> unreplicated_;  // ended, with the marker at or above the high watermark
   Offset end_offset_{0};

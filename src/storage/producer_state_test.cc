@@ -136,5 +136,11 @@ TEST(ProducerSnapshot, survives_a_round_trip_and_no_broken_bit) {
   EXPECT_FALSE(decode_snapshot(longer));
 }
 
+TEST(ProducerState, keeps_producers_in_a_tree_whatever_their_ids) {
+  ProducerState state{ProducerStateConfig{}};
+  for (const int64_t id : {3, 1, 2}) state.load(ProducerId(id), {});
+  EXPECT_TRUE(std::ranges::is_sorted(state.producers(), {}, [](const auto& one) { return one.first; }));
+}
+
 }  // namespace
 }  // namespace moldau::storage

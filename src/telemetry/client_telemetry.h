@@ -7,8 +7,8 @@
 
 #include <cstdint>
 #include <list>
+#include <map>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
 #include "base/metrics.h"
@@ -72,7 +72,7 @@ class ClientTelemetry {
 
   Limits limits_;
   Instances instances_;  // the one that was seen last is first
-  std::unordered_map<Uuid, Instances::iterator> by_id_;
+  std::map<Uuid, Instances::iterator> by_id_;
   size_t metric_count_ = 0;
   uint64_t pushes_ = 0;
   uint64_t dropped_ = 0;

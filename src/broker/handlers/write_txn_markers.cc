@@ -2,7 +2,7 @@
 // transaction, and by `kafka-transactions abort` for one that hangs.
 #include <algorithm>
 #include <iterator>
-#include <unordered_map>
+#include <map>
 
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
@@ -141,7 +141,7 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
 // looks up the answer by producer, so each has one entry: of several it would see the last, and wait for the others.
 static protocol::WriteTxnMarkersResponse by_producer(protocol::WriteTxnMarkersResponse response) {
   protocol::WriteTxnMarkersResponse merged;
-  std::unordered_map<int64_t, size_t> places;
+  std::map<int64_t, size_t> places;
   for (auto& marker : response.markers) {
     const auto [place, is_new] = places.emplace(marker.producer_id, merged.markers.size());
     if (is_new)

@@ -9,8 +9,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
 #include "protocol/compression.h"
@@ -27,7 +27,7 @@ struct LastRecord {
   Offset last_data_offset = no_offset;  // no_offset: only markers, of which the newest epoch stays
   ProducerEpoch epoch = no_producer_epoch;
 };
-using LastRecords = std::unordered_map<ProducerId, LastRecord>;
+using LastRecords = std::map<ProducerId, LastRecord>;
 
 // With which level a batch of a codec is compressed again; null: Kafka's default.
 struct CompressionLevels {

@@ -9,9 +9,8 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
-#include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include "protocol/control_record.h"
@@ -43,8 +42,8 @@ class CleanedTransactions {
   void begin_aborted_up_to(Offset offset);
 
   std::multimap<Offset, AbortedTransaction> coming_;  // by first offset
-  std::unordered_map<ProducerId, Ongoing> aborted_;
-  std::unordered_set<ProducerId> committed_;  // producers with data since their last marker
+  std::map<ProducerId, Ongoing> aborted_;
+  std::set<ProducerId> committed_;  // producers with data since their last marker
   std::vector<AbortedTransaction> kept_aborted_;
 };
 
