@@ -13,6 +13,12 @@ task<result<uint64_t, ErrorCode>> verify_transaction(TransactionVerifier& verifi
   const auto self = partition.shared_from_this();
   const auto turn = co_await partition.hold_producer(participation.producer_id);
   const bool adds_partition = participation.client == TransactionSupport::adds_partition;
+  // Even a verification that fails stays in memory until it expires.
+  const AlarmLevel rejecting =
+      partition.topic() == protocol::offsets_topic ? AlarmLevel::no_growth : AlarmLevel::no_new_ids;
+  if (partition.log().environment().memory_alarm() >= rejecting &&
+      partition.log().producers().find(participation.producer_id) == nullptr)
+    co_return fail(ErrorCode::coordinator_load_in_progress);
   participation.topic = partition.topic();
   participation.partition = partition.index();
   while (true) {

@@ -187,7 +187,6 @@ class Log {
   runtime::task<log_result<>> take_producer_snapshot();
   void expire_producers() { state_.producers.expire(state_.options.expiry_now_ms()); }
   [[nodiscard]] std::vector<ActiveProducer> active_producers() const;
-  [[nodiscard]] size_t producer_count() const { return state_.producers.producer_count(); }
   [[nodiscard]] const ProducerState& producers() const { return state_.producers; }
 
   // --- the rest ---

@@ -217,21 +217,17 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
 // The producers of a snapshot whose records all lie below the first segment. Nothing has changed them since, so a
 // snapshot that is too new for the others is right about them. One is written that late after a full disk
 // (log_retention.cc).
-task<log_result<std::vector<SnapshotProducer>>> ProducerHistory::gone_before(Offset first, Offset snapshot) {
-  std::vector<SnapshotProducer> gone;
-  const auto contents = co_await runtime::read_file(files(), snapshot_path(snapshot));
-  if (!contents) co_return fail(Error(contents.error()));
+void ProducerHistory::load_gone_before(Offset first, ByteView snapshot) {
   const int64_t now_ms = options_.expiry_now_ms();
-  const auto decoded = decode_snapshot(*contents);
-  if (!decoded) co_return gone;
+  const auto decoded = decode_snapshot(snapshot);
+  if (!decoded) return;
   for (SnapshotProducer producer : *decoded) {
     // A producer without batches got its epoch from a marker, which may lie anywhere.
     const bool is_gone = producer.entry.has_batches() && producer.entry.last_data_offset() < first;
     if (!is_gone || is_expired(producer.entry, now_ms)) continue;
     producer.entry.transaction_first_offset = no_offset;  // there is nothing of it to hide
-    gone.push_back(producer);
+    load(producer.id, producer.entry);
   }
-  co_return gone;
 }
 
 // Takes the state back to the newest snapshot between the first segment and `end`.
@@ -240,16 +236,16 @@ task<log_result<>> ProducerHistory::reload(const Held& held, Offset first, Offse
   // the last of them is then taken for new.
   const std::vector<Offset> all = snapshots_;
   const auto first_usable = std::ranges::lower_bound(all, first);
-  std::vector<SnapshotProducer> gone;
+  Bytes later_snapshot;
   if (first_usable != all.end() && *first_usable > end) {
-    MOLDAU_CO_TRY(gone, co_await gone_before(first, *first_usable));
+    MOLDAU_CO_TRY(later_snapshot, co_await runtime::read_file(files(), snapshot_path(*first_usable)));
   }
   for (const Offset snapshot : all)
     if (snapshot > end || snapshot < first) MOLDAU_CO_CHECK(co_await remove_snapshot(held, snapshot));
   if (end != end_offset()) {
     clear(end_offset());
     MOLDAU_CO_CHECK(co_await load_snapshot(held, first));
-    for (const SnapshotProducer& producer : gone) load(producer.id, producer.entry);
+    load_gone_before(first, later_snapshot);
     co_return log_result<>{};
   }
   forget_below(held, first);

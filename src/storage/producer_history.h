@@ -79,7 +79,7 @@ class ProducerHistory : public ProducerState {
   bool forget_snapshot(Offset offset);
   runtime::task<log_result<>> end_cleaned_transaction(ProducerEntry& entry);
   runtime::task<log_result<>> reload(const Held& held, Offset first, Offset end);
-  runtime::task<log_result<std::vector<SnapshotProducer>>> gone_before(Offset first, Offset snapshot);
+  void load_gone_before(Offset first, ByteView snapshot);
 
   const LogOptions& options_;
   const SegmentMap& segments_;

@@ -7,7 +7,25 @@ namespace {
 constexpr int16_t snapshot_version = 1;
 constexpr size_t checked_from = 6;
 constexpr size_t header_size = 10;
-constexpr size_t producer_size = 46;
+constexpr size_t producer_size = sizeof(EncodedProducer);
+
+SnapshotProducer decode_producer(const EncodedProducer& encoded) {
+  const std::byte* const at = encoded.data();
+  SnapshotProducer producer;
+  producer.id = ProducerId(load_be<int64_t>(at));
+  ProducerEntry& entry = producer.entry;
+  entry.epoch = ProducerEpoch(load_be<int16_t>(at + 8));
+  entry.last_timestamp_ms = load_be<int64_t>(at + 26);
+  entry.coordinator_epoch = load_be<int32_t>(at + 34);
+  const auto open_from = load_be<int64_t>(at + 38);
+  entry.transaction_first_offset = open_from >= 0 ? Offset(open_from) : no_offset;
+  const auto last_offset = load_be<int64_t>(at + 14);
+  if (last_offset >= 0)
+    entry.add_batch(
+        {load_be<int32_t>(at + 10), load_be<int32_t>(at + 22), Offset(last_offset), entry.last_timestamp_ms});
+  return producer;
+}
+
 }  // namespace
 
 Bytes encode_snapshot(const ProducerState& state) {
@@ -32,7 +50,7 @@ Bytes encode_snapshot(const ProducerState& state) {
   return file;
 }
 
-result<std::vector<SnapshotProducer>, std::string> decode_snapshot(ByteView file) {
+result<SnapshotProducers, std::string> decode_snapshot(ByteView file) {
   if (file.size() < header_size) return fail(std::string("it is shorter than its header"));
   const auto version = load_be<int16_t>(file.data());
   if (version != snapshot_version) return fail(fmt::format("its version is {}, not {}", version, snapshot_version));
@@ -42,24 +60,9 @@ result<std::vector<SnapshotProducer>, std::string> decode_snapshot(ByteView file
   const auto count = load_be<int32_t>(file.data() + 6);
   if (count < 0 || static_cast<size_t>(count) > (file.size() - header_size) / producer_size)
     return fail(fmt::format("it says that it holds {} producers, and has {} bytes", count, file.size()));
-  std::vector<SnapshotProducer> producers;
-  producers.reserve(static_cast<size_t>(count));
-  const std::byte* at = file.data() + header_size;
-  for (int32_t i = 0; i < count; ++i, at += producer_size) {
-    SnapshotProducer& producer = producers.emplace_back();
-    producer.id = ProducerId(load_be<int64_t>(at));
-    ProducerEntry& entry = producer.entry;
-    entry.epoch = ProducerEpoch(load_be<int16_t>(at + 8));
-    entry.last_timestamp_ms = load_be<int64_t>(at + 26);
-    entry.coordinator_epoch = load_be<int32_t>(at + 34);
-    const auto open_from = load_be<int64_t>(at + 38);
-    entry.transaction_first_offset = open_from >= 0 ? Offset(open_from) : no_offset;
-    const auto last_offset = load_be<int64_t>(at + 14);
-    if (last_offset >= 0)
-      entry.add_batch(
-          {load_be<int32_t>(at + 10), load_be<int32_t>(at + 22), Offset(last_offset), entry.last_timestamp_ms});
-  }
-  return producers;
+  return SnapshotProducers(
+      {reinterpret_cast<const EncodedProducer*>(file.data() + header_size), static_cast<size_t>(count)},
+      decode_producer);
 }
 
 }  // namespace moldau::storage

@@ -5,8 +5,10 @@
 // transaction or -1. Only the last batch of a producer is kept. Kafka: ProducerSnapshot.
 #pragma once
 
+#include <array>
+#include <ranges>
+#include <span>
 #include <string>
-#include <vector>
 
 #include "base/bytes.h"
 #include "storage/producer_state.h"
@@ -18,8 +20,13 @@ struct SnapshotProducer {
   ProducerEntry entry;
 };
 
+using EncodedProducer = std::array<std::byte, 46>;
+// A view of the file that decodes one producer at a time: all at once would double the memory of a partition.
+using SnapshotProducers =
+    std::ranges::transform_view<std::span<const EncodedProducer>, SnapshotProducer (*)(const EncodedProducer&)>;
+
 [[nodiscard]] Bytes encode_snapshot(const ProducerState& state);
 // The error says what is wrong with the file.
-[[nodiscard]] result<std::vector<SnapshotProducer>, std::string> decode_snapshot(ByteView file);
+[[nodiscard]] result<SnapshotProducers, std::string> decode_snapshot(ByteView file);
 
 }  // namespace moldau::storage

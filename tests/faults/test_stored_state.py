@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import subprocess
 
+import crc32c
 import pytest
 
 from tests.faults.test_memory_limit import LIMIT, check_peak, commit, init_producer
@@ -119,3 +120,20 @@ def test_settings_of_groups(node):
 
     equal([alter(first, 0) for first in range(0, 140, 20)], [{None}] * 6 + [{"POLICY_VIOLATION"}], "the errors")
     equal((alter(0, 1), alter(120, 0)), ({None}, {None}), "the errors for removing some, and adding others")
+
+
+def test_a_restart_with_many_producers(node, monkeypatch):
+    monkeypatch.setattr(raw, "crc32c", crc32c.crc32c)
+    records, producers = [raw.record()], itertools.count()
+    header = raw.produce_frame("topic", 0, raw.batch(records), acks=1)[:-len(raw.batch(records))]
+    with raw.Connection(node.port) as connection:
+        for _ in range(4000):
+            connection.send(b"".join(header + raw.batch(records, producer=(next(producers), 0, 0)) for _ in range(500)))
+            if raw.Produced([connection.answer() for _ in range(500)][-1]).error:
+                break
+    check_peak(node)
+    node.stop()
+    node.start()
+    eventually(lambda: errors(call(node, "DescribeProducers", 0, topics=[{"name": "topic", "partitionIndexes": [0]}])["topics"][0]["partitions"])
+               == {TOO_LARGE}, "the producers are loaded")
+    check_peak(node)

@@ -42,7 +42,7 @@ static void describe_in_flight(const share::SharePartition& records, ProducersRe
 }
 
 static void describe(Partition& partition, ProducersResult& answer) {
-  answer.active_producers.reserve(partition.log().producer_count());
+  answer.active_producers.reserve(partition.log().producers().producer_count());
   for (const storage::ActiveProducer& producer : partition.log().active_producers()) {
     auto& entry = answer.active_producers.emplace_back();
     entry.producer_id = producer.producer_id.value();
@@ -70,8 +70,9 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
     if (describes_group)
       if (const auto* records = context.broker.share_readers.records_of(group, partition))
         describe_in_flight(*records, answer);
-    const ErrorCode excess = budget.take_part(protocol::allocated_bytes(answer) +
-                                              partition.log().producer_count() * sizeof answer.active_producers[0]);
+    const ErrorCode excess =
+        budget.take_part(protocol::allocated_bytes(answer) +
+                         partition.log().producers().producer_count() * sizeof answer.active_producers[0]);
     if (excess == ErrorCode::none)
       describe(partition, answer);
     else
