@@ -46,7 +46,7 @@ void update_epoch(Turn& turn, GroupChange& change, bool must_rise) {
 
 void update_target(Turn& turn, GroupChange& change, int32_t interval_ms) {
   const ConsumerGroup& group = change.group();
-  if (group.target_epoch >= group.epoch) return;
+  if (group.target_epoch >= group.epoch || !turn.may_assign()) return;
   const int64_t age_ms = turn.now_ms - group.target_computed_ms;  // negative if the clock was set back
   if (age_ms >= 0 && age_ms < interval_ms) return;
   const std::string name = group.preferred_assignor().value_or(turn.shard.config.consumer.assignors.front());
@@ -72,6 +72,7 @@ result<void, Refusal> reconcile_member(Turn& turn, GroupChange& change, const st
   const ConsumerGroup& group = change.group();
   const ConsumerMemberPtr member = group.find(member_id);
   if (!has_subscription_changed && member->is_reconciled_to(group.target_epoch)) return {};
+  if (!turn.may_assign() && member->epoch > 0 && member->revoking.empty()) return {};
   const PartitionsPtr target = group.target_of(member_id);
   const std::set<Uuid> subscribed = turn.shard.topics.ids_of(group.topics_of(*member->subscription));
   const auto next = reconcile(*member, {.group = group,
@@ -119,7 +120,7 @@ ConsumerSettings refresh_view(Turn& turn, const std::string& group_id) {
 }
 
 bool must_match(const Turn& turn, const ConsumerGroup& group, const std::string& regex) {
-  if (regex.empty()) return false;
+  if (regex.empty() || !turn.may_assign()) return false;
   const ResolvedRegexPtr* known = group.resolved_regexes.find(regex);
   if (known == nullptr) return true;
   const int64_t age_ms = turn.now_ms - (*known)->timestamp_ms;

@@ -163,7 +163,7 @@ Output CoordinatorShard::unload() {
 }
 
 Output CoordinatorShard::step(const Call& call, const Request& request, int64_t now_ms) {
-  Turn turn{*state_, now_ms};
+  Turn turn{*state_, now_ms, call.memory_alarm};
   if (state_->phase == Phase::unloaded)
     reply(turn, call.token, refuse(request, call.version, ErrorCode::not_coordinator));
   else if (state_->phase == Phase::loading || is_stopped_by_alarm(*state_, call, request) ||

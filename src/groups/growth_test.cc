@@ -60,5 +60,18 @@ TEST(MemoryAlarm, stops_rebalances_and_transactions_last) {
   EXPECT_EQ(member.take_join().error_code, must_wait);
 }
 
+TEST(MemoryAlarm, delays_the_assignment_of_a_new_topic) {
+  TestWorld world;
+  ConsumerClient member{world, "member"};
+  member.beat();
+  world.put_topic("t", 3);
+  world.memory_alarm = AlarmLevel::no_growth;
+  beat_on(world, {&member});
+  EXPECT_EQ(member.owned.size(), 0u);
+  world.memory_alarm = AlarmLevel::no_new_members;
+  beat_on(world, {&member});
+  EXPECT_EQ(member.owned.size(), 3u);
+}
+
 }  // namespace
 }  // namespace moldau::groups

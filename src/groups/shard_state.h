@@ -110,7 +110,11 @@ struct ShardState {
 struct Turn {
   ShardState& shard;
   int64_t now_ms = 0;
+  AlarmLevel memory_alarm = AlarmLevel::none;  // known for requests only
   Output output{};
+
+  // Assignments also grow by plain heartbeats, once topics appear. So during the alarm they wait.
+  [[nodiscard]] bool may_assign() const { return memory_alarm < AlarmLevel::no_growth; }
 };
 
 [[nodiscard]] Group* find_group(ShardState& shard, std::string_view id);

@@ -110,7 +110,7 @@ void update_share_epoch(Turn& turn, ShareGroupChange& change, bool must_rise) {
 
 void update_share_target(Turn& turn, ShareGroupChange& change, const Partitions& partitions) {
   const ShareGroup& group = change.group();
-  if (group.target_epoch >= group.epoch) return;
+  if (group.target_epoch >= group.epoch || !turn.may_assign()) return;
   const int64_t age_ms = turn.now_ms - group.target_computed_ms;
   const int32_t pause_ms =
       setting(turn, change.id(), "assignment.interval.ms", turn.shard.config.share.assignment_interval_ms);
@@ -197,7 +197,8 @@ result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareG
   const Partitions partitions = subscribed_partitions(change.group(), turn.shard.topics);
   Partitions missing = initialized_ones(change.group(), partitions, false);
   const bool is_waiting = !missing.empty();
-  if (is_waiting && turn.now_ms >= change.group().initializing_until_ms) {
+  if (is_waiting && turn.memory_alarm < AlarmLevel::no_new_members &&
+      turn.now_ms >= change.group().initializing_until_ms) {
     change.note(change.group().checked_topics, turn.now_ms + initializing_ms);
     turn.output.initialize.push_back(ask_for_state(change, std::move(missing)));
   }

@@ -233,5 +233,18 @@ TEST(StreamsGroup, ends_in_the_order_that_kafka_can_load) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
+TEST(StreamsGroup, assigns_no_tasks_at_the_last_level_of_the_memory_alarm) {
+  TestWorld world(eager_streams());
+  StreamsClient a{world, "a"};
+  a.beat();
+  for (const char* topic : {"lines", "words", "counts"}) world.put_topic(topic, 3);
+  world.memory_alarm = AlarmLevel::no_growth;
+  settle_tasks(a);
+  EXPECT_THAT(a.statuses(), ElementsAre(StreamsStatus::assignment_delayed));
+  world.memory_alarm = AlarmLevel::no_new_members;
+  settle_tasks(a);
+  EXPECT_THAT(described(world).members.at(0).assignment.active_tasks, SizeIs(2));
+}
+
 }  // namespace
 }  // namespace moldau::groups

@@ -358,7 +358,7 @@ result<void, Refusal> serve(Turn& turn, const Call& call, const StreamsGroupHear
   MOLDAU_TRY(const int64_t metadata_hash, update_plan(turn, change));
   const std::optional<Tasks> owned = owned_by(request);
   MOLDAU_CHECK(check_tasks(*group.plan, owned));
-  if (call.memory_alarm < AlarmLevel::no_growth) {
+  if (turn.may_assign()) {
     MOLDAU_CHECK(note_offsets(change, request));
   }
   update_streams_epoch(turn, change, is_changed && matters_for_assignment(before, after), metadata_hash);

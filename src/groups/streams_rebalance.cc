@@ -80,6 +80,7 @@ std::optional<std::string> update_streams_target(Turn& turn, StreamsGroupChange&
   if (is_recent(turn, group.first_join_ms, setting("initial.rebalance.delay.ms", config.initial_rebalance_delay_ms)))
     return "Assignment delayed due to the configured initial rebalance delay.";
   if (group.target_epoch >= group.epoch) return std::nullopt;
+  if (!turn.may_assign()) return "Assignment delayed due to a memory alarm of the broker.";
   if (is_recent(turn, group.target_computed_ms, setting("assignment.interval.ms", config.assignment_interval_ms)))
     return "Assignment delayed due to the configured assignment interval.";
   std::map<std::string, Tasks> target;
@@ -102,6 +103,7 @@ result<void, Refusal> reconcile_streams_member(Turn& turn, StreamsGroupChange& c
   const StreamsGroup& group = change.group();
   const StreamsMemberPtr member = group.find(member_id);
   if (member->is_reconciled_to(group.target_epoch)) return {};
+  if (!turn.may_assign() && member->epoch > 0 && member->state != StreamsMemberState::unrevoked_tasks) return {};
   const TasksPtr target = group.target_of(member_id);
   const auto next =
       reconcile(*member, {.group = group, .target = *target, .target_epoch = group.target_epoch, .owned = owned});

@@ -46,6 +46,8 @@ constexpr size_t max_topics = 10'000;
 constexpr size_t max_subtopologies = 2'000;
 // The assignor visits each task, and a subtopology of a few bytes has as many as its topics have partitions.
 constexpr int64_t max_tasks = 50'000;
+// Each task repeats it. Kafka Streams uses numbers.
+constexpr size_t max_subtopology_id_bytes = 64;
 
 class Planner {
  public:
@@ -57,6 +59,9 @@ class Planner {
       return fail(fmt::format("The topology names more than {} topics.", max_topics));
     if (topology_.subtopologies.size() > max_subtopologies)
       return fail(fmt::format("The topology has more than {} subtopologies.", max_subtopologies));
+    for (const Subtopology& one : topology_.subtopologies)
+      if (one.subtopology_id.size() > max_subtopology_id_bytes)
+        return fail(fmt::format("The id of a subtopology has more than {} bytes.", max_subtopology_id_bytes));
     if (find_missing_sources(plan)) return plan;
     MOLDAU_CHECK(count_repartition_topics());
     const int32_t common = common_number();

@@ -100,5 +100,11 @@ TEST_F(Planning, a_topology_with_too_many_tasks_is_refused) {
   EXPECT_EQ(plan(topology).problem->detail, "The topology has more than 50000 tasks.");
 }
 
+TEST_F(Planning, a_long_subtopology_id_is_refused) {
+  StreamsRequest::Topology topology = word_count();
+  topology.subtopologies[0].subtopology_id.assign(65, 's');
+  EXPECT_EQ(plan(topology).problem->detail, "The id of a subtopology has more than 64 bytes.");
+}
+
 }  // namespace
 }  // namespace moldau::groups
