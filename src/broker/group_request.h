@@ -18,6 +18,7 @@ namespace moldau::broker {
 
 // Each stored offset, its tombstone and its metrics repeat the id of its group. Kafka has no such limit.
 inline constexpr size_t max_committing_group_id_bytes = 1000;
+inline constexpr const char* share_group_id_too_long = "The id of a share group may have at most 1000 bytes.";
 
 // For Gate::sift.
 [[nodiscard]] inline std::optional<security::Resource> group_resource(const std::string& group_id) {

@@ -56,8 +56,7 @@ GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVe
       verifier_(verifier),
       shares_(shares),
       hosts_(replicas, protocol::offsets_topic),
-      working_(replicas.environment.shards(),
-               [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
+      working_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<Working>(); }) {}
 
 // --- changes of partitions ---
 
@@ -71,7 +70,7 @@ task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition)
   };
   const auto perform = [this, index = partition.index(),
                         epoch = LeaderEpoch(partition.leader_epoch())](groups::Output& output) {
-    runtime::Scope& working = working_.of(runtime::Shard::current());
+    runtime::Scope& working = working_.of(runtime::Shard::current()).tasks;
     for (groups::InitializeShareState& asked : output.initialize)
       working.spawn(initialize(index, epoch, std::move(asked)));
     for (groups::DeleteShareState& asked : output.erase) working.spawn(erase(std::move(asked)));
@@ -97,17 +96,31 @@ void GroupCoordinators::topics_deleted(ReplicaShard& shard, std::span<const meta
 task<void> GroupCoordinators::stop() {
   is_stopped_ = true;  // metadata may still make this node a leader
   co_await hosts_.stop_all();
-  co_await working_.on_all([](runtime::Scope& working) { return working.join(); });
+  co_await working_.on_all([](Working& working) { return working.tasks.join(); });
 }
 
 // --- share groups ---
 
-// Calls `work(key)` for all these partitions at once.
-template <class Work>
-static task<void> for_each_share(const std::string& group, const groups::Partitions& partitions, Work work) {
+task<void> GroupCoordinators::for_each_share(const std::string& group, const groups::Partitions& partitions,
+                                             std::function<task<void>(share::StateKey)> work) {
+  constexpr size_t max_requests = 512;
+  const auto counted = [](Working& of_shard, task<void> request) -> task<void> {
+    ++of_shard.requests;
+    co_await std::move(request);
+    --of_shard.requests;
+    of_shard.answered.notify_one();
+  };
+  Working& working = working_.of(runtime::Shard::current());
   runtime::Scope asking;
-  for (const auto& [topic_id, indexes] : partitions)
-    for (const int32_t index : indexes) asking.spawn(work(share::StateKey{group, topic_id, index}));
+  {
+    const runtime::Mutex::Held turn = co_await working.queue.lock();
+    for (const auto& [topic_id, indexes] : partitions)
+      for (const int32_t index : indexes) {
+        while (working.requests == max_requests) co_await working.answered.wait();
+        if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
+        if (!is_stopped_) asking.spawn(counted(working, work({group, topic_id, index})));
+      }
+  }
   co_await asking.join();
 }
 

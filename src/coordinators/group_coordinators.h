@@ -65,12 +65,22 @@ class GroupCoordinators final : public replicas::Subscriber {
   // Has the share coordinators create a group's state, and tells the coordinator of __consumer_offsets-`partition`.
   runtime::task<void> initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked);
   runtime::task<void> erase(groups::DeleteShareState asked);
+  // Calls `work` for all these partitions, for a few hundred of a shard at once and in the order of the calls.
+  runtime::task<void> for_each_share(const std::string& group, const groups::Partitions& partitions,
+                                     std::function<runtime::task<void>(share::StateKey)> work);
 
   replicas::Replicas& replicas_;
   TransactionVerifier& verifier_;
   ShareCoordinators& shares_;
   Hosts hosts_;
-  runtime::PerShard<runtime::Scope> working_;  // on the state of share groups
+  // On the state of share groups.
+  struct Working {
+    runtime::Scope tasks;
+    runtime::Mutex queue;
+    size_t requests = 0;
+    runtime::Signal answered;
+  };
+  runtime::PerShard<Working> working_;
   std::atomic<bool> is_stopped_{false};
 };
 

@@ -105,7 +105,8 @@ task<void> ShareCoordinators::stop() {
 
 task<StateAnswer> ShareCoordinators::ask_here(security::Authorized, StateRequest request) {
   const std::string id = key_of(request).to_string();
-  const Hosts::Answer answer = co_await hosts_.ask(id, {}, std::move(request));
+  const Hosts::Answer answer =
+      co_await hosts_.ask(id, {.memory_alarm = replicas_.environment.memory_alarm()}, std::move(request));
   co_return answer ? *answer : refusal_of_state(answer.error());
 }
 

@@ -46,9 +46,12 @@ task<Refusal> ShareReader::load() {
   const runtime::Mutex::Held turn = co_await loading_.lock();
   if (is_over_) co_return Refusal{ErrorCode::not_leader_or_follower, {}};
   if (records_) co_return Refusal{};
+  const AlarmLevel alarm = partition_->log().environment().memory_alarm();
+  if (alarm == AlarmLevel::no_growth && loads_ == 0) co_return Refusal{ErrorCode::coordinator_not_available, {}};
   share::StateAnswer answer = co_await coordinators_.ask(share::ReadState{key(), leader_epoch_});
   if (answer.error == ErrorCode::invalid_request) {
     // The group's coordinator should have created the state before it assigned the partition.
+    if (alarm >= AlarmLevel::no_new_ids) co_return Refusal{ErrorCode::coordinator_not_available, {}};
     answer = co_await coordinators_.ask(share::InitializeState{key(), 0, share::no_start_offset});
     if (answer.error == ErrorCode::none) answer = co_await coordinators_.ask(share::ReadState{key(), leader_epoch_});
   }

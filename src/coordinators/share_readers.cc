@@ -133,12 +133,17 @@ task<std::vector<MetricFamily>> ShareReaders::describe() {
     int64_t in_flight = 0;
     int64_t not_delivered = 0;
   };
-  const std::vector<std::vector<Left>> of_shards = co_await here_.on_all([](const Here& here) {
+  const size_t max_bytes = replicas_.environment.memory_plan().descriptions_bytes;
+  const std::vector<std::vector<Left>> of_shards = co_await here_.on_all([max_bytes](const Here& here) {
     std::vector<Left> found;
+    size_t bytes = 0;
     for (const auto& [key, reader] : here.readers) {
       const share::SharePartition* const records = reader->records();
       if (records == nullptr) continue;
       replicas::Partition& partition = reader->partition();
+      // Two samples, which are copied several times on their way into text.
+      bytes += 2 * (1000 + 4 * (key.group.size() + partition.topic().size()));
+      if (bytes > max_bytes) break;
       found.push_back(
           {.labels = {{"group", key.group}, {"topic", partition.topic()}, {"partition", std::to_string(key.partition)}},
            .in_flight = records->in_flight(),

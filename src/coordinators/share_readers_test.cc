@@ -421,6 +421,21 @@ TEST(ShareReaders, a_letter_that_fits_only_compressed_is_written) {
   server::with_broker(story, 2, few_partitions);
 }
 
+TEST(ShareReaders, store_nothing_for_a_stranger_during_a_memory_alarm) {
+  Machine machine;
+  const server::Story story = [&machine](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    co_await begin_at_first(broker);
+    co_await write(broker, 1);
+    machine.node.memory_alarm = AlarmLevel::no_new_ids;
+    Member stranger{broker};
+    EXPECT_THAT(co_await stranger.fetch(5'000), IsEmpty());
+    machine.node.memory_alarm = AlarmLevel::none;
+    EXPECT_THAT(co_await stranger.fetch(5'000), ElementsAre(ElementsAre(0, 0, 1)));
+  };
+  machine.run(story, few_partitions);
+}
+
 TEST(ShareReaders, letters_that_nobody_wants_any_more_hold_nothing_up) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);

@@ -49,6 +49,7 @@ StateAnswer uninitialized(const StateKey& key) {
 struct StateCoordinator::Turn {
   ReplyToken token;
   int64_t now_ms;
+  AlarmLevel memory_alarm = AlarmLevel::none;
   Output output{};
 
   void reply(StateAnswer answer) { output.replies.push_back({token, std::move(answer)}); }
@@ -114,7 +115,7 @@ StateCoordinator::Output StateCoordinator::unload() {
 // --- requests ---
 
 StateCoordinator::Output StateCoordinator::step(const Call& call, const StateRequest& request, int64_t now_ms) {
-  Turn turn{call.token, now_ms};
+  Turn turn{call.token, now_ms, call.memory_alarm};
   if (status_ == Status::running)
     std::visit([&](const auto& one) { serve(turn, one); }, request);
   else
@@ -128,6 +129,9 @@ StateCoordinator::Output StateCoordinator::step(const Call& call, const StateReq
 
 void StateCoordinator::serve(Turn& turn, const InitializeState& request) {
   const auto before = find(request.key);
+  if (before == nullptr && turn.memory_alarm >= AlarmLevel::no_new_members)
+    return turn.reply(
+        {.error = ErrorCode::policy_violation, .message = "The share coordinator has a memory alarm.", .state = {}});
   if (before != nullptr && before->state_epoch > request.state_epoch)
     return turn.reply({.error = ErrorCode::fenced_state_epoch, .message = {}, .state = {}});
   if (before != nullptr && is_repeated(request, *before)) return reply_when_settled(turn, {});
@@ -253,14 +257,16 @@ void StateCoordinator::rewrite_if_due(Turn& turn) {
   if (!states_.empty()) rewrite_ = {last_append_, from_offset};
 }
 
-StateCoordinator::Output StateCoordinator::on_committed(AppendId id, int64_t) {
-  Output output;
+StateCoordinator::Output StateCoordinator::on_committed(AppendId id, int64_t now_ms) {
   const auto at = std::ranges::find(in_flight_, id, &Writing::id);
-  if (at == in_flight_.end()) return output;
-  output.replies = std::move(at->replies);
+  if (at == in_flight_.end()) return {};
+  Turn turn{0, now_ms};
+  turn.output.replies = std::move(at->replies);
   in_flight_.erase(at);
-  if (rewrite_ && rewrite_->last == id) output.delete_before = std::exchange(rewrite_, std::nullopt)->from_offset;
-  return output;
+  if (rewrite_ && rewrite_->last == id) turn.output.delete_before = std::exchange(rewrite_, std::nullopt)->from_offset;
+  if (deletion_.in_flight == id) deletion_.in_flight = 0;
+  continue_deletion(turn);
+  return std::move(turn.output);
 }
 
 StateCoordinator::Output StateCoordinator::on_append_failed(AppendId first, ErrorCode error, int64_t) {
@@ -273,6 +279,7 @@ StateCoordinator::Output StateCoordinator::on_append_failed(AppendId first, Erro
       output.replies.push_back({reply.token, {.error = error_of_append(error), .message = {}, .state = {}}});
   in_flight_.erase(at, in_flight_.end());
   if (rewrite_ && rewrite_->last >= first) rewrite_.reset();
+  if (deletion_.in_flight >= first) deletion_ = {.topics = std::move(deletion_.topics)};
   return output;
 }
 
@@ -289,17 +296,27 @@ StateCoordinator::Output StateCoordinator::on_commit_timed_out(AppendId id, int6
 
 StateCoordinator::Output StateCoordinator::on_topics_deleted(const std::set<Uuid>& topics, int64_t now_ms) {
   Turn turn{0, now_ms};
-  std::vector<StateKey> keys;
-  for (const auto& [key, state] : states_)
-    if (topics.contains(key.topic_id)) keys.push_back(key);
-  for (size_t at = 0; at < keys.size(); at += records_in_batch) {
-    const std::span<const StateKey> some = std::span(keys).subspan(at, std::min(records_in_batch, keys.size() - at));
-    std::vector<StateRecord> records;
-    for (const StateKey& key : some) records.push_back(tombstone(key));
-    append(turn, std::move(records));
-    for (const StateKey& key : some) states_.erase(key);
-  }
+  deletion_.topics.insert(topics.begin(), topics.end());
+  deletion_.from.reset();
+  continue_deletion(turn);
   return std::move(turn.output);
+}
+
+void StateCoordinator::continue_deletion(Turn& turn) {
+  if (deletion_.topics.empty() || deletion_.in_flight != 0) return;
+  constexpr size_t max_bytes = 64 << 10;
+  std::vector<StateKey> keys;
+  std::vector<StateRecord> records;
+  auto next = deletion_.from ? states_.lower_bound(*deletion_.from) : states_.begin();
+  for (size_t bytes = 0; next != states_.end() && bytes < max_bytes; ++next) {
+    if (!deletion_.topics.contains(next->first.topic_id)) continue;
+    keys.push_back(next->first);
+    bytes += sizeof(StateRecord) + records.emplace_back(tombstone(next->first)).key.size();
+  }
+  if (keys.empty()) return deletion_.topics.clear();
+  deletion_.from = keys.back();
+  deletion_.in_flight = append(turn, std::move(records)).id;
+  for (const StateKey& key : keys) states_.erase(key);
 }
 
 }  // namespace moldau::share

@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/alarm_level.h"
 #include "base/persistent_map.h"
 #include "protocol/error_code.h"
 #include "share/group_state.h"
@@ -62,6 +63,7 @@ class StateCoordinator {
  public:
   struct Call {
     ReplyToken token = 0;
+    AlarmLevel memory_alarm = AlarmLevel::none;
   };
   using Request = StateRequest;
   using Response = StateAnswer;
@@ -127,6 +129,7 @@ class StateCoordinator {
   void put(Turn& turn, const StateKey& key, GroupState state, StateAnswer answer);
   void reply_when_settled(Turn& turn, StateAnswer answer);
   void rewrite_if_due(Turn& turn);
+  void continue_deletion(Turn& turn);
 
   int32_t updates_per_snapshot_;
   std::function<int64_t()> log_end_;
@@ -140,6 +143,12 @@ class StateCoordinator {
     int64_t from_offset = 0;
   };
   std::optional<Rewrite> rewrite_;
+  // The states of deleted topics go a batch at a time, because their tombstones take more memory than they do.
+  struct Deletion {
+    std::set<Uuid> topics;
+    std::optional<StateKey> from;
+    AppendId in_flight = 0;
+  } deletion_;
   bool may_have_letters_ = false;
   int64_t next_look_ms_ = 0;
 };

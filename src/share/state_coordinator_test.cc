@@ -182,6 +182,24 @@ TEST(StateCoordinator, ForgetsDeletedTopics) {
   EXPECT_EQ(world.machine->find(orders), nullptr);
 }
 
+TEST(StateCoordinator, ForgetsALargeTopicABatchAtATimeAndAfterAFailure) {
+  CoordinatorWorld world;
+  for (int32_t partition = 0; partition < 3000; ++partition)
+    (void)world.ask(InitializeState{{"workers", Uuid{3, 4}, partition}, 0, 0});
+  const auto output = world.machine->on_topics_deleted({Uuid{3, 4}}, 0);
+  ASSERT_EQ(output.appends.size(), 1U);
+  world.take(world.machine->on_append_failed(output.appends[0].id, ErrorCode::not_enough_replicas, 0));
+  (void)world.ask(InitializeState{orders, 0, 0});
+  world.restart();
+  EXPECT_EQ(world.machine->size(), 1U);
+}
+
+TEST(StateCoordinator, AddsNoStateDuringAMemoryAlarm) {
+  CoordinatorWorld world;
+  world.take(world.machine->step({1, AlarmLevel::no_new_members}, InitializeState{orders, 0, 0}, 0));
+  EXPECT_EQ(world.machine->size(), 0U);
+}
+
 TEST(Combine, GivesEachOffsetItsNewestState) {
   std::mt19937 random(7);
   const auto below = [&random](int64_t end) { return static_cast<int64_t>(random() % static_cast<uint64_t>(end)); };

@@ -137,3 +137,8 @@ def test_a_restart_with_many_producers(node, monkeypatch):
     eventually(lambda: errors(call(node, "DescribeProducers", 0, topics=[{"name": "topic", "partitionIndexes": [0]}])["topics"][0]["partitions"])
                == {TOO_LARGE}, "the producers are loaded")
     check_peak(node)
+
+
+def test_a_long_id_of_a_share_group(node):
+    for api, version in ("ShareGroupHeartbeat", 1), ("ShareFetch", 1), ("AlterShareGroupOffsets", 0):
+        equal(errors([call(node, api, version, groupId="g" * 1001, memberId="m")]), {"INVALID_GROUP_ID"}, f"the error of {api}")

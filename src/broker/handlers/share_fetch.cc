@@ -7,6 +7,7 @@
 
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
+#include "broker/group_request.h"
 #include "broker/handlers/set_error.h"
 #include "broker/leader_hint.h"
 #include "broker/partition_requests.h"
@@ -218,6 +219,7 @@ result<void, share::Refusal> check_member(const RequestContext& context, const G
   if (!serves_share_groups(context)) return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
   if (group.empty() || member.empty())
     return refuse(ErrorCode::invalid_request, "The group id and the member id must not be empty.");
+  if (group.size() > max_committing_group_id_bytes) return refuse(ErrorCode::invalid_group_id, share_group_id_too_long);
   if (!gate.template may<Operation::read, ResourceType::group>(group))
     return refuse(ErrorCode::group_authorization_failed,
                   protocol::error_message(ErrorCode::group_authorization_failed));

@@ -31,6 +31,8 @@ task<Reply> handle_share_group_heartbeat(RequestContext& context, Gate<ApiKey::s
     return make_reply(context, response);
   };
   if (!serves_share_groups(context)) co_return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
+  if (request.group_id.size() > max_committing_group_id_bytes)
+    co_return refuse(ErrorCode::invalid_group_id, share_group_id_too_long);
   const std::string group_id = request.group_id;
   const auto access = gate.may<Operation::read, ResourceType::group>(group_id);
   if (!access)
@@ -207,6 +209,8 @@ task<Reply> handle_alter_share_group_offsets(RequestContext& context, Gate<ApiKe
   };
   if (!serves_share_groups(context)) co_return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
   if (request.group_id.empty()) co_return refuse(ErrorCode::invalid_group_id, reason_of(ErrorCode::invalid_group_id));
+  if (request.group_id.size() > max_committing_group_id_bytes)
+    co_return refuse(ErrorCode::invalid_group_id, share_group_id_too_long);
   const auto access = gate.may<Operation::read, ResourceType::group>(request.group_id);
   if (!access)
     co_return refuse(ErrorCode::group_authorization_failed, reason_of(ErrorCode::group_authorization_failed));
