@@ -44,9 +44,9 @@ def ask_at_once(node, api, version, **request):
     check_peak(node)
 
 
-def fill(node, name, partitions, metadata=""):
+def fill(node, groups, metadata):
     """Commits in new groups until the alarm stops it. Returns their ids."""
-    return list(itertools.takewhile(lambda group: not any(commit(node, group, partitions, metadata)), map(name.format, range(20_000))))
+    return list(itertools.takewhile(lambda group: not any(commit(node, group, range(200), metadata)), itertools.islice(groups, 1000)))
 
 
 @pytest.mark.parametrize("kind", ["Consumer", "Share"])
@@ -72,7 +72,7 @@ def test_many_classic_groups(node):
 
 
 def test_retries_fetch_all_offsets(node):
-    left = groups = [{"groupId": group, "topics": None} for group in fill(node, "group-{}", range(200), "m" * 4000)]
+    left = groups = [{"groupId": group, "topics": None} for group in fill(node, map(str, itertools.count()), "m" * 4000)]
     while left:
         fetched = call(node, "OffsetFetch", 8, groups=left)["groups"]
         equal({len(group["topics"][0]["partitions"]) for group in fetched if group.get("errorCode") != RETRY}, {200}, "offsets of a group")
@@ -142,3 +142,16 @@ def test_a_restart_with_many_producers(node, monkeypatch):
 def test_a_long_id_of_a_share_group(node):
     for api, version in ("ShareGroupHeartbeat", 1), ("ShareFetch", 1), ("AlterShareGroupOffsets", 0):
         equal(errors([call(node, api, version, groupId="g" * 1001, memberId="m")]), {"INVALID_GROUP_ID"}, f"the error of {api}")
+
+
+def test_memory_that_one_shard_has_freed_serves_the_other(node):
+    def fill_one_coordinator(number):
+        ids = (f"{group:06}" for group in itertools.count())
+        own = (group for group in ids if sum(31 ** at * ord(digit) for at, digit in enumerate(reversed(group))) % 8 == number)
+        return fill(node, own, "m" * (3000 + 1000 * number))
+
+    groups = fill_one_coordinator(0)
+    call(node, "DeleteGroups", 2, groupsNames=[group for at, group in enumerate(reversed(groups)) if at % 20])
+    eventually(lambda: node.metric("moldau_memory_alarm") == 0, "the alarm is cleared")
+    check(len(fill_one_coordinator(1)) > 100, "the memory is not used again")
+    check_peak(node)

@@ -27,6 +27,16 @@ static size_t heap_bytes() {
   return heap.uordblks + heap.hblkhd;
 }
 
+// Free memory serves only its own thread, and only blocks that fit. So whole free pages go back to the kernel, and the
+// rest counts as used where it exceeds `slack_bytes`.
+static size_t used_bytes(size_t resident, size_t slack_bytes) {
+  const size_t heap = heap_bytes();  // 0 with another allocator
+  if (heap == 0 || resident == SIZE_MAX || resident < heap + slack_bytes / 2) return heap;
+  malloc_trim(0);
+  const size_t trimmed = std::min(resident, resident_bytes());
+  return std::max(heap, trimmed - std::min(trimmed, slack_bytes));
+}
+
 AlarmLevel MemoryAlarm::level_of(size_t bytes) const {
   const uint8_t current = std::to_underlying(level_.load());
   uint8_t level = 0;
@@ -47,8 +57,8 @@ AlarmLevel MemoryAlarm::level() {
     // Measuring takes at most a twentieth of one thread's time, unless the process grows fast.
     const bool has_grown = resident - std::min(resident, measured_at_resident_bytes_) > thresholds_bytes_[0] / 32;
     if (began_us < next_measurement_us_ && !has_grown) return level_;
-    level = std::min(level, level_of(heap_bytes()));
-    measured_at_resident_bytes_ = resident;
+    level = std::min(level, level_of(used_bytes(resident, thresholds_bytes_[0] / 4)));
+    measured_at_resident_bytes_ = resident_bytes();
     next_measurement_us_ = began_us + std::min<int64_t>((monotonic_us() - began_us) * 20, 5'000'000);
   }
   if (level_.exchange(level) == level) return level;
