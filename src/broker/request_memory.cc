@@ -36,24 +36,32 @@ RequestMemory::Charge::~Charge() {
 }
 
 void RequestMemory::make_room(Holder& growing) {
-  const size_t others_bytes = used_bytes_ - growing.bytes_;
-  if (others_bytes <= limit_bytes_ || growing.bytes_ <= allowance_bytes || growing.is_closed_) return;
+  constexpr size_t large_bytes = 1 << 20;
+  enforce(growing, limit_bytes_, 0);
+  if (growing.bytes_ - growing.protected_bytes_ > large_bytes && is_memory_low_())
+    enforce(growing, limit_bytes_ / 4, large_bytes);
+}
+
+void RequestMemory::enforce(Holder& growing, size_t limit_bytes, size_t min_bytes) {
+  if (used_bytes_ - growing.bytes_ <= limit_bytes || growing.bytes_ <= allowance_bytes || growing.is_closed_) return;
+  size_t others_bytes = 0;
   size_t open_bytes = 0;
   size_t largest_bytes = 0;
   std::vector<Holder*> victims;
   for (Holder* holder : holders_) {
-    if (holder == &growing) continue;
+    if (holder == &growing || holder->bytes_ < min_bytes) continue;
+    others_bytes += holder->bytes_;
     largest_bytes = std::max(largest_bytes, holder->bytes_);
     if (holder->is_closed_) continue;
     open_bytes += holder->bytes_;
     if (holder->bytes_ - holder->protected_bytes_ > allowance_bytes) victims.push_back(holder);
   }
   // Earlier victims may still hold their memory, such as members that wait for a rebalance.
-  if (others_bytes - largest_bytes > limit_bytes_ * 3 / 2) return growing.evict_();
+  if (others_bytes - largest_bytes > limit_bytes * 3 / 2) return growing.evict_();
   std::ranges::sort(victims, std::greater(), &Holder::bytes_);
   for (Holder* victim : victims) {
     open_bytes -= victim->bytes_;
-    if (open_bytes <= limit_bytes_) break;
+    if (open_bytes <= limit_bytes) break;
     victim->evict_();
   }
 }

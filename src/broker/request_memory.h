@@ -69,14 +69,20 @@ class RequestMemory {
     bool is_protected_ = false;
   };
 
-  explicit RequestMemory(size_t limit_bytes) : limit_bytes_(limit_bytes) {}
+  // While `is_memory_low`, holders of more than a MiB get only a quarter of the limit.
+  explicit RequestMemory(
+      size_t limit_bytes, std::function<bool()> is_memory_low = [] { return false; })
+      : limit_bytes_(limit_bytes), is_memory_low_(std::move(is_memory_low)) {}
   [[nodiscard]] size_t limit_bytes() const { return limit_bytes_; }
   [[nodiscard]] size_t used_bytes() const { return used_bytes_; }
 
  private:
   void make_room(Holder& growing);
+  // Counts only the holders of at least `min_bytes`.
+  void enforce(Holder& growing, size_t limit_bytes, size_t min_bytes);
 
   size_t limit_bytes_;
+  std::function<bool()> is_memory_low_;
   size_t used_bytes_ = 0;
   std::list<Holder*> holders_;
 };

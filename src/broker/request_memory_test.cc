@@ -21,7 +21,8 @@ struct RequestMemoryTest : testing::Test {
     holding.charge = RequestMemory::Charge(holding.holder, bytes, is_protected);
     return holding;
   }
-  RequestMemory memory{10 * mib};
+  bool is_memory_low = false;
+  RequestMemory memory{10 * mib, [this] { return is_memory_low; }};
   std::deque<Holding> holdings;
 };
 
@@ -54,6 +55,15 @@ TEST_F(RequestMemoryTest, a_connection_starts_no_further_request_while_it_holds_
   EXPECT_TRUE(hold(mib).holder.may_hold_more());
   EXPECT_FALSE(hold(20 * mib).holder.may_hold_more());
   EXPECT_FALSE(holdings.front().holder.may_hold_more()) << "the shard is beyond its limit";
+}
+
+TEST_F(RequestMemoryTest, keeps_fewer_large_holders_while_memory_is_low) {
+  const Holding& small = hold(mib / 2);
+  const Holding& large = hold(4 * mib);
+  hold(3 * mib);
+  is_memory_low = true;
+  EXPECT_FALSE(hold(2 * mib).holder.is_closed() || small.holder.is_closed());
+  EXPECT_TRUE(large.holder.is_closed());
 }
 
 }  // namespace

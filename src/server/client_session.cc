@@ -234,6 +234,12 @@ task<void> ClientSession::read_requests() {
     }
     timers_.note_incomplete(buffer_.pending_bytes() > 0 || awaits_login());
     if (buffer_.lacks_memory() && !co_await wait_for_memory()) break;
+    if (buffer_.pending_bytes() > shard_.memory_plan.max_batch_bytes &&
+        broker_.replicas.environment.memory_alarm() == AlarmLevel::no_growth) {
+      refuse({broker::RefusalKind::memory, fmt::format("a frame of more than {} bytes arrives during a memory alarm",
+                                                       shard_.memory_plan.max_batch_bytes)});
+      break;
+    }
     const MutableByteView space = buffer_.space();
     const auto read = co_await connection_->read(space);
     if (!read || *read == 0) {
