@@ -12,6 +12,7 @@ using Findings = std::vector<Finding>;
 
 [[nodiscard]] Findings find_unavailable_brokers(const Facts& facts);
 [[nodiscard]] Findings find_missing_voters(const Facts& facts);
+[[nodiscard]] Findings find_memory_alarms(const Facts& facts);
 [[nodiscard]] Findings find_stuck_replicas(const Facts& facts);
 [[nodiscard]] Findings find_dead_letters(const Facts& facts);
 [[nodiscard]] Findings find_lag(const Facts& facts);

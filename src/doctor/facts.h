@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/alarm_level.h"
 #include "base/bytes.h"
 #include "client/cluster.h"
 #include "client/configs.h"
@@ -112,7 +113,8 @@ struct Facts {
   int64_t observed_ms = 0;   // between the two looks at the groups' positions
   bool has_history = false;  // whether __consumer_offsets could be read
   std::vector<client::BrokerDescription> brokers;
-  std::set<int32_t> silent_brokers;  // registered as running, but they do not answer
+  std::set<int32_t> silent_brokers;             // registered as running, but they do not answer
+  std::map<int32_t, AlarmLevel> memory_alarms;  // by broker
   bool has_controller = true;
   client::QuorumDescription quorum;  // without voters: unknown
   std::vector<LaggingReplica> lagging_replicas;

@@ -20,6 +20,8 @@ static task<void> ask_for_writers(Examination& examination, int32_t broker, std:
   const auto reply = co_await (*connection)->call<DescribeProducersResponse>(std::move(request));
   if (!reply || !reply->message.notable_writers) co_return;
   knowing.insert(broker);
+  if (reply->message.memory_alarm > 0)
+    examination.facts.memory_alarms[broker] = static_cast<AlarmLevel>(reply->message.memory_alarm);
   std::ranges::copy(*reply->message.notable_writers, std::back_inserter(writers));
 }
 

@@ -30,6 +30,10 @@ def call(node, api, version, **request):
     return messages.call(node.port, api, version, request)
 
 
+def command(node, *arguments):
+    return subprocess.run([moldau_binary(), *arguments, "-b", node.bootstrap], capture_output=True, text=True)
+
+
 def errors(parts):
     return {part.get("errorCode") for part in parts}
 
@@ -85,7 +89,7 @@ def test_a_list_of_long_group_ids(node):
         call(node, "JoinGroup", 4, groupId=f"{number:032000}", sessionTimeoutMs=600_000, protocolType="other", protocols=[{"name": "p"}])
     equal(call(node, "ListGroups", 5).get("errorCode"), TOO_LARGE, "the error for all groups")
     equal(call(node, "ListGroups", 5, statesFilter=["Stable"]), {}, "the stable groups")
-    listed = subprocess.run([moldau_binary(), "group", "list", "-b", node.bootstrap], capture_output=True, text=True)
+    listed = command(node, "group", "list")
     check("0" * 100 in listed.stdout and "the list is incomplete" in listed.stderr, "the command does not show a part of the list")
     ask_at_once(node, "ListGroups", 5)
 
@@ -151,6 +155,7 @@ def test_memory_that_one_shard_has_freed_serves_the_other(node):
         return fill(node, own, "m" * (3000 + 1000 * number))
 
     groups = fill_one_coordinator(0)
+    check("Broker 1 has a memory alarm" in command(node, "doctor").stdout, "the doctor does not name the alarm")
     call(node, "DeleteGroups", 2, groupsNames=[group for at, group in enumerate(reversed(groups)) if at % 20])
     eventually(lambda: node.metric("moldau_memory_alarm") == 0, "the alarm is cleared")
     check(len(fill_one_coordinator(1)) > 100, "the memory is not used again")

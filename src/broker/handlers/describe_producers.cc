@@ -111,6 +111,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));
   if (request.lists_notable_writers) {
+    response.memory_alarm = static_cast<int8_t>(context.broker.replicas.environment.memory_alarm());
     response.notable_writers.emplace();
     for (const auto& writers :
          co_await context.broker.shards.on_all([](const ApiShard& shard) { return shard.notable_writers.all(); }))

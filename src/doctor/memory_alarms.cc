@@ -1,0 +1,22 @@
+// Brokers that reject new clients for lack of memory. Those only see errors that they retry.
+#include <fmt/core.h>
+
+#include "doctor/detectors.h"
+
+namespace moldau::doctor {
+
+Findings find_memory_alarms(const Facts& facts) {
+  Findings findings;
+  for (const auto& [broker, level] : facts.memory_alarms)
+    findings.push_back(
+        {.severity = Severity::critical,
+         .pitfall = "low memory",
+         .summary = fmt::format("Broker {} has a memory alarm", broker),
+         .evidence = {fmt::format("It rejects {}", rejected_at(level))},
+         .cure = {
+             "Stop the application that creates a group or a producer for each task, then: moldau group delete NAME",
+             "Or restart the broker with a higher memory limit"}});
+  return findings;
+}
+
+}  // namespace moldau::doctor
