@@ -13,7 +13,10 @@ namespace moldau::transactions {
 namespace {
 
 constexpr int64_t retry_interval_ms = 500;  // after a record could not be written
-constexpr size_t most_tombstones_in_batch = 500;
+// Records and markers take several times the memory of their transactions, so timers make only a few at once.
+constexpr size_t tombstone_batch_bytes = 64 << 10;
+constexpr size_t max_aborting_partitions = 1000;
+constexpr int64_t abort_pause_ms = 100;
 
 // What clients are told when a record cannot be written. All of them try again then.
 ErrorCode storing_failed(ErrorCode error) {
@@ -291,6 +294,7 @@ Output Coordinator::on_committed(AppendId id, int64_t now_ms) {
   const auto committed = in_flight_.extract(id);
   if (!committed.empty())
     for (const std::string& transactional_id : committed.mapped()) take_effect(turn, transactional_id);
+  if (id == expiring_ && !committed.empty()) expire_idle(turn, committed.mapped().back());
   return std::move(turn.output);
 }
 
@@ -349,7 +353,10 @@ std::optional<int64_t> Coordinator::next_deadline() const {
 Output Coordinator::tick(int64_t now_ms) {
   Turn turn{no_call, now_ms};
   if (abort_at_ms_ && *abort_at_ms_ <= now_ms) abort_late(turn);
-  if (expire_at_ms_ && *expire_at_ms_ <= now_ms) expire_idle(turn);
+  if (expire_at_ms_ && *expire_at_ms_ <= now_ms) {
+    expire_at_ms_ = now_ms + config_.expiration_interval_ms;
+    if (!in_flight_.contains(expiring_)) expire_idle(turn, "");
+  }
   for (; !waits_.empty() && waits_.front().first <= now_ms; waits_.pop_front())
     if (Entry* entry = find(waits_.front().second))
       refuse_waiting(turn, *entry, ErrorCode::concurrent_transactions, now_ms);
@@ -365,24 +372,32 @@ Output Coordinator::tick(int64_t now_ms) {
 
 void Coordinator::abort_late(Turn& turn) {
   abort_at_ms_.reset();
+  size_t partitions = 0;
   for (auto& [id, entry] : entries_) {
     if (entry.now.state != TransactionState::ongoing) continue;
     abort_at_ms_ = turn.now_ms + config_.abort_interval_ms;
     if (entry.writing || entry.now.start_ms + entry.now.timeout_ms >= turn.now_ms) continue;
+    if (partitions >= max_aborting_partitions) {
+      abort_at_ms_ = turn.now_ms + abort_pause_ms;
+      return;
+    }
+    partitions += entry.now.partitions.size() + id.size() / 256;  // a partition takes about that many bytes
     log_info("transaction of '{}' aborted after its timeout of {} ms", id, entry.now.timeout_ms);
     write(turn, id, entry, abort_and_fence(entry.now, version(), turn.now_ms));
   }
 }
 
-void Coordinator::expire_idle(Turn& turn) {
-  expire_at_ms_ = turn.now_ms + config_.expiration_interval_ms;
+void Coordinator::expire_idle(Turn& turn, const std::string& after) {
   Append* batch = nullptr;
-  for (auto& [id, entry] : entries_) {
+  size_t bytes = 0;
+  for (auto next = entries_.upper_bound(after); next != entries_.end() && bytes < tombstone_batch_bytes; ++next) {
+    auto& [id, entry] = *next;
     const bool is_idle = !entry.is_busy() && entry.now.state != TransactionState::ongoing &&
                          entry.now.updated_ms <= turn.now_ms - config_.expiration_ms;
     if (!is_idle) continue;
-    if (batch == nullptr || batch->records.size() == most_tombstones_in_batch)
-      batch = &turn.output.appends.emplace_back(Append{.id = ++last_append_, .records = {}});
+    if (batch == nullptr) batch = &turn.output.appends.emplace_back(Append{.id = ++last_append_, .records = {}});
+    expiring_ = batch->id;
+    bytes += sizeof(TransactionRecord) + id.size();
     batch->records.push_back(transaction_tombstone(id));
     entry.writing = Writing{.id = batch->id, .next = std::nullopt};
     in_flight_[batch->id].push_back(id);

@@ -193,7 +193,8 @@ class Coordinator {
   void take_effect(Turn& turn, const std::string& transactional_id);
   void go_on(Turn& turn, const std::string& transactional_id, Entry& entry);
   void abort_late(Turn& turn);
-  void expire_idle(Turn& turn);
+  // Writes one batch of tombstones for the ids after `after`. Its commit starts the next.
+  void expire_idle(Turn& turn, const std::string& after);
   [[nodiscard]] int8_t version() const;
 
   TransactionsConfig config_;
@@ -203,6 +204,7 @@ class Coordinator {
   std::map<AppendId, std::vector<std::string>> in_flight_;  // the transactional ids of each append
   std::set<std::string> to_complete_;                       // whose last record could not be written
   AppendId last_append_ = 0;
+  AppendId expiring_ = 0;
   AppendId loading_ = 0;  // of the records that are loaded, but not known to be committed
   std::optional<int64_t> abort_at_ms_;
   std::optional<int64_t> expire_at_ms_;

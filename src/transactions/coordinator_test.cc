@@ -266,5 +266,27 @@ TEST(Coordinator, answers_all_that_wait_when_another_takes_over) {
   EXPECT_EQ(world.ask(EndTransaction{"id", {producer, true, v2}}).error, ErrorCode::not_coordinator);
 }
 
+TEST(Coordinator, expires_long_ids_a_small_batch_at_a_time) {
+  World world;
+  for (int i = 0; i < 50; ++i) world.init(std::string(30'000, 'x') + std::to_string(i));
+  world.pass(world.config.expiration_ms);
+  world.pass(world.config.expiration_interval_ms);
+  ASSERT_THAT(world.in_flight, SizeIs(1));
+  EXPECT_THAT(world.in_flight[0].records, SizeIs(3));
+  world.commit();
+  EXPECT_THAT(std::get<Listed>(world.replies.at(world.send(List{}))).transactions, SizeIs(0));
+}
+
+TEST(Coordinator, aborts_large_transactions_one_after_the_other) {
+  World world;
+  Partitions many;
+  for (int32_t partition = 0; partition < 1000; ++partition) many.insert({"t", partition});
+  for (const char* id : {"a", "b"}) world.ask(AddPartitions{id, world.init(id), many, v2});
+  world.pass(70'000);
+  EXPECT_THAT(world.in_flight, SizeIs(1));
+  world.pass(100);
+  EXPECT_THAT(world.in_flight, SizeIs(2));
+}
+
 }  // namespace
 }  // namespace moldau::transactions
