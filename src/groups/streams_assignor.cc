@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <set>
 #include <tuple>
 
 namespace moldau::groups {
@@ -11,13 +12,18 @@ struct Process {
   size_t members = 0;
   size_t tasks = 0;
   TaskSet has;
+  std::set<std::pair<size_t, size_t>> by_tasks;  // its members: the number of tasks, and the index
 
   [[nodiscard]] double load() const { return static_cast<double>(tasks) / static_cast<double>(members); }
+  // The load, then the entry of its idlest member.
+  using Rank = std::pair<double, std::pair<size_t, size_t>>;
+  [[nodiscard]] Rank rank() const { return {load(), *by_tasks.begin()}; }
 };
 
 struct Assignee {
   const StreamsMember* member = nullptr;
   Process* process = nullptr;
+  size_t index = 0;
   size_t tasks = 0;
   Tasks result;
 };
@@ -55,10 +61,12 @@ class StickyAssignment {
     for (const auto& [id, member] : group.members) {
       Process& process = processes_[member->process_id];
       ++process.members;
-      Assignee& one = assignees_.emplace_back(member.get(), &process);
+      Assignee& one = assignees_.emplace_back(member.get(), &process, assignees_.size());
+      process.by_tasks.emplace(0, one.index);
       for (const auto& [task, epoch] : member->assigned.active) had_active_[task] = &one;
       note_copies(one, group.offsets.find(id));
     }
+    for (const auto& [id, process] : processes_) ranks_.insert(process.rank());
     for (auto& [task, copies] : had_copy_)
       std::ranges::sort(copies, [](const Copy& a, const Copy& b) {
         return std::tie(b.is_standby, b.offset, a.at->member->id) < std::tie(a.is_standby, a.offset, b.at->member->id);
@@ -94,9 +102,13 @@ class StickyAssignment {
 
   void give(Assignee& one, const TaskId& task, bool is_active) {
     (is_active ? one.result.active : one.result.standby).insert(task);
-    one.process->has.insert(task);
-    ++one.process->tasks;
-    ++one.tasks;
+    Process& process = *one.process;
+    ranks_.erase(process.rank());
+    process.has.insert(task);
+    ++process.tasks;
+    process.by_tasks.erase({one.tasks, one.index});
+    process.by_tasks.emplace(++one.tasks, one.index);
+    ranks_.insert(process.rank());
     if (is_active) active_quota_.note(one);
     quota_.note(one);
   }
@@ -116,14 +128,9 @@ class StickyAssignment {
 
   // The member with the least to do, in the process with the least to do. Null if every process has the task.
   Assignee* find_idlest(const TaskId& task) {
-    Assignee* best = nullptr;
-    for (Assignee& one : assignees_) {
-      if (one.process->has.contains(task)) continue;
-      if (best == nullptr ||
-          std::tuple(one.process->load(), one.tasks) < std::tuple(best->process->load(), best->tasks))
-        best = &one;
-    }
-    return best;
+    for (const auto& [load, idlest] : ranks_)
+      if (Assignee& one = assignees_[idlest.second]; !one.process->has.contains(task)) return &one;
+    return nullptr;
   }
 
   // First come the tasks that can stay, then those that find a copy of their state, then the rest.
@@ -173,6 +180,7 @@ class StickyAssignment {
   Quota active_quota_;
   Quota quota_;  // with standby copies
   std::map<std::string, Process> processes_;
+  std::set<Process::Rank> ranks_;
   std::deque<Assignee> assignees_;
   std::map<TaskId, Assignee*> had_active_;
   std::map<TaskId, std::vector<Copy>> had_copy_;  // the best first
