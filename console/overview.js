@@ -83,7 +83,7 @@ export function Overview() {
       </section>
       <section class="card"><h2>Groups that are behind</h2><${Trouble} error=${groups.error} />
         ${behind.length ? html`<div class="scrolls"><table><tbody>${behind.map((g) => html`<tr key=${g.group}><th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
-          <td class="number">${plural(g.lag, "record")}</td><td class="number"><${LagTime} group=${g.group} /></td></tr>`)}</tbody></table></div>` : html`<p class="quiet">${groups.data?.length === 0 ? noGroup() : groups.data ? "Every group has read everything." : !groups.error && "Loading …"}</p>`}
+          <td class="number">${plural(g.lag, "record")}</td><td class="number"><${LagTime} group=${g.group} /></td></tr>`)}</tbody></table></div>` : html`<p class="quiet">${groups.data?.length === 0 ? noGroup() : groups.data?.some((g) => g.lag == null) ? "The lag of some groups is unknown." : groups.data ? "Every group has read everything." : !groups.error && "Loading …"}</p>`}
       </section>
     </div>`;
 }

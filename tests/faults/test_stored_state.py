@@ -1,6 +1,7 @@
 """A node with a memory limit of 512 MiB is filled with groups, offsets, transactions or metadata, and then asked for all of them."""
 import contextlib
 import itertools
+import json
 import subprocess
 
 import crc32c
@@ -77,6 +78,7 @@ def test_many_classic_groups(node):
 
 def test_retries_fetch_all_offsets(node):
     left = groups = [{"groupId": group, "topics": None} for group in fill(node, map(str, itertools.count()), "m" * 4000)]
+    equal({group["lag"] for group in json.loads(node.http("/api/groups"))}, {0, None}, "the lags that the console knows, and the others")
     while left:
         fetched = call(node, "OffsetFetch", 8, groups=left)["groups"]
         equal({len(group["topics"][0]["partitions"]) for group in fetched if group.get("errorCode") != RETRY}, {200}, "offsets of a group")

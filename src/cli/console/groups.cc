@@ -57,7 +57,7 @@ boost::json::object summary(const client::CoordinatedGroup& group, const std::ma
           {"type", group.description.type},
           {"members", group.description.members.size()},
           {"topics", boost::json::array(topics.begin(), topics.end())},
-          {"lag", lag}};
+          {"lag", group.error ? boost::json::value() : boost::json::value(lag)}};
 }
 
 client_result<SeekTarget> target_in(const Question& question) {
