@@ -5,6 +5,7 @@
 #include "groups/error_replies.h"
 #include "groups/group_kinds.h"
 #include "groups/group_records.h"
+#include "groups/growth.h"
 
 namespace moldau::groups {
 
@@ -50,6 +51,17 @@ void interrupt_cleanup(Turn& turn, ErrorCode error) {
     reply(turn, deletion.call.token, refuse(Response(std::move(deletion.response)), deletion.call.version, error));
   cleanup.half_deleted_group.reset();
   cleanup.deleted_topics_from.clear();
+}
+
+bool meets_cleanup(const ShardState& shard, const Request& request) {
+  const Cleanup& cleanup = shard.cleanup;
+  const std::string* const group = cleanup.half_deleted_group ? growing_group(request) : nullptr;
+  if (group != nullptr && *group == cleanup.half_deleted_group) return true;
+  const auto is_deleted = [&cleanup](const auto& topic) { return cleanup.deleted_topics.contains(topic.name); };
+  if (const auto* commit = std::get_if<protocol::OffsetCommitRequest>(&request))
+    return std::ranges::any_of(commit->topics, is_deleted);
+  const auto* commit = std::get_if<TransactionalCommit>(&request);
+  return commit != nullptr && std::ranges::any_of(commit->request.topics, is_deleted);
 }
 
 bool is_of_deleted_topic(const ShardState& shard, const std::string& topic, const CommittedOffset& offset) {

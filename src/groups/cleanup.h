@@ -16,6 +16,8 @@ class Tombstones {
   explicit Tombstones(Turn& turn);
 
   [[nodiscard]] bool is_full() const { return in_flight_bytes_ + bytes_ >= max_in_flight_bytes; }
+  // Whether none is collected or in flight.
+  [[nodiscard]] bool is_idle() const { return in_flight_bytes_ + bytes_ == 0; }
   // False if it was full. Adding a key twice is harmless.
   [[nodiscard]] bool add(const OffsetKey& key);
   // The group itself, after its offsets.
@@ -40,6 +42,10 @@ void interrupt_cleanup(Turn& turn, ErrorCode error);
 // Whether the offset only waits for its tombstone. A new topic of the same name must not inherit it.
 [[nodiscard]] bool is_of_deleted_topic(const ShardState& shard, const std::string& topic,
                                        const CommittedOffset& offset);
+
+// Whether the request must wait: a member would find only some offsets of its group, or a tombstone that is meant for a
+// deleted topic could remove an offset of its successor.
+[[nodiscard]] bool meets_cleanup(const ShardState& shard, const Request& request);
 
 // The parts of continue_cleanup().
 void continue_deleting_groups(Turn& turn, Tombstones& tombstones);

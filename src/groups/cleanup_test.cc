@@ -78,12 +78,13 @@ TEST_F(CleanupTest, fails_a_deletion_that_cannot_go_on) {
 TEST_F(CleanupTest, hides_the_offsets_of_a_deleted_topic_at_once) {
   delete_topic();
   EXPECT_EQ(committed(world, second.group, "t", partitions - 1), -1);
+  EXPECT_EQ(commit_in_transaction(second, 1, "t", 0, 2), ErrorCode::coordinator_load_in_progress);
   expect_all_to_go_in_small_batches();
 }
 
 TEST_F(CleanupTest, resumes_the_deletion_of_a_topic_after_a_failure) {
   delete_topic();
-  while (world.shard().stats().offsets >= partitions) world.commit();
+  while (world.shard().stats().offsets > 0) world.commit();
   world.fail(ErrorCode::not_enough_replicas);
   world.release();
   first.commit("other", 0, 1);

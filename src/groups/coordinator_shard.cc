@@ -92,12 +92,6 @@ void refuse_everybody(Turn& turn, ErrorCode error) {
   interrupt_cleanup(turn, error);
 }
 
-// A member that joined now would find only some of its group's offsets.
-bool meets_deletion(const ShardState& shard, const Request& request) {
-  const std::string* const group = shard.cleanup.half_deleted_group ? growing_group(request) : nullptr;
-  return group != nullptr && *group == shard.cleanup.half_deleted_group;
-}
-
 }  // namespace
 
 CoordinatorShard::CoordinatorShard(GroupConfig config, std::function<uint64_t()> random,
@@ -164,10 +158,11 @@ Output CoordinatorShard::unload() {
 
 Output CoordinatorShard::step(const Call& call, const Request& request, int64_t now_ms) {
   Turn turn{*state_, now_ms, call.memory_alarm};
+  if (state_->phase == Phase::running && state_->in_flight.empty()) continue_cleanup(turn);  // after a failed append
   if (state_->phase == Phase::unloaded)
     reply(turn, call.token, refuse(request, call.version, ErrorCode::not_coordinator));
   else if (state_->phase == Phase::loading || is_stopped_by_alarm(*state_, call, request) ||
-           meets_deletion(*state_, request))
+           meets_cleanup(*state_, request))
     reply(turn, call.token, refuse(request, call.version, ErrorCode::coordinator_load_in_progress));
   else
     dispatch(turn, call, request);

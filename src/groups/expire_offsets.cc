@@ -109,7 +109,9 @@ void delete_topics(Turn& turn, std::span<const DeletedTopic> topics) {
 
 void continue_deleting_topics(Turn& turn, Tombstones& tombstones) {
   if (turn.shard.cleanup.deleted_topics.empty() || tombstones.is_full()) return;
-  if (add_offsets_of_deleted_topics(turn.shard, tombstones)) turn.shard.cleanup.deleted_topics.clear();
+  // An append may still fail.
+  if (add_offsets_of_deleted_topics(turn.shard, tombstones) && tombstones.is_idle())
+    turn.shard.cleanup.deleted_topics.clear();
   tombstones.flush();
 }
 
