@@ -118,15 +118,23 @@ task<void> GroupCoordinators::for_each_share(const std::string& group, const gro
       for (const int32_t index : indexes) {
         while (working.requests == max_requests) co_await working.answered.wait();
         if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
-        if (!is_stopped_) asking.spawn(counted(working, work({group, topic_id, index})));
+        asking.spawn(counted(working, work({group, topic_id, index})));
       }
   }
   co_await asking.join();
 }
 
 task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked) {
+  Working& working = working_.of(runtime::Shard::current());
+  const auto [entry, is_first] = working.initializing.emplace(asked.group, epoch);
+  if (!is_first) co_return;  // the group asks again later
+  const auto find_host = [&] {
+    Hosts::Host* const host = hosts_.find(partition);
+    return host != nullptr && host->partition().leader_epoch() == epoch.value() ? host : nullptr;
+  };
   groups::Partitions initialized;
   const auto initialize_one = [&](share::StateKey key) -> task<void> {
+    if (find_host() == nullptr) co_return;
     const share::InitializeState request{key, 0,
                                          asked.known_topics.contains(key.topic_id) ? 0 : share::no_start_offset};
     share::StateAnswer answer = co_await shares_.ask(request);
@@ -141,8 +149,9 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
                   answer.message);
   };
   co_await for_each_share(asked.group, asked.partitions, initialize_one);
-  Hosts::Host* const host = hosts_.find(partition);
-  if (host == nullptr || host->partition().leader_epoch() != epoch.value()) co_return;
+  working.initializing.erase(entry);
+  Hosts::Host* const host = find_host();
+  if (host == nullptr) co_return;
   for (auto& [topic_id, indexes] : initialized) std::ranges::sort(indexes);
   host->handle([group = asked.group, initialized](groups::CoordinatorShard& coordinator, int64_t now_ms) {
     return coordinator.on_initialized(group, initialized, now_ms);
@@ -150,8 +159,22 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
 }
 
 task<void> GroupCoordinators::erase(groups::DeleteShareState asked) {
+  Working& working = working_.of(runtime::Shard::current());
+  const auto entry = working.erasing.insert(asked.group);
   co_await for_each_share(asked.group, asked.partitions, [this](share::StateKey key) -> task<void> {
     (void)co_await shares_.ask(share::DeleteState{std::move(key)});
+  });
+  working.erasing.erase(entry);
+  working.erased.notify_all();
+}
+
+task<Answer> GroupCoordinators::add_shared_topics(groups::Call call, groups::SharedTopicsRequest request) {
+  const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
+  const int32_t partition = coordinator_partition_of(*image, protocol::offsets_topic, request.group);
+  co_return co_await hosts_.at_home(*image, partition, [&]() -> task<Answer> {
+    Working& working = working_.of(runtime::Shard::current());
+    while (working.erasing.contains(request.group)) co_await working.erased.wait();
+    co_return co_await hosts_.ask_here(partition, std::move(call), std::move(request));
   });
 }
 
@@ -159,6 +182,8 @@ task<void> GroupCoordinators::erase(groups::DeleteShareState asked) {
 
 task<Answer> GroupCoordinators::ask(security::Authorized access, groups::Call call, groups::Request request) {
   MOLDAU_ASSERT(access.resource() == security::ResourceType::group);
+  if (auto* shared = std::get_if<groups::SharedTopicsRequest>(&request); shared != nullptr && !shared->add.empty())
+    return add_shared_topics(std::move(call), std::move(*shared));
   return hosts_.ask(access.name(), std::move(call), std::move(request));
 }
 

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -62,6 +63,9 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<Hosts::Answer> verify_and_ask(int32_t partition, groups::Call call,
                                                             groups::TransactionalCommit commit);
 
+  // Waits until the state of a deleted group of this name is gone, whose deletion would remove the new offsets.
+  [[nodiscard]] runtime::task<Hosts::Answer> add_shared_topics(groups::Call call, groups::SharedTopicsRequest request);
+
   // Has the share coordinators create a group's state, and tells the coordinator of __consumer_offsets-`partition`.
   runtime::task<void> initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked);
   runtime::task<void> erase(groups::DeleteShareState asked);
@@ -79,6 +83,9 @@ class GroupCoordinators final : public replicas::Subscriber {
     runtime::Mutex queue;
     size_t requests = 0;
     runtime::Signal answered;
+    std::set<std::pair<std::string, LeaderEpoch>> initializing;  // groups
+    std::multiset<std::string> erasing;
+    runtime::Signal erased;
   };
   runtime::PerShard<Working> working_;
   std::atomic<bool> is_stopped_{false};

@@ -237,6 +237,7 @@ void StateCoordinator::reply_when_settled(Turn& turn, StateAnswer answer) {
 
 // Everything that is in the log now, or will be before the last of these records, is superfluous after it.
 void StateCoordinator::rewrite_if_due(Turn& turn) {
+  if (!deletion_.topics.empty()) return;
   if (rewrite_ || status_ != Status::running || records_ < std::max(fewest_records_to_rewrite, 4 * states_.size()))
     return;
   const int64_t from_offset = log_end_();

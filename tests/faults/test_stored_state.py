@@ -49,6 +49,12 @@ def ask_at_once(node, api, version, **request):
     check_peak(node)
 
 
+def ids_at(coordinator):
+    """Yields group ids that belong to this partition of __consumer_offsets."""
+    ids = (f"{group:06}" for group in itertools.count())
+    return (group for group in ids if sum(31 ** at * ord(digit) for at, digit in enumerate(reversed(group))) % 8 == coordinator)
+
+
 def fill(node, groups, metadata):
     """Commits in new groups until the alarm stops it. Returns their ids."""
     return list(itertools.takewhile(lambda group: not any(commit(node, group, range(200), metadata)), itertools.islice(groups, 1000)))
@@ -107,7 +113,7 @@ def test_a_list_of_long_transactional_ids(node):
 
 @pytest.mark.parametrize("what", ["groups", "topic"])
 def test_deleting_all_offsets_at_once(node, what):
-    groups = [f"{number:01000}" for number in range(1500)]
+    groups = [f"{number:01000}" for number in range(3000)]
     for group in groups:
         equal(commit(node, group, range(200)), {0}, "the errors of a commit")
     if what == "groups":
@@ -151,14 +157,28 @@ def test_a_long_id_of_a_share_group(node):
 
 
 def test_memory_that_one_shard_has_freed_serves_the_other(node):
-    def fill_one_coordinator(number):
-        ids = (f"{group:06}" for group in itertools.count())
-        own = (group for group in ids if sum(31 ** at * ord(digit) for at, digit in enumerate(reversed(group))) % 8 == number)
-        return fill(node, own, "m" * (3000 + 1000 * number))
-
-    groups = fill_one_coordinator(0)
+    groups = fill(node, ids_at(0), "m" * 3000)
     check("Broker 1 has a memory alarm" in command(node, "doctor").stdout, "the doctor does not name the alarm")
     call(node, "DeleteGroups", 2, groupsNames=[group for at, group in enumerate(reversed(groups)) if at % 20])
     eventually(lambda: node.metric("moldau_memory_alarm") == 0, "the alarm is cleared")
-    check(len(fill_one_coordinator(1)) > 100, "the memory is not used again")
+    check(len(fill(node, ids_at(1), "m" * 4000)) > 100, "the memory is not used again")
     check_peak(node)
+
+
+def test_offsets_that_are_set_right_after_their_share_group_was_deleted(node):
+    def alter(group, partitions, offset):
+        response = call(node, "AlterShareGroupOffsets", 0, groupId=group, topics=[
+            {"topicName": "topic", "partitions": [{"partitionIndex": index, "startOffset": offset} for index in partitions]}])
+        return errors(response["responses"][0]["partitions"]) == {None}
+
+    def offset_of(group):
+        described = call(node, "DescribeShareGroupOffsets", 1, groups=[{"groupId": group, "topics": [{"topicName": "topic", "partitions": [199]}]}])
+        return described["groups"][0]["topics"][0]["partitions"][0].get("startOffset")
+
+    groups = list(itertools.islice(ids_at(0), 200))
+    for group in groups:
+        eventually(lambda: alter(group, range(200), 1), "the offsets are set")
+    equal(errors(call(node, "DeleteGroups", 2, groupsNames=groups)["results"]), {None}, "the errors of the deletion")
+    check(alter(groups[-2], [199], 7), "the new offset is rejected")
+    eventually(lambda: offset_of(groups[-1]) == -1, "the old state is gone")
+    equal(offset_of(groups[-2]), 7, "the new offset")
