@@ -33,6 +33,8 @@ public final class Agent implements ClassFileTransformer {
                  "$2 = moldau.Node.withPort($2);", null),
         new Edit("org.apache.kafka.common.test.KafkaClusterTestKit", "startup", null, "moldau.Node.awaitRegistered($0.controllers);"),
         new Edit("org.apache.kafka.common.test.KafkaClusterTestKit", "close", "moldau.Node.killAll($0.controllers, $0.brokers);", null),
+        // Admin.close() sometimes drops the call just before it (findings/kafka-admin-close-drops-a-call.sh).
+        new Edit("org.apache.kafka.clients.admin.KafkaAdminClient$AdminClientRunnable", "threadShouldExit", "$0.drainNewCalls();", null),
         // The kits switch on versions that Kafka has not released. Moldau has only the released ones.
         new Edit("org.apache.kafka.server.common.MetadataVersion", "latestTesting", null, RETURN_RELEASED),
         new Edit("org.apache.kafka.common.test.api.ClusterConfig", "metadataVersion", null, RETURN_RELEASED),

@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.*;
 import java.util.*;
 import java.util.jar.*;
+import org.apache.kafka.common.utils.internals.Exit;
 import org.junit.jupiter.api.extension.*;
 import org.junit.platform.commons.support.*;
 import org.junit.platform.engine.*;
@@ -113,6 +114,8 @@ public final class Runner {
         DiscoverySelector selector = selectMethod(type, method);
 
         Agent.beginTest();
+        // Some tests let a tool exit, and count on what an earlier test has installed here.
+        Exit.setExitProcedure((code, message) -> { throw new IllegalStateException("exit with code " + code); });
         Node.shards = type.getSimpleName().equals("FetchRequestTest") ? 1 : 2;  // README.md says why
         Node.wasStarted = false;
         Node.crash = StandIn.NeedsInternals.first = null;
