@@ -75,7 +75,10 @@ class ControllerChannel {
   [[nodiscard]] runtime::task<Response<Request>> serve([[maybe_unused]] security::Authorized access, Request request,
                                                        int16_t version,
                                                        const controller::Requester* requester = nullptr) {
-    return change_by(std::move(request), version, Until::committed, requester);
+    // This node authorizes the client's next forwarded request.
+    constexpr bool changes_acls =
+        std::is_same_v<Request, protocol::CreateAclsRequest> || std::is_same_v<Request, protocol::DeleteAclsRequest>;
+    return change_by(std::move(request), version, changes_acls ? Until::applied_here : Until::committed, requester);
   }
 
   // Lets a controller of this node decide on a request whose answer depends on who asks: `decide` checks that. Returns

@@ -14,6 +14,10 @@ using runtime::task;
 
 constexpr int8_t deny = 2;
 constexpr int8_t allow = 3;
+constexpr int8_t all_operations = 2;
+constexpr const char* with_authorizer =
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+    "allow.everyone.if.no.acl.found=true\n";
 
 client::Acl acl_on_cluster(int8_t operation, int8_t permission, std::string host) {
   return {.resource_type = 4,
@@ -46,13 +50,12 @@ task<ErrorCode> look_for_topic(Cluster& cluster, int broker, std::string name) {
 }
 
 task<void> acls_story(Cluster& cluster) {
-  constexpr int8_t all = 2;
   constexpr int8_t alter = 7;
   constexpr int8_t describe = 8;
   co_await runtime::sleep_ms(2000);  // until every broker is in the metadata
   co_await cluster.metadata(std::nullopt);
   // First the nodes' own right, which nobody needs before the cluster has an ACL.
-  EXPECT_EQ(co_await create_at(cluster, 1, acl_on_cluster(all, allow, "10.0.0.0/16")), ErrorCode::none);
+  EXPECT_EQ(co_await create_at(cluster, 1, acl_on_cluster(all_operations, allow, "10.0.0.0/16")), ErrorCode::none);
   for (int broker = 1; broker <= 3; ++broker) {
     client::Acl acl = acl_on_cluster(describe, deny, "10.0.9.0/24");
     acl.resource_type = 2;
@@ -73,16 +76,30 @@ task<void> acls_story(Cluster& cluster) {
 }
 
 TEST(AclsInCluster, hold_at_every_broker_and_for_forwarded_requests) {
-  TestCluster cluster(3, 1,
-                      "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
-                      "allow.everyone.if.no.acl.found=true\n",
-                      TestCluster::Controllers::every_broker);
+  TestCluster cluster(3, 1, with_authorizer, TestCluster::Controllers::every_broker);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client(acls_story);
   // The nodes still may do what they do for each other.
   cluster.kill(2);
   cluster.start(2);
   EXPECT_TRUE(cluster.run_until_ready());
+}
+
+TEST(AclsInCluster, hold_at_the_controller_once_they_are_acknowledged) {
+  for (int broker = 1; broker <= 3; ++broker) {
+    TestCluster cluster(3, 1, with_authorizer, TestCluster::Controllers::every_broker);
+    ASSERT_TRUE(cluster.run_until_ready());
+    cluster.world.off_shard_ms = 300;  // to index the ACLs
+    cluster.run_client([broker](Cluster& client) -> task<void> {
+      co_await runtime::sleep_ms(2000);
+      co_await client.metadata(std::nullopt);
+      // With this ACL, only the nodes have rights.
+      EXPECT_EQ(co_await create_at(client, broker, acl_on_cluster(all_operations, allow, "10.0.0.0/24")),
+                ErrorCode::none);
+      EXPECT_EQ(co_await create_at(client, broker, acl_on_cluster(all_operations, allow, "10.0.9.1")),
+                ErrorCode::cluster_authorization_failed);
+    });
+  }
 }
 
 }  // namespace
