@@ -13,7 +13,7 @@ set(moldau_cold_sources
   "groups/(describe_|streams_).*" "groups/(delete_groups|group_migration|list_groups|offset_delete)"
   "server/(controller_options|listener_security|node|node_listeners|node_principals|node_quorum|node_security|run_server)")
 set(moldau_hot_exceptions
-  broker/handlers/list_offsets groups/streams_assignor
+  broker/handlers/list_offsets "groups/streams_(assignor|group|reconciliation)"
   "client/(connection|fetched_records|partitioner|producer|record_stream)"
   "cli/(consume|produce|line_source|record_format|record_output)")
 

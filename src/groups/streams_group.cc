@@ -20,17 +20,18 @@ TaskEpochs epochs_in(const ListedTasks& listed, int32_t member_epoch) {
     const auto& epochs = one.assignment_epochs;
     const bool has_epochs = epochs && epochs->size() == one.partitions.size();
     for (size_t i = 0; i < one.partitions.size(); ++i)
-      tasks[{one.subtopology_id, one.partitions[i]}] = has_epochs ? (*epochs)[i] : member_epoch;
+      tasks.insert_or_assign(tasks.end(), {one.subtopology_id, one.partitions[i]},
+                             has_epochs ? (*epochs)[i] : member_epoch);
   }
   return tasks;
 }
 
 void put_epochs(ListedTasks& listed, const TaskEpochs& tasks) {
   put_tasks(listed, tasks);
+  auto next = tasks.begin();  // in the order of the list
   for (auto& one : listed) {
-    one.assignment_epochs.emplace();
-    for (const int32_t partition : one.partitions)
-      one.assignment_epochs->push_back(tasks.at({one.subtopology_id, partition}));
+    auto& epochs = one.assignment_epochs.emplace();
+    while (epochs.size() < one.partitions.size()) epochs.push_back(next++->second);
   }
 }
 
