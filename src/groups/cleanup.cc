@@ -71,4 +71,16 @@ bool is_of_deleted_topic(const ShardState& shard, const std::string& topic, cons
       first, last, [&](const auto& deleted) { return offset.topic_id.is_zero() || offset.topic_id == deleted.second; });
 }
 
+OffsetsOfTopic::OffsetsOfTopic(const ShardState& shard, const std::string& name, Uuid id)
+    : shard_(shard), name_(name), id_(id) {
+  if (!id.is_zero()) return;
+  const metadata::MetadataImagePtr image = shard.image();
+  if (const metadata::Topic* topic = image->find_topic(name)) id_ = topic->id;
+}
+
+bool OffsetsOfTopic::includes(const CommittedOffset& offset) const {
+  return (offset.topic_id.is_zero() || id_.is_zero() || offset.topic_id == id_) &&
+         !is_of_deleted_topic(shard_, name_, offset);
+}
+
 }  // namespace moldau::groups

@@ -39,9 +39,24 @@ void continue_cleanup(Turn& turn);
 // After an append has failed or timed out: fails the waiting deletions. The rest goes on later.
 void interrupt_cleanup(Turn& turn, ErrorCode error);
 
-// Whether the offset only waits for its tombstone. A new topic of the same name must not inherit it.
+// Whether the offset only waits for its tombstone.
 [[nodiscard]] bool is_of_deleted_topic(const ShardState& shard, const std::string& topic,
                                        const CommittedOffset& offset);
+
+// Tells the offsets of a topic from those of deleted topics of the same name, which would make consumers skip records.
+// A coordinator that moves or loads during a deletion keeps those until they expire.
+class OffsetsOfTopic {
+ public:
+  // A zero `id` means the topic that has this name now.
+  OffsetsOfTopic(const ShardState& shard, const std::string& name, Uuid id = {});
+
+  [[nodiscard]] bool includes(const CommittedOffset& offset) const;
+
+ private:
+  const ShardState& shard_;
+  const std::string& name_;
+  Uuid id_;
+};
 
 // Whether the request must wait: a member would find only some offsets of its group, or a tombstone that is meant for a
 // deleted topic could remove an offset of its successor.

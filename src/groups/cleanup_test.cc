@@ -91,5 +91,26 @@ TEST_F(CleanupTest, resumes_the_deletion_of_a_topic_after_a_failure) {
   EXPECT_EQ(world.shard().stats().offsets, 1u);
 }
 
+TEST(RecreatedTopic, inherits_no_offset_from_a_deletion_that_the_coordinator_has_missed) {
+  TestWorld world;
+  Member member{world};
+  const auto commit = [&](int32_t partition) {
+    auto request = member.commit_request("t", partition, 7);
+    request.topics[0].topic_id = world.put_topic("t", 2);
+    (void)world.ask<OffsetCommitResponse>(request, 9);
+  };
+  commit(0);
+  world.delete_topic("t");
+  world.restart();
+  commit(1);
+  EXPECT_EQ(committed(world, member.group, "t", 0), -1);
+  EXPECT_EQ(committed(world, member.group, "t", 1), 7);
+  OffsetFetchGroup all;
+  all.group.group_id = member.group;
+  EXPECT_EQ(world.ask<FetchedGroup>(all, 8).topics.at(0).partitions.size(), 1u);
+  world.shard().for_each_offset(
+      [](const auto&, const auto&, int32_t partition, const auto&) { EXPECT_EQ(partition, 1); });
+}
+
 }  // namespace
 }  // namespace moldau::groups

@@ -238,8 +238,10 @@ void CoordinatorShard::for_each_offset(
     const std::function<void(const std::string&, const std::string&, int32_t, const CommittedOffset&)>& visit) const {
   for (const auto& [group, topics] : state_->offsets.all()) {
     for (const auto& [topic, partitions] : topics) {
+      const OffsetsOfTopic own(*state_, topic);
       for (const auto& [partition, entry] : partitions) {
-        if (const auto& offset = entry.committed()) visit(group, topic, partition, *offset);
+        if (const auto& offset = entry.committed(); offset && own.includes(*offset))
+          visit(group, topic, partition, *offset);
       }
     }
   }

@@ -48,10 +48,6 @@ const std::optional<CommittedOffset>& seen(const ShardState& shard, const Offset
   return sees_latest(shard, request) ? entry.latest : entry.committed();
 }
 
-bool is_of_topic(const CommittedOffset& offset, const Uuid& topic_id) {
-  return offset.topic_id.is_zero() || topic_id.is_zero() || offset.topic_id == topic_id;
-}
-
 void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool exists, AnsweredGroup& response,
                  protocol::ResponseBudget::Part& part) {
   const std::string& id = request.group.group_id;
@@ -59,6 +55,7 @@ void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool 
     auto& out = response.topics.emplace_back();
     out.name = topic.name;
     out.topic_id = topic.topic_id;
+    const OffsetsOfTopic own(shard, topic.name, topic.topic_id);
     out.partitions.reserve(topic.partition_indexes.size());
     for (const int32_t partition : topic.partition_indexes) {
       if (part.is_full()) return;
@@ -67,8 +64,7 @@ void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool 
       if (entry != nullptr && seen(shard, request, *entry)) offset = &*seen(shard, request, *entry);
       if (request.require_stable && shard.offsets.has_pending(id, topic.name, partition)) {
         out.partitions.push_back(no_offset(partition, ErrorCode::unstable_offset_commit));
-      } else if (offset == nullptr || !is_of_topic(*offset, topic.topic_id) ||
-                 is_of_deleted_topic(shard, topic.name, *offset)) {
+      } else if (offset == nullptr || !own.includes(*offset)) {
         out.partitions.push_back(no_offset(partition, ErrorCode::none));
       } else {
         out.partitions.push_back(answered(partition, *offset));
@@ -87,10 +83,11 @@ void fetch_all(const ShardState& shard, const OffsetFetchGroup& request, bool ex
     OffsetFetchResponse::OffsetFetchResponseTopics out;
     out.name = topic;
     part.add(out);
+    const OffsetsOfTopic own(shard, topic);
     for (const auto& [partition, entry] : partitions) {
       if (part.is_full()) return;
       const auto& offset = seen(shard, request, entry);
-      if (!offset || is_of_deleted_topic(shard, topic, *offset)) continue;
+      if (!offset || !own.includes(*offset)) continue;
       const bool is_unstable = request.require_stable && shard.offsets.has_pending(id, topic, partition);
       out.partitions.push_back(is_unstable ? no_offset(partition, ErrorCode::unstable_offset_commit)
                                            : answered(partition, *offset));
