@@ -232,30 +232,36 @@ void StateCoordinator::update(Turn& turn, const StateKey& key, const GroupState&
 
 void StateCoordinator::reply_when_settled(Turn& turn, StateAnswer answer) {
   if (in_flight_.empty()) return turn.reply(std::move(answer));
+  if (in_flight_.back().is_late) return turn.reply({.error = ErrorCode::coordinator_not_available});
   in_flight_.back().replies.push_back({turn.token, std::move(answer)});
 }
 
-// Everything that is in the log now, or will be before the last of these records, is superfluous after it.
+// Everything that is in the log now is superfluous once each state has a later snapshot.
 void StateCoordinator::rewrite_if_due(Turn& turn) {
-  if (!deletion_.topics.empty()) return;
-  if (rewrite_ || status_ != Status::running || records_ < std::max(fewest_records_to_rewrite, 4 * states_.size()))
-    return;
-  const int64_t from_offset = log_end_();
+  if (rewrite_ || status_ != Status::running || !deletion_.topics.empty() || states_.empty()) return;
+  if (records_ < std::max(fewest_records_to_rewrite, 4 * states_.size())) return;
   records_ = 0;
-  std::vector<StateRecord> records;
-  size_t bytes = 0;
-  for (const auto& [key, state] : states_) {
-    StateRecord snapshot = snapshot_record(key, *state);
-    const size_t size = snapshot.key.size() + snapshot.value->size();
-    if (!records.empty() && (records.size() == records_in_batch || bytes + size > batch_bytes)) {
-      append(turn, std::exchange(records, {}));
-      bytes = 0;
-    }
-    records.push_back(std::move(snapshot));
-    bytes += size;
+  rewrite_ = {.from_offset = log_end_(), .next = states_.begin()->first};
+  continue_rewrite(turn);
+}
+
+void StateCoordinator::continue_rewrite(Turn& turn) {
+  if (!rewrite_->next) {
+    turn.output.delete_before = rewrite_->from_offset;
+    return rewrite_.reset();
   }
-  if (!records.empty()) append(turn, std::move(records));
-  if (!states_.empty()) rewrite_ = {last_append_, from_offset};
+  std::vector<StateRecord> records;
+  auto next = states_.lower_bound(*rewrite_->next);
+  for (size_t bytes = 0; next != states_.end() && records.size() < records_in_batch; ++next) {
+    StateRecord snapshot = snapshot_record(next->first, *next->second);
+    bytes += snapshot.key.size() + snapshot.value->size();
+    if (!records.empty() && bytes > batch_bytes) break;
+    records.push_back(std::move(snapshot));
+  }
+  // The remaining states were deleted meanwhile, but their tombstones may still fail. The next rewrite will do.
+  if (records.empty()) return rewrite_.reset();
+  rewrite_->next = next == states_.end() ? std::nullopt : std::optional(next->first);
+  rewrite_->in_flight = append(turn, std::move(records)).id;
 }
 
 StateCoordinator::Output StateCoordinator::on_committed(AppendId id, int64_t now_ms) {
@@ -264,7 +270,7 @@ StateCoordinator::Output StateCoordinator::on_committed(AppendId id, int64_t now
   Turn turn{0, now_ms};
   turn.output.replies = std::move(at->replies);
   in_flight_.erase(at);
-  if (rewrite_ && rewrite_->last == id) turn.output.delete_before = std::exchange(rewrite_, std::nullopt)->from_offset;
+  if (rewrite_ && rewrite_->in_flight == id) continue_rewrite(turn);
   if (deletion_.in_flight == id) deletion_.in_flight = 0;
   continue_deletion(turn);
   return std::move(turn.output);
@@ -279,7 +285,7 @@ StateCoordinator::Output StateCoordinator::on_append_failed(AppendId first, Erro
     for (const Reply& reply : failed->replies)
       output.replies.push_back({reply.token, {.error = error_of_append(error), .message = {}, .state = {}}});
   in_flight_.erase(at, in_flight_.end());
-  if (rewrite_ && rewrite_->last >= first) rewrite_.reset();
+  if (rewrite_ && rewrite_->in_flight >= first) rewrite_.reset();
   if (deletion_.in_flight >= first) deletion_ = {.topics = std::move(deletion_.topics)};
   return output;
 }
@@ -289,6 +295,7 @@ StateCoordinator::Output StateCoordinator::on_commit_timed_out(AppendId id, int6
   Output output;
   const auto at = std::ranges::find(in_flight_, id, &Writing::id);
   if (at == in_flight_.end()) return output;
+  at->is_late = true;
   for (const Reply& reply : std::exchange(at->replies, {}))
     output.replies.push_back(
         {reply.token, {.error = ErrorCode::coordinator_not_available, .message = {}, .state = {}}});

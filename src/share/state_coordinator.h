@@ -115,6 +115,7 @@ class StateCoordinator {
     AppendId id = 0;
     States before;
     std::vector<Reply> replies;
+    bool is_late = false;  // its commit has timed out
   };
   struct Turn;
 
@@ -129,6 +130,7 @@ class StateCoordinator {
   void put(Turn& turn, const StateKey& key, GroupState state, StateAnswer answer);
   void reply_when_settled(Turn& turn, StateAnswer answer);
   void rewrite_if_due(Turn& turn);
+  void continue_rewrite(Turn& turn);
   void continue_deletion(Turn& turn);
 
   int32_t updates_per_snapshot_;
@@ -139,8 +141,9 @@ class StateCoordinator {
   AppendId last_append_ = 0;
   size_t records_ = 0;  // in the log, since it was last written anew
   struct Rewrite {
-    AppendId last = 0;
     int64_t from_offset = 0;
+    std::optional<StateKey> next;  // null once the last snapshots are in flight
+    AppendId in_flight = 0;
   };
   std::optional<Rewrite> rewrite_;
   // The states of deleted topics go a batch at a time, because their tombstones take more memory than they do.

@@ -142,6 +142,44 @@ TEST(StateCoordinator, TheLogStaysShort) {
   EXPECT_EQ(world.machine->find({"others", Uuid{1, 2}, 3})->start_offset, 77);
 }
 
+TEST(StateCoordinator, RewritesItsLogABatchAtATime) {
+  constexpr int32_t partitions = 2000;
+  for (const bool fails : {false, true}) {
+    CoordinatorWorld world;
+    const StateKey last{"workers", Uuid{1, 2}, partitions - 1};
+    for (int32_t partition = 0; partition < partitions; ++partition)
+      (void)world.ask(InitializeState{{"workers", Uuid{1, 2}, partition}, 0, 5});
+    while (world.log.size() < 9'999) (void)world.write(6, {});
+    world.is_holding = true;
+    (void)world.write(7, {});
+    ASSERT_EQ(world.held.size(), 2U) << "the write, and the first snapshots";
+    (void)world.ask(WriteState{last, 0, {.leader_epoch = 0, .start_offset = 8, .batches = {}}});
+    for (size_t i = 0; i < world.held.size(); ++i) {
+      EXPECT_EQ(world.deleted, 0U);
+      const StateCoordinator::Append append = world.held[i];
+      if (fails && i == 4) {
+        world.take(world.machine->on_append_failed(append.id, ErrorCode::not_enough_replicas, 0));
+        break;
+      }
+      world.log.insert(world.log.end(), append.records.begin(), append.records.end());
+      world.take(world.machine->on_committed(append.id, 0));
+    }
+    EXPECT_EQ(world.deleted, fails ? 0U : 9'999U);
+    world.restart();
+    EXPECT_EQ(world.machine->size(), size_t{partitions});
+    EXPECT_EQ(world.machine->find(orders)->start_offset, 7);
+    EXPECT_EQ(world.machine->find(last)->start_offset, 8);
+  }
+}
+
+TEST(StateCoordinator, NoRequestWaitsForAnAppendThatHasTimedOut) {
+  CoordinatorWorld world;
+  world.is_holding = true;
+  (void)world.ask(InitializeState{orders, 0, 0});
+  world.take(world.machine->on_commit_timed_out(world.held.at(0).id, 0));
+  EXPECT_EQ(world.ask(SummarizeState{orders}).error, ErrorCode::coordinator_not_available);
+}
+
 TEST(StateCoordinator, RemembersWhereDeadLettersWait) {
   CoordinatorWorld world;
   EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
