@@ -3,6 +3,7 @@
 #include <span>
 
 #include "broker/partition_requests.h"
+#include "protocol/legacy_batch.h"
 #include "protocol/record_batch.h"
 #include "replicas/directory_set.h"
 #include "replicas/partition.h"
@@ -134,7 +135,7 @@ task<void> measure_age(replicas::Partition& partition, GroupOffset& offset, int6
   Bytes bytes;
   const auto read = co_await storage::read_log_bytes(log, from, protocol::record_batch_header_bytes, bytes);
   if (!read || bytes.size() < protocol::record_batch_header_bytes) co_return;
-  const int64_t timestamp_ms = protocol::read_batch_header(bytes).max_timestamp_ms;
+  const int64_t timestamp_ms = protocol::read_header_of_any_magic(bytes).max_timestamp_ms;
   if (timestamp_ms >= 0) offset.lag->seconds = static_cast<double>(std::max<int64_t>(now_ms - timestamp_ms, 0)) / 1000;
 }
 

@@ -5,6 +5,7 @@
 #include "delivery/record_times.h"
 #include "metadata/group_settings.h"
 #include "protocol/batch_builder.h"
+#include "protocol/legacy_batch.h"
 #include "protocol/messages/produce_request.h"
 #include "protocol/messages/produce_response.h"
 #include "protocol/record_places.h"
@@ -138,11 +139,18 @@ result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const D
   while (at <= records.last_offset) {
     const auto batch = cursor.next();
     if (!batch || !*batch) break;
-    if ((*batch)->magic < 2) return fail(std::string("the record is in a format of before Kafka 0.11"));
-    const protocol::RecordBatchHeader header = protocol::read_batch_header((*batch)->bytes);
+    const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+    const auto unreadable = [&header](const protocol::BatchError& error) {
+      return fail(fmt::format("cannot read the batch at offset {}: {}", header.base_offset, error.what));
+    };
+    result<Bytes, protocol::BatchError> converted = Bytes();
+    if (header.magic < 2)
+      converted = protocol::convert_legacy_batch((*batch)->bytes, static_cast<size_t>(max_record_bytes));
+    if (!converted) return unreadable(converted.error());
+    const ByteView content = header.magic < 2 ? ByteView(*converted) : (*batch)->bytes;
     // A letter that has no copy needs nothing of its record, however large that is.
-    protocol::RecordIterator whole((*batch)->bytes, protocol::decompressed_max_bytes, max_record_bytes);
-    protocol::RecordPlaces places((*batch)->bytes);
+    protocol::RecordIterator whole(content, protocol::decompressed_max_bytes, max_record_bytes);
+    protocol::RecordPlaces places(content);
     const auto next = [&]() -> result<std::optional<protocol::Record>, protocol::BatchError> {
       if (to.copies_records) {
         MOLDAU_TRY(const protocol::Record* record, whole.next());
@@ -153,8 +161,7 @@ result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const D
     };
     while (!header.is_control() && at <= records.last_offset) {
       const auto record = next();
-      if (!record)
-        return fail(fmt::format("cannot read the batch at offset {}: {}", header.base_offset, record.error().what));
+      if (!record) return unreadable(record.error());
       if (!*record) break;
       protocol::Record letter = **record;
       const int64_t offset = letter.offset.value();

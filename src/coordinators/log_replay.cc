@@ -1,5 +1,6 @@
 #include "coordinators/log_replay.h"
 
+#include "base/log.h"
 #include "base/mutant.h"
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
@@ -53,6 +54,8 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
     const Offset before = next;
     protocol::BatchCursor batches(buffer);
     while (true) {
+      if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();  // batches may be compressed
+      if (is_over) co_return replayed;
       const auto batch = batches.next();
       if (!batch) co_return fail(storage::Error(ErrorCode::corrupt_message, batch.error().what));
       if (!*batch) break;
@@ -61,8 +64,14 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
         is_committed = false;
         target.begin_uncommitted();
       }
-      // No release that we can upgrade from wrote a coordinator's records in an older format.
-      if ((*batch)->magic == 2) replayed.records += replay_batch((*batch)->bytes, target);
+      if ((*batch)->magic == 2)
+        replayed.records += replay_batch((*batch)->bytes, target);
+      else if (const auto converted =
+                   protocol::convert_legacy_batch((*batch)->bytes, log->environment().memory_plan().max_batch_bytes))
+        replayed.records += replay_batch(*converted, target);
+      else
+        log_warning("{}-{}: skipping the batch before offset {}: {}", partition.topic(), partition.index(), next,
+                    converted.error().what);
     }
     if (next == before)
       co_return fail(storage::Error(ErrorCode::corrupt_message, fmt::format("no whole batch at offset {}", next)));

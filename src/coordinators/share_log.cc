@@ -4,6 +4,7 @@
 
 #include "delivery/readable_records.h"
 #include "protocol/batch_builder.h"
+#include "protocol/legacy_batch.h"
 #include "storage/batch_scanner.h"
 #include "storage/compaction/key_hash.h"
 
@@ -38,7 +39,7 @@ static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHead
       if (offset.value() >= first) records.push_back({offset.value(), key ? hash_of_key(*key) : 0});
     }
   }
-  // Damaged, too large, or in a format of before Kafka 0.11: the members must see it, in any order.
+  // Damaged or too large: the members must see it, in any order.
   records.clear();
   for (int64_t at = first; at <= last; ++at) records.push_back({at, 0});
   return records;
@@ -74,6 +75,19 @@ static void examine_batch(const protocol::RecordBatchHeader& header, ByteView by
   batches.push_back(std::move(whole));
 }
 
+// The header of a compressed message of magic 0 or 1 has only the offset of its last record.
+static void examine_legacy_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch whole,
+                                 const SharedLogQuestion& question, size_t max_bytes,
+                                 std::vector<share::ReadBatch>& batches) {
+  if (const auto converted = protocol::convert_legacy_batch(bytes, max_bytes)) {
+    const protocol::RecordBatchHeader complete = protocol::read_batch_header(*converted);
+    whole.first_offset = complete.base_offset.value();
+    return examine_batch(complete, *converted, whole, question, std::nullopt, max_bytes, batches);
+  }
+  whole.first_offset = std::min(whole.last_offset, batches.empty() ? question.from : batches.back().last_offset + 1);
+  examine_batch(header, bytes, whole, question, std::nullopt, max_bytes, batches);
+}
+
 task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQuestion question) {
   replicas::ReadAnswer read = co_await partition.read(
       Offset(question.from),
@@ -105,18 +119,29 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
     const auto found = std::ranges::find(aborting, header.producer_id);
     const bool is_aborted = header.is_transactional() && found != aborting.end();
     if (is_aborted && header.is_control()) aborting.erase(found);  // the marker that ends it
-    const ByteView bytes = looks_inside ? scanner.bytes() : ByteView();
+    const bool is_compressed = header.codec() != protocol::Codec::none;
+    ByteView bytes = looks_inside ? scanner.bytes() : ByteView();
+    Bytes wrapper;
+    if (header.magic < 2 && is_compressed && !looks_inside) {
+      wrapper.resize(header.size_bytes());
+      const auto filled = co_await read.file->read_at(scanner.position(), wrapper);
+      if (!filled || *filled < wrapper.size()) break;
+      bytes = wrapper;
+    }
     if (question.needs_keys) part.bytes.insert(part.bytes.end(), bytes.begin(), bytes.end());
     const auto examine = [&] {
-      examine_batch(header, bytes,
-                    {.first_offset = header.base_offset.value(),
-                     .last_offset = header.last_offset().value(),
-                     .is_unreadable = is_aborted,
-                     .position = scanner.position(),
-                     .end_position = scanner.next_position()},
-                    question, delivery_now_ms, environment.memory_plan().max_batch_bytes, part.batches);
+      const share::ReadBatch whole{.first_offset = header.base_offset.value(),
+                                   .last_offset = header.last_offset().value(),
+                                   .is_unreadable = is_aborted,
+                                   .position = scanner.position(),
+                                   .end_position = scanner.next_position()};
+      const size_t max_bytes = environment.memory_plan().max_batch_bytes;
+      if (header.magic < 2 && !bytes.empty())
+        examine_legacy_batch(header, bytes, whole, question, max_bytes, part.batches);
+      else
+        examine_batch(header, bytes, whole, question, delivery_now_ms, max_bytes, part.batches);
     };
-    if (looks_inside && header.codec() != protocol::Codec::none)
+    if (is_compressed && !bytes.empty())
       co_await environment.run_off_shard(examine);
     else
       examine();
@@ -130,7 +155,7 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
 // Kafka 0.11, is damaged, or decompresses to more than `left_bytes`, which it reduces.
 static bool copy_records(ByteView batch, std::span<const share::AcquiredRange> acquired, size_t& left_bytes,
                          Bytes& to) {
-  const protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
+  const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic(batch);
   if (header.magic < 2) return false;
   protocol::BatchBuilder copy({.base_offset = header.base_offset,
                                .leader_epoch = header.leader_epoch,

@@ -4,6 +4,7 @@
 #include <zlib.h>
 
 #include "base/assert.h"
+#include "protocol/batch_builder.h"
 #include "protocol/codecs.h"
 #include "protocol/reader.h"
 
@@ -122,6 +123,28 @@ result<LegacyBatch, BatchError> read_legacy_batch(ByteView bytes, size_t max_byt
   return batch;
 }
 
+result<LegacyBatch, BatchError> read_convertible_batch(ByteView batch, size_t max_bytes) {
+  MOLDAU_TRY(LegacyBatch read, read_legacy_batch(batch, max_bytes));
+  if (read.records_error) return fail(*std::move(read.records_error));
+  Offset previous(-1);
+  for (const LegacyRecord& record : read.records) {
+    if (record.offset <= previous || record.offset > read.last_offset || record.offset - read.base_offset() > INT32_MAX)
+      return fail(malformed_message("a message with a negative, repeated or distant offset"));
+    previous = record.offset;
+  }
+  return read;
+}
+
+result<Bytes, BatchError> convert_legacy_batch(ByteView batch, size_t max_bytes) {
+  MOLDAU_TRY(const LegacyBatch read, read_convertible_batch(batch, max_bytes));
+  BatchBuilder builder({.base_offset = read.base_offset(),
+                        .timestamp_type = read.magic == 0 ? TimestampType::create_time : read.timestamp_type,
+                        .log_append_time_ms = read.max_timestamp_ms});
+  for (const LegacyRecord& record : read.records)
+    builder.append_at(record.offset, record.timestamp_ms, record.key, record.value);
+  return builder.finish();
+}
+
 RecordBatchHeader read_header_of_any_magic(ByteView front) {
   MOLDAU_ASSERT(front.size() >= timestamp_at);
   const auto magic = load_be<int8_t>(front.data() + legacy_magic_at);
@@ -147,7 +170,8 @@ bool is_crc_right_in_any_magic(ByteView batch) {
 result<Offset, BatchError> first_offset_in_any_magic(ByteView batch) {
   const RecordBatchHeader header = read_header_of_any_magic(batch);
   if (header.magic >= 2 || header.codec() == Codec::none) return header.base_offset;
-  MOLDAU_TRY(const LegacyBatch read, read_legacy_batch(batch));
+  constexpr size_t max_bytes = 64 << 20;
+  MOLDAU_TRY(const LegacyBatch read, read_legacy_batch(batch, max_bytes));
   return read.base_offset();
 }
 

@@ -41,13 +41,18 @@ struct LegacyBatch {
 [[nodiscard]] result<LegacyBatch, BatchError> read_legacy_batch(ByteView batch,
                                                                 size_t max_bytes = decompressed_max_bytes);
 
+// Also fails if a record is incomplete, or if the offsets do not increase as those of one batch of magic 2 must.
+[[nodiscard]] result<LegacyBatch, BatchError> read_convertible_batch(ByteView batch, size_t max_bytes);
+// Returns the same records as an uncompressed batch of magic 2. Fails like read_convertible_batch().
+[[nodiscard]] result<Bytes, BatchError> convert_legacy_batch(ByteView batch, size_t max_bytes);
+
 // Reads the start of a batch of any magic, at least up to its timestamp, into a v2 header. For magic 0 and 1,
 // base_offset is the offset in the outer message, which belongs to the last record; fields that these formats lack
 // (leader epoch, producer, count) keep their defaults.
 [[nodiscard]] RecordBatchHeader read_header_of_any_magic(ByteView front);
 // Checks the CRC-32 of the outer message for magic 0 and 1, the CRC-32C for magic 2. `batch` must be complete.
 [[nodiscard]] bool is_crc_right_in_any_magic(ByteView batch);
-// Returns the first record's offset. For a compressed batch of an old format, this requires decompressing it.
+// Returns the first record's offset. For a compressed batch of an old format, this decompresses up to 64 MiB.
 [[nodiscard]] result<Offset, BatchError> first_offset_in_any_magic(ByteView batch);
 
 }  // namespace moldau::protocol

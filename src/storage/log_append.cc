@@ -98,6 +98,9 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
     const Locked held(*this, co_await mutex_.lock());
     if (is_closed_)
       co_return fail(closed_error());  // before the records are changed: they may be meant for another log
+    if (end_.offset.value() >= INT64_MAX - INT32_MAX)  // one more batch could overflow it
+      co_return fail(
+          Error(ErrorCode::unknown_server_error, fmt::format("{}-{} has run out of offsets", topic(), partition())));
     PreparedAppend prepared;
     prepared.leader_epoch = append.leader_epoch;
     if (append.origin == AppendOrigin::raft_leader) {

@@ -51,7 +51,7 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
   BatchScanner scanner(file, from.position, size_bytes, ScanDepth::whole_batches);
   Offset next = from.base_offset;
   uint32_t valid_bytes = from.position;
-  const bool is_dense = segment->layout().is_dense && !MOLDAU_MUTANT("recovery-believes-base-offsets");
+  bool is_dense = segment->layout().is_dense && !MOLDAU_MUTANT("recovery-believes-base-offsets");
   std::string why = "the file ends inside a batch";
   while (true) {
     const ScanStep step = scanner.next();
@@ -69,6 +69,9 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
     }
     if (step != ScanStep::batch) break;
     const protocol::RecordBatchHeader& batch = scanner.header();
+    // A compressed message of magic 0 or 1 names only its last offset, as if there were a gap before it.
+    if (is_dense && batch.magic < 2 && protocol::is_crc_right_in_any_magic(scanner.bytes()))
+      is_dense = segment->layout().is_dense = false;
     const bool is_in_order =
         batch.last_offset_delta >= 0 && (is_dense ? batch.base_offset == next : batch.base_offset >= next);
     if (is_in_order && segment->is_overflown_by(batch.last_offset())) co_return Recovered::overflown;

@@ -16,8 +16,9 @@ using runtime::task;
 
 namespace {
 
-log_result<std::optional<FoundOffset>> find_legacy_record(ByteView bytes, int64_t timestamp_ms, Offset start) {
-  const auto batch = protocol::read_legacy_batch(bytes);
+log_result<std::optional<FoundOffset>> find_legacy_record(ByteView bytes, int64_t timestamp_ms, Offset start,
+                                                          size_t max_bytes) {
+  const auto batch = protocol::read_legacy_batch(bytes, max_bytes);
   if (!batch) return fail(Error(ErrorCode::corrupt_message, batch.error().what));
   for (const protocol::LegacyRecord& record : batch->records)
     if (record.timestamp_ms >= timestamp_ms && record.offset >= start)
@@ -59,8 +60,9 @@ task<log_result<std::optional<FoundOffset>>> search(runtime::Environment& enviro
     if (got < batch.size()) co_return std::optional<FoundOffset>{};
     log_result<std::optional<FoundOffset>> found;
     const auto look = [&] {
-      found = scanner.header().magic < 2 ? find_legacy_record(batch, timestamp_ms, start)
-                                         : find_record(batch, timestamp_ms, start);
+      found = scanner.header().magic < 2
+                  ? find_legacy_record(batch, timestamp_ms, start, environment.memory_plan().max_batch_bytes)
+                  : find_record(batch, timestamp_ms, start);
     };
     if (scanner.header().codec() == protocol::Codec::none)
       look();

@@ -2,8 +2,6 @@
 import concurrent.futures
 import contextlib
 import gzip
-import pathlib
-import re
 import resource
 import struct
 
@@ -40,7 +38,7 @@ def commit(node, group, partitions, metadata=""):
 
 
 def check_peak(node):
-    peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) * 1024
+    peak = node.peak_mib() << 20
     print(f"    the node took {peak // MiB} MiB")
     check(peak < LIMIT, f"the node took {peak // MiB} MiB")
 

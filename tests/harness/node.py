@@ -178,6 +178,10 @@ class Node:
         samples = re.findall(rf"^{name}(\{{.*\}})? (\S+)$", self.http("/metrics"), re.M)
         return sum(float(value) for found, value in samples if all(f'{k}="{v}"' in found for k, v in labels.items()))
 
+    def peak_mib(self):
+        """Returns the most resident memory that the process has had."""
+        return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) // 1024
+
     def freeze(self):
         """Stops the process, and waits until all its threads have stopped."""
         self.process.send_signal(signal.SIGSTOP)

@@ -110,10 +110,10 @@ def gzipped(records):
     return gzip.compress(b"".join(records))
 
 
-def produce_frame(topic, partition, records, acks=-1, version=8, transactional_id=None):
+def produce_frame(topic, partition, records, acks=-1, version=8, transactional_id=None, **header):
     data = struct.pack(">i", -1) if records is None else struct.pack(">i", len(records)) + records
     body = string(transactional_id) + struct.pack(">hi", acks, TIMEOUT * 1000) + struct.pack(">i", 1) + string(topic)
-    return request(PRODUCE, version, body + struct.pack(">ii", 1, partition) + data)
+    return request(PRODUCE, version, body + struct.pack(">ii", 1, partition) + data, **header)
 
 
 class Produced:

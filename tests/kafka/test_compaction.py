@@ -4,11 +4,11 @@ import random
 import shutil
 import struct
 import time
-import zlib
 
 from confluent_kafka import Producer
 
 from tests.faults.test_compaction import TOPIC, cleaned_up_to, create, eager_node, read
+from tests.harness import legacy_messages
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.log_files import faults_in_files
 
@@ -99,14 +99,6 @@ def test_beside_kafka(world):
                 equal(faults_in_files(world.tools, node.data), [], "faults that kafka-dump-log found in the files")
 
 
-def old_message(magic, offset, key, value, attributes=0):
-    def sized(text):
-        return struct.pack(">i", -1) if text is None else struct.pack(">i", len(text)) + text
-    times = struct.pack(">q", 1_750_000_000_000 + offset) if magic else b""
-    body = struct.pack(">bb", magic, attributes) + times + sized(key) + sized(value)
-    return struct.pack(">qiI", offset, len(body) + 4, zlib.crc32(body)) + body
-
-
 def old_history(seed, keys):
     """Returns a segment with messages of magic 0, then 1, plain and compressed, with `keys` keys each, and the segment's end offset."""
     dice, parts, offset = random.Random(seed), [], 0
@@ -116,12 +108,12 @@ def old_history(seed, keys):
 
     for magic in (0, 1):
         for _ in range(150):
-            parts.append(old_message(magic, offset, *keyed()))
+            parts.append(legacy_messages.message(magic, offset, *keyed()))
             offset += 1
             count = dice.randrange(1, 6)
-            inner = b"".join(old_message(magic, n if magic else offset + n, *keyed()) for n in range(count))
+            inner = b"".join(legacy_messages.message(magic, n if magic else offset + n, *keyed()) for n in range(count))
             offset += count
-            parts.append(old_message(magic, offset - 1, None, gzip.compress(inner, mtime=0), attributes=1))
+            parts.append(legacy_messages.message(magic, offset - 1, None, gzip.compress(inner, mtime=0), attributes=1))
     return b"".join(parts), offset
 
 

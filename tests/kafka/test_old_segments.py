@@ -3,16 +3,14 @@
 Apache Kafka creates the directory, and the test replaces the segments of two topics. Then Apache Kafka and the tested node each open a copy. Both must
 return the same records and offsets by time, and leave the same files after a clean stop.
 """
-import gzip
 import json
 import shutil
-import struct
 import tarfile
-import zlib
 
 from confluent_kafka import Consumer, TopicPartition
 
 from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness.legacy_messages import EPOCH_MS, message, wrapper
 from tests.harness.node import DATA, Node
 from tests.harness.reading import asked
 
@@ -20,21 +18,12 @@ VECTORS = DATA / "vectors" / "kafka-4.4.0.tar.xz"
 # Cases of batches.jsonl that Kafka can read. Each goes to its own partition.
 TAKEN = ("v0-none", "v0-gzip", "v0-snappy", "v0-lz4", "v1-none", "v1-gzip", "v1-snappy", "v1-lz4", "v1-append", "v1-gzip-append", "v1-gap",
          "mixed-magic", "v0-tail", "v0-gzip-wrapper", "v1-gzip-wrapper", "v1-inner-append-time")
-EPOCH_MS = 1_750_000_000_000
 FAR = 1 << 31
 SEGMENT = "00000000000000000000"
 
 
-def message(magic, offset, value, timestamp_ms=-1, attributes=0):
-    times = struct.pack(">q", timestamp_ms) if magic else b""
-    body = struct.pack(">bb", magic, attributes) + times + struct.pack(">ii", -1, len(value)) + value
-    return struct.pack(">qiI", offset, len(body) + 4, zlib.crc32(body)) + body
-
-
-def wrapped(magic, offsets, attributes=1):
-    """Returns a compressed message that contains messages with these offsets. In magic 1, the inner offsets start at 0."""
-    inner = b"".join(message(magic, o - offsets[0] if magic else o, b"inner %d" % o, EPOCH_MS + o) for o in offsets)
-    return message(magic, offsets[-1], gzip.compress(inner, mtime=0), EPOCH_MS + offsets[-1], attributes)
+def wrapped(magic, offsets):
+    return wrapper(magic, [(offset, None, b"inner %d" % offset) for offset in offsets])
 
 
 def long_history():
@@ -42,7 +31,7 @@ def long_history():
     parts, offset = [], 0
     for magic in (0, 1):
         for turn in range(120):
-            parts.append(message(magic, offset, b"plain %d " % offset + b"x" * 300, EPOCH_MS + offset))
+            parts.append(message(magic, offset, None, b"plain %d " % offset + b"x" * 300))
             count = 2 + turn % 5
             parts.append(wrapped(magic, list(range(offset + 1, offset + 1 + count))))
             offset += 1 + count + (7 if turn == 60 else 0)
@@ -50,7 +39,7 @@ def long_history():
 
 
 def overflowing():
-    return b"".join(message(1, o, b"at %d" % o, EPOCH_MS + i) for i, o in enumerate((0, 5, FAR - 1, FAR, FAR + 9))) \
+    return b"".join(message(1, o, None, b"at %d" % o, EPOCH_MS + i) for i, o in enumerate((0, 5, FAR - 1, FAR, FAR + 9))) \
         + wrapped(1, [2 * FAR + 3, 2 * FAR + 4])
 
 

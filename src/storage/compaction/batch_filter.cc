@@ -109,11 +109,8 @@ log_result<WalkedRecord> next_record(const RecordBatchHeader& header, ByteView& 
 }
 
 log_result<protocol::LegacyBatch> legacy_records(const RecordBatchHeader& header, ByteView batch, size_t memory_bytes) {
-  auto read = protocol::read_legacy_batch(batch, memory_bytes);
+  auto read = protocol::read_convertible_batch(batch, memory_bytes);
   if (!read) return fail(corrupt_batch(header, read.error().what));
-  if (read->records_error) return fail(corrupt_batch(header, read->records_error->what));
-  for (const protocol::LegacyRecord& record : read->records)
-    if (record.offset < Offset(0)) return fail(corrupt_batch(header, "a record with a negative offset"));
   return std::move(*read);
 }
 
