@@ -7,6 +7,7 @@
 #include "controller/controller.h"
 #include "controller/partition_assignment.h"
 #include "metadata/snapshot_records.h"
+#include "protocol/topic_name.h"
 
 namespace moldau::controller {
 
@@ -52,6 +53,11 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
     return fail(ApiError{ErrorCode::invalid_partitions,
                          fmt::format("The topic {} currently has {} partition(s); {} would not be an increase.",
                                      request.name, present, request.count)});
+  if (protocol::is_internal_topic(request.name))
+    return fail(ApiError{ErrorCode::invalid_topic_exception,
+                         fmt::format("The number of partitions of {} cannot change: "
+                                     "groups and transactions would move to coordinators that do not have their state.",
+                                     request.name)});
   const int32_t additional = request.count - present;
   if (request.assignments && request.assignments->size() != static_cast<size_t>(additional))
     return fail(ApiError{ErrorCode::invalid_replica_assignment,

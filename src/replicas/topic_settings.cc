@@ -1,12 +1,17 @@
 #include "replicas/topic_settings.h"
 
 #include "metadata/config/topic_defaults.h"
+#include "protocol/topic_name.h"
 
 namespace moldau::replicas {
 
 metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::MetadataImage& image,
                                    const std::string& topic) {
-  return metadata::topic_config(shard.topic_defaults, image.find_configs(metadata::ResourceType::topic, topic));
+  metadata::TopicConfig config =
+      metadata::topic_config(shard.topic_defaults, image.find_configs(metadata::ResourceType::topic, topic));
+  // Only its coordinator knows which records are superfluous, and a broker's log.retention.bytes would apply here too.
+  if (topic == protocol::share_group_state_topic) config.retention_bytes = config.retention_ms = -1;
+  return config;
 }
 
 storage::LogConfig log_config(const metadata::TopicConfig& config) {

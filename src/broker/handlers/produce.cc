@@ -56,6 +56,11 @@ bool is_transactional(const protocol::Records& records) {
          protocol::read_batch_header(records.bytes).is_transactional();
 }
 
+bool is_compressed(const protocol::Records& records) {
+  return records.bytes.size() >= protocol::record_batch_header_bytes &&
+         protocol::read_batch_header(records.bytes).codec() != protocol::Codec::none;
+}
+
 // The header of an idempotent producer's batch; null for any other.
 std::optional<protocol::RecordBatchHeader> sequenced_batch(const protocol::Records& records) {
   if (records.bytes.size() < protocol::record_batch_header_bytes) return std::nullopt;
@@ -157,11 +162,15 @@ task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
 }
 
 // Kafka's order of checks for one partition of a topic that may be written.
-std::optional<ErrorCode> refusal_of(const ResolvedTopic& topic, int32_t partition, const Terms& terms) {
-  if (!topic.has(partition)) return ErrorCode::unknown_topic_or_partition;
+std::optional<ErrorCode> refusal_of(const ResolvedTopic& topic, const ProduceRequest::PartitionProduceData& data,
+                                    const Terms& terms) {
+  if (!topic.has(data.index)) return ErrorCode::unknown_topic_or_partition;
   if (terms.acks < -1 || terms.acks > 1) return ErrorCode::invalid_required_acks;
-  if (protocol::is_internal_topic(topic.topic->name) && !terms.internal_allowed)
-    return ErrorCode::invalid_topic_exception;
+  if (!protocol::is_internal_topic(topic.topic->name)) return std::nullopt;
+  if (!terms.internal_allowed) return ErrorCode::invalid_topic_exception;
+  // A coordinator holds whole records. In the other internal topics, the limits for compaction bound them.
+  if (topic.topic->name == protocol::share_group_state_topic && is_compressed(data.records))
+    return ErrorCode::unsupported_compression_type;
   return std::nullopt;
 }
 
@@ -241,7 +250,7 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
         sequenced.emplace_back(key_of(asked, data.index, *batch), &answer);
         follows_unconfirmed = unconfirmed.arrive(sequenced.back().first, batch->base_sequence, context.received_us);
       }
-      const std::optional<ErrorCode> error = topic ? refusal_of(*topic, data.index, terms) : topic.error();
+      const std::optional<ErrorCode> error = topic ? refusal_of(*topic, data, terms) : topic.error();
       if (error == ErrorCode::invalid_topic_exception)
         answer.error_message = fmt::format("clients may not write to the internal topic {}", topic->topic->name);
       if (error)
