@@ -22,6 +22,7 @@ struct ClusterOptions {
   ConnectionOptions connection;
   int64_t retry_timeout_ms = 30'000;  // how long retriable errors are tried again
   int64_t retry_backoff_ms = 100;
+  size_t groups_max_bytes = size_t{4} << 30;  // see GroupBudget
 };
 
 struct PartitionMetadata {

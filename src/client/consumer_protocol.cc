@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "client/group_budget.h"
 #include "protocol/messages/consumer_protocol_assignment.h"
 #include "protocol/messages/consumer_protocol_subscription.h"
 #include "protocol/reader.h"
@@ -22,12 +23,13 @@ Bytes encode_versioned(const Message& message, int16_t version) {
 
 // A newer version than ours is read as ours: fields are only ever added at the end.
 template <class Message>
-std::optional<Message> decode_versioned(ByteView bytes) {
-  protocol::Reader reader(bytes);
+std::optional<Message> decode_versioned(ByteView bytes, GroupBudget& budget) {
+  protocol::Reader reader(bytes, budget.free_bytes());
   const int16_t version = std::min(reader.int16(), Message::valid_versions.max);
   if (reader.failed() || version < 0) return std::nullopt;
   auto message = protocol::decode<Message>(reader, version);
-  if (!message) return std::nullopt;
+  // The weight counts each element with the name of its topic.
+  if (!budget.take(1, reader.weight_bytes()) || !message) return std::nullopt;
   return std::move(*message);
 }
 
@@ -39,8 +41,8 @@ Bytes encode_subscription(const std::vector<std::string>& topics) {
   return encode_versioned(subscription, protocol::ConsumerProtocolSubscription::valid_versions.max);
 }
 
-std::vector<std::string> decode_subscription(ByteView bytes) {
-  const auto subscription = decode_versioned<protocol::ConsumerProtocolSubscription>(bytes);
+std::vector<std::string> decode_subscription(ByteView bytes, GroupBudget& budget) {
+  const auto subscription = decode_versioned<protocol::ConsumerProtocolSubscription>(bytes, budget);
   if (!subscription) return {};
   return {subscription->topics.begin(), subscription->topics.end()};
 }
@@ -55,14 +57,24 @@ Bytes encode_assignment(const std::vector<TopicPartition>& partitions) {
   return encode_versioned(assignment, protocol::ConsumerProtocolAssignment::valid_versions.max);
 }
 
-std::vector<TopicPartition> decode_assignment(ByteView bytes) {
+std::vector<TopicPartition> decode_assignment(ByteView bytes, GroupBudget& budget) {
   std::vector<TopicPartition> partitions;
-  const auto assignment = decode_versioned<protocol::ConsumerProtocolAssignment>(bytes);
+  const auto assignment = decode_versioned<protocol::ConsumerProtocolAssignment>(bytes, budget);
   if (!assignment) return partitions;
   for (const auto& topic : assignment->assigned_partitions)
     for (const int32_t partition : topic.partitions) partitions.push_back({topic.topic, partition});
   std::ranges::sort(partitions);
   return partitions;
+}
+
+std::vector<std::string> decode_subscription(ByteView bytes) {
+  GroupBudget unlimited;
+  return decode_subscription(bytes, unlimited);
+}
+
+std::vector<TopicPartition> decode_assignment(ByteView bytes) {
+  GroupBudget unlimited;
+  return decode_assignment(bytes, unlimited);
 }
 
 }  // namespace moldau::client

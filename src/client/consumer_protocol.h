@@ -10,6 +10,8 @@
 
 namespace moldau::client {
 
+class GroupBudget;
+
 [[nodiscard]] Bytes encode_subscription(const std::vector<std::string>& topics);
 // Nothing where the bytes are another protocol's.
 [[nodiscard]] std::vector<std::string> decode_subscription(ByteView bytes);
@@ -17,5 +19,8 @@ namespace moldau::client {
 [[nodiscard]] Bytes encode_assignment(const std::vector<TopicPartition>& partitions);
 // Sorted; nothing where the bytes are another protocol's.
 [[nodiscard]] std::vector<TopicPartition> decode_assignment(ByteView bytes);
+// The same, as far as the budget allows.
+[[nodiscard]] std::vector<std::string> decode_subscription(ByteView bytes, GroupBudget& budget);
+[[nodiscard]] std::vector<TopicPartition> decode_assignment(ByteView bytes, GroupBudget& budget);
 
 }  // namespace moldau::client

@@ -8,6 +8,7 @@
 
 #include "client/ask_brokers.h"
 #include "client/consumer_protocol.h"
+#include "client/group_budget.h"
 #include "client/offset_commit_request.h"
 #include "client/share_groups.h"
 #include "client/streams_groups.h"
@@ -38,15 +39,14 @@ constexpr int16_t last_version_with_names = 9;
 constexpr int8_t classic_member_type = 0;  // in ConsumerGroupDescribe
 
 template <class Assignment>
-std::vector<TopicPartition> partitions_of(const Assignment& assignment) {
+std::vector<TopicPartition> partitions_of(const Assignment& assignment, GroupBudget& budget) {
   std::vector<TopicPartition> partitions;
-  for (const auto& topic : assignment.topic_partitions)
-    for (const int32_t partition : topic.partitions) partitions.push_back({topic.topic_name, partition});
+  for (const auto& topic : assignment.topic_partitions) budget.add(partitions, topic.topic_name, topic.partitions);
   std::ranges::sort(partitions);
   return partitions;
 }
 
-GroupDescription description_of(protocol::ConsumerGroupDescribeResponse::DescribedGroup& group) {
+GroupDescription description_of(protocol::ConsumerGroupDescribeResponse::DescribedGroup& group, GroupBudget& budget) {
   GroupDescription description{.id = group.group_id,
                                .state = group.group_state,
                                .type = "consumer",
@@ -63,24 +63,24 @@ GroupDescription description_of(protocol::ConsumerGroupDescribeResponse::Describ
                                    .host = member.client_host,
                                    .topics = member.subscribed_topic_names,
                                    .topic_regex = member.subscribed_topic_regex,
-                                   .assignment = partitions_of(member.assignment),
-                                   .target = partitions_of(member.target_assignment),
+                                   .assignment = partitions_of(member.assignment, budget),
+                                   .target = partitions_of(member.target_assignment, budget),
                                    .epoch = member.member_epoch,
                                    .has_classic_protocol = member.member_type == classic_member_type});
   }
   return description;
 }
 
-GroupDescription description_of(const protocol::DescribeGroupsResponse::DescribedGroup& group) {
+GroupDescription description_of(const protocol::DescribeGroupsResponse::DescribedGroup& group, GroupBudget& budget) {
   GroupDescription description{
       .id = group.group_id, .state = group.group_state, .type = "classic", .protocol = group.protocol_data};
   for (const auto& member : group.members) {
-    const std::vector<TopicPartition> assignment = decode_assignment(member.member_assignment);
+    const std::vector<TopicPartition> assignment = decode_assignment(member.member_assignment, budget);
     description.members.push_back({.id = member.member_id,
                                    .instance_id = member.group_instance_id,
                                    .client_id = member.client_id,
                                    .host = member.client_host,
-                                   .topics = decode_subscription(member.member_metadata),
+                                   .topics = decode_subscription(member.member_metadata, budget),
                                    .assignment = assignment,
                                    .target = assignment});
   }
@@ -109,7 +109,10 @@ task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, 
   if (group.error_code != ErrorCode::none)
     co_return fail(
         server_error(group.error_code, "cannot describe group " + group_id, group.error_message.value_or("")));
-  co_return description_of(group);
+  GroupBudget budget(cluster);
+  GroupDescription description = description_of(group, budget);
+  if (auto excess = budget.finish(description)) co_return fail(*std::move(excess));
+  co_return description;
 }
 
 task<client_result<GroupList>> list_groups_at(Cluster& cluster, const protocol::MetadataResponse& metadata) {
@@ -176,7 +179,9 @@ task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::stri
       co_return fail(server_error(group.error_code, "cannot describe group " + group_id,
                                   group.error_message ? *group.error_message : std::string_view{}));
     }
-    description = description_of(group);
+    GroupBudget budget(cluster);
+    description = description_of(group, budget);
+    if (auto excess = budget.finish(description)) co_return fail(*std::move(excess));
   }
   std::ranges::sort(description.members, {}, &GroupMember::id);
   MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster.group_coordinator(group_id));
@@ -188,9 +193,10 @@ namespace {
 
 // Sorted by partition.
 template <class Topics>
-std::vector<CommittedOffset> offsets_in(const Topics& topics) {
+std::vector<CommittedOffset> offsets_in(const Topics& topics, GroupBudget& budget) {
   std::vector<CommittedOffset> offsets;
   for (const auto& topic : topics) {
+    if (!budget.take(topic.partitions.size(), topic.name.size())) break;
     for (const auto& partition : topic.partitions) {
       if (partition.error_code != ErrorCode::none || partition.committed_offset < 0) continue;
       offsets.push_back({.partition = {topic.name, partition.partition_index},
@@ -239,8 +245,12 @@ task<client_result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clu
     if (code != ErrorCode::unstable_offset_commit || !co_await cluster.back_off(deadline_us))
       co_return fail(server_error(code, "offsets of group " + group_id));
   }
-  if (reply.version >= 8 && !reply.message.groups.empty()) co_return offsets_in(reply.message.groups.front().topics);
-  co_return offsets_in(reply.message.topics);
+  GroupBudget budget(cluster);
+  std::vector<CommittedOffset> offsets = reply.version >= 8 && !reply.message.groups.empty()
+                                             ? offsets_in(reply.message.groups.front().topics, budget)
+                                             : offsets_in(reply.message.topics, budget);
+  if (auto excess = budget.finish(group_id, offsets)) co_return fail(*std::move(excess));
+  co_return offsets;
 }
 
 task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id) {
@@ -270,12 +280,14 @@ task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster
     wanted.group_id = group.group_id;
     wanted.topics.reset();
   }
-  const auto describe = [&groups, &broker](auto& described) {
+  GroupBudget budget(cluster);
+  const auto describe = [&groups, &broker, &budget](auto& described) {
     CoordinatedGroup& group = groups[described.group_id];
     if (described.error_code == ErrorCode::none)
-      group.description = description_of(described);
+      group.description = description_of(described, budget);
     else
       group.error = server_error(described.error_code, "cannot describe group " + described.group_id);
+    if (auto excess = budget.finish(group.description)) group.error = std::move(excess);
     group.description.coordinator = broker->address();
   };
   if (!describe_classic.groups.empty()) {
@@ -288,7 +300,7 @@ task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster
     for (auto& described : reply.message.groups) describe(described);
   }
   if (!streams_groups.empty()) {
-    MOLDAU_CO_TRY(auto described, co_await streams_groups_coordinated_by(broker, std::move(streams_groups)));
+    MOLDAU_CO_TRY(auto described, co_await streams_groups_coordinated_by(broker, std::move(streams_groups), budget));
     for (CoordinatedGroup& group : described) groups[group.description.id] = std::move(group);
   }
   if (!fetch_offsets.groups.empty()) {
@@ -296,13 +308,14 @@ task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster
                                                                                    last_version_with_names));
     for (const auto& answer : reply.message.groups) {
       CoordinatedGroup& group = groups[answer.group_id];
-      group.offsets = offsets_in(answer.topics);
+      group.offsets = offsets_in(answer.topics, budget);
+      if (auto excess = budget.finish(answer.group_id, group.offsets)) group.error = std::move(excess);
       if (answer.error_code != ErrorCode::none)
         group.error = server_error(answer.error_code, "offsets of group " + answer.group_id);
     }
   }
   if (!share_groups.empty()) {
-    MOLDAU_CO_TRY(auto described, co_await share_groups_coordinated_by(broker, std::move(share_groups)));
+    MOLDAU_CO_TRY(auto described, co_await share_groups_coordinated_by(broker, std::move(share_groups), budget));
     for (CoordinatedGroup& group : described) groups[group.description.id] = std::move(group);
   }
   std::vector<CoordinatedGroup> all;

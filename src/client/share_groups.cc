@@ -23,7 +23,7 @@ using protocol::ShareGroupDescribeResponse;
 
 namespace {
 
-GroupDescription description_of(ShareGroupDescribeResponse::DescribedGroup& group) {
+GroupDescription description_of(ShareGroupDescribeResponse::DescribedGroup& group, GroupBudget& budget) {
   GroupDescription description{.id = group.group_id,
                                .state = group.group_state,
                                .type = std::string(share_group_type),
@@ -34,7 +34,7 @@ GroupDescription description_of(ShareGroupDescribeResponse::DescribedGroup& grou
     std::ranges::sort(member.subscribed_topic_names);
     std::vector<TopicPartition> assignment;
     for (const auto& topic : member.assignment.topic_partitions)
-      for (const int32_t partition : topic.partitions) assignment.push_back({topic.topic_name, partition});
+      budget.add(assignment, topic.topic_name, topic.partitions);
     std::ranges::sort(assignment);
     description.members.push_back({.id = member.member_id,
                                    .client_id = member.client_id,
@@ -59,9 +59,10 @@ protocol::DescribeShareGroupOffsetsRequest ask_for_all_offsets(const std::vector
 }
 
 std::vector<CommittedOffset> offsets_in(
-    const DescribeShareGroupOffsetsResponse::DescribeShareGroupOffsetsResponseGroup& group) {
+    const DescribeShareGroupOffsetsResponse::DescribeShareGroupOffsetsResponseGroup& group, GroupBudget& budget) {
   std::vector<CommittedOffset> offsets;
   for (const auto& topic : group.topics) {
+    if (!budget.take(topic.partitions.size(), topic.topic_name.size())) break;
     for (const auto& partition : topic.partitions) {
       if (partition.error_code != ErrorCode::none || partition.start_offset < 0) continue;
       offsets.push_back({.partition = {topic.topic_name, partition.partition_index},
@@ -131,7 +132,10 @@ task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std
                                 group_id, std::move(request), error_of_only_group<ShareGroupDescribeResponse>));
   if (const ErrorCode code = error_of_only_group(reply.message); code != ErrorCode::none)
     co_return fail(server_error(code, "cannot describe group " + group_id));
-  co_return description_of(reply.message.groups.front());
+  GroupBudget budget(cluster);
+  GroupDescription description = description_of(reply.message.groups.front(), budget);
+  if (auto excess = budget.finish(description)) co_return fail(*std::move(excess));
+  co_return description;
 }
 
 task<client_result<std::vector<CommittedOffset>>> share_group_offsets(Cluster& cluster, std::string group_id) {
@@ -140,7 +144,10 @@ task<client_result<std::vector<CommittedOffset>>> share_group_offsets(Cluster& c
                     group_id, ask_for_all_offsets({group_id}), error_of_only_group<DescribeShareGroupOffsetsResponse>));
   if (const ErrorCode code = error_of_only_group(reply.message); code != ErrorCode::none)
     co_return fail(server_error(code, "offsets of group " + group_id));
-  co_return offsets_in(reply.message.groups.front());
+  GroupBudget budget(cluster);
+  std::vector<CommittedOffset> offsets = offsets_in(reply.message.groups.front(), budget);
+  if (auto excess = budget.finish(group_id, offsets)) co_return fail(*std::move(excess));
+  co_return offsets;
 }
 
 task<client_result<std::vector<CommittedOffset>>> offsets_of(Cluster& cluster, std::string group_id, std::string type) {
@@ -179,14 +186,16 @@ task<client_result<>> set_share_group_offsets(Cluster& cluster, std::string grou
 }
 
 task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(BrokerPtr broker,
-                                                                               std::vector<std::string> ids) {
+                                                                               std::vector<std::string> ids,
+                                                                               GroupBudget& budget) {
   std::map<std::string, CoordinatedGroup> groups;
   protocol::ShareGroupDescribeRequest describe;
   describe.group_ids = ids;
   MOLDAU_CO_TRY(auto described, co_await broker->call<ShareGroupDescribeResponse>(std::move(describe)));
   for (auto& group : described.message.groups) {
     CoordinatedGroup& one = groups[group.group_id];
-    one.description = description_of(group);
+    one.description = description_of(group, budget);
+    one.error = budget.finish(one.description);
     one.description.coordinator = broker->address();
     if (group.error_code != ErrorCode::none)
       one.error = server_error(group.error_code, "cannot describe group " + group.group_id);
@@ -194,7 +203,8 @@ task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(B
   MOLDAU_CO_TRY(const auto offsets, co_await broker->call<DescribeShareGroupOffsetsResponse>(ask_for_all_offsets(ids)));
   for (const auto& group : offsets.message.groups) {
     CoordinatedGroup& one = groups[group.group_id];
-    one.offsets = offsets_in(group);
+    one.offsets = offsets_in(group, budget);
+    if (auto excess = budget.finish(group.group_id, one.offsets)) one.error = std::move(excess);
     if (group.error_code != ErrorCode::none)
       one.error = server_error(group.error_code, "offsets of group " + group.group_id);
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "client/group_budget.h"
 #include "client/groups.h"
 
 namespace moldau::client {
@@ -43,6 +44,7 @@ task<client_result<>> set_share_group_offsets(Cluster& cluster, std::string grou
                                               std::vector<CommittedOffset> offsets);
 // As groups_coordinated_by(), of share groups with these ids.
 task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(BrokerPtr broker,
-                                                                               std::vector<std::string> ids);
+                                                                               std::vector<std::string> ids,
+                                                                               GroupBudget& budget);
 
 }  // namespace moldau::client

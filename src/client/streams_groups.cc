@@ -51,7 +51,7 @@ Counts counts_in(const protocol::MetadataResponse& metadata) {
   return counts;
 }
 
-GroupDescription description_of(const DescribedGroup& group, const Counts& counts) {
+GroupDescription description_of(const DescribedGroup& group, const Counts& counts, GroupBudget& budget) {
   GroupDescription description{.id = group.group_id,
                                .state = group.group_state,
                                .type = std::string(streams_group_type),
@@ -66,6 +66,7 @@ GroupDescription description_of(const DescribedGroup& group, const Counts& count
       const auto topics = sources.find(tasks.subtopology_id);
       if (topics == sources.end()) continue;
       for (const std::string& topic : topics->second) {
+        if (!budget.take(tasks.partitions.size(), topic.size())) break;
         const auto count = counts.find(topic);
         for (const int32_t partition : tasks.partitions)
           if (count != counts.end() && std::cmp_less(partition, count->second))
@@ -77,7 +78,9 @@ GroupDescription description_of(const DescribedGroup& group, const Counts& count
   };
   std::set<std::string> topics;
   for (const auto& [subtopology, read] : sources) topics.insert(read.begin(), read.end());
-  for (const auto& member : group.members)
+  for (const auto& member : group.members) {
+    if (!std::ranges::all_of(topics, [&budget](const std::string& topic) { return budget.take(1, topic.size()); }))
+      break;
     description.members.push_back({.id = member.member_id,
                                    .instance_id = member.instance_id,
                                    .client_id = member.client_id,
@@ -87,6 +90,7 @@ GroupDescription description_of(const DescribedGroup& group, const Counts& count
                                    .target = read_by(member.target_assignment),
                                    .epoch = member.member_epoch,
                                    .has_classic_protocol = false});
+  }
   return description;
 }
 
@@ -105,11 +109,15 @@ task<client_result<GroupDescription>> describe_streams_group(Cluster& cluster, s
   std::set<std::string> topics;
   add_sources(reply.message.groups, topics);
   MOLDAU_CO_TRY(const auto metadata, co_await cluster.metadata(std::vector<std::string>(topics.begin(), topics.end())));
-  co_return description_of(reply.message.groups.front(), counts_in(metadata));
+  GroupBudget budget(cluster);
+  GroupDescription description = description_of(reply.message.groups.front(), counts_in(metadata), budget);
+  if (auto excess = budget.finish(description)) co_return fail(*std::move(excess));
+  co_return description;
 }
 
 task<client_result<std::vector<CoordinatedGroup>>> streams_groups_coordinated_by(BrokerPtr broker,
-                                                                                 std::vector<std::string> ids) {
+                                                                                 std::vector<std::string> ids,
+                                                                                 GroupBudget& budget) {
   protocol::StreamsGroupDescribeRequest describe;
   describe.group_ids = std::move(ids);
   MOLDAU_CO_TRY(auto described, co_await broker->call<StreamsGroupDescribeResponse>(std::move(describe)));
@@ -120,7 +128,8 @@ task<client_result<std::vector<CoordinatedGroup>>> streams_groups_coordinated_by
   std::vector<CoordinatedGroup> all;
   for (const DescribedGroup& group : described.message.groups) {
     CoordinatedGroup& one = all.emplace_back();
-    one.description = description_of(group, counts);
+    one.description = description_of(group, counts, budget);
+    one.error = budget.finish(one.description);
     one.description.coordinator = broker->address();
     if (group.error_code != ErrorCode::none)
       one.error = server_error(group.error_code, "cannot describe group " + group.group_id);

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "client/group_budget.h"
 #include "client/groups.h"
 
 namespace moldau::client {
@@ -12,6 +13,7 @@ namespace moldau::client {
 task<client_result<GroupDescription>> describe_streams_group(Cluster& cluster, std::string group_id);
 // As groups_coordinated_by(), of streams groups with these ids, without their offsets.
 task<client_result<std::vector<CoordinatedGroup>>> streams_groups_coordinated_by(BrokerPtr broker,
-                                                                                 std::vector<std::string> ids);
+                                                                                 std::vector<std::string> ids,
+                                                                                 GroupBudget& budget);
 
 }  // namespace moldau::client
