@@ -72,6 +72,7 @@ class Node final : private replicas::Subscriber {
   [[nodiscard]] std::vector<std::string> problems() const;
   // The broker's listeners as they are now. From any thread.
   [[nodiscard]] std::shared_ptr<const ListenerStatus> listeners() const { return listeners_.status(); }
+  [[nodiscard]] size_t memory_limit_bytes() const { return environment_.memory_limit_bytes(); }
 
   // Calls `tell` once every shard has had a turn: none hangs. From any thread.
   void visit_shards(std::function<void()> tell) const;

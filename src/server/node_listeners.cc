@@ -141,6 +141,7 @@ void NodeListeners::publish(std::vector<std::string> problems) {
   ListenerStatus next{.node = config_, .addresses = {}, .config = configured_.config, .problems = std::move(problems)};
   next.node.network.listeners.clear();
   for (const ListenerEndpoint& listener : configured_.endpoints) {
+    next.has_secure_listener |= listener.protocol != metadata::SecurityProtocol::plaintext;
     const auto binding = of_broker_.binding(listener.name);
     if (!binding || !is_advertised(config_, listener)) continue;
     next.node.network.listeners.push_back(binding->endpoint);

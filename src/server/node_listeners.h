@@ -25,6 +25,7 @@ struct ListenerStatus {
   std::vector<std::shared_ptr<const tls::Context>> certificates;  // likewise; null without TLS
   metadata::ConfigMap config;                                     // the effective configuration
   std::vector<std::string> problems;                              // where the listeners differ from it, a sentence each
+  bool has_secure_listener = false;  // with TLS or SASL; also if it is not open or not advertised
 };
 
 class NodeListeners {

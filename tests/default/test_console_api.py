@@ -5,7 +5,8 @@ import urllib.parse
 
 import pytest
 
-from tests.harness.checks import check, equal
+from tests.harness import messages
+from tests.harness.checks import check, equal, eventually
 from tests.harness.clients import Record
 from tests.harness.console import ask, ok
 
@@ -111,3 +112,16 @@ def test_read_only(world):
         status, refusal = ask(world, path, method, {"topic": "other"}, proxy)
         equal((status, refusal["error"]), (403, "the console is read-only"), f"{method} {path}")
     equal([topic["topic"] for topic in ok(ask(world, "topics", headers=proxy))], ["kept"], "the topics")
+
+
+def test_a_secure_listener_that_is_added_at_run_time(world):
+    """From then on, other machines are no longer served through the plain listener."""
+    world.node = world.start_node(moldau_console_remote_access="read-write", sasl_enabled_mechanisms="SCRAM-SHA-256",
+                                  listener_security_protocol_map="PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUTER:SASL_PLAINTEXT")
+    proxy, port = {"X-Forwarded-For": "192.0.2.7"}, world.node.port
+    ok(ask(world, "topics", headers=proxy))
+    listeners = f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1},OUTER://127.0.0.1:{port + 3}"
+    altered = messages.call(port, "IncrementalAlterConfigs", 1, {"resources": [
+        {"resourceType": 4, "resourceName": "1", "configs": [{"name": "listeners", "value": listeners}]}]})
+    check("errorCode" not in altered["responses"][0], altered)
+    eventually(lambda: ask(world, "topics", headers=proxy)[0] == 403, "the console refuses")

@@ -3,14 +3,14 @@ import concurrent.futures
 import http.client
 import json
 import pathlib
-import re
+import struct
 import subprocess
 import urllib.parse
 
 import pytest
 
-from tests.harness import raw
-from tests.harness.checks import TIMEOUT, check, equal
+from tests.harness import messages, raw
+from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.console import ask, ok
 from tests.harness.node import moldau_binary
 
@@ -112,20 +112,17 @@ def test_large_replies(world):
 
 def test_memory(world):
     """Well-compressed records and millions of headers take little memory, however many requests read them."""
-    def peak_mib():
-        return int(re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1]) // 1024
-
     world.create("dense", 2, errors_deadletterqueue_group_enable="true", retention_ms=-1)
     write(world, "dense", [raw.record(bytes(16 * MIB), headers=LETTER)], times=8)
     write(world, "dense", [raw.record(headers=empty_headers(5_000_000))], partition=1)
     ok(ask(world, "groups/slow", "POST", {"to": "earliest", "topic": "dense"}))
     process = pathlib.Path(f"/proc/{world.node.process.pid}")
     (process / "clear_refs").write_text("5")  # resets the peak
-    before = peak_mib()
+    before = world.node.peak_mib()
     paths = ["topics/dense/records?from=start&limit=1", "topics/dense/records?whole=1&limit=2", "groups/slow"] * 4 + ["topics/dense/dead-letters", "doctor"]
     with concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
         list(pool.map(lambda path: ok(ask(world, path)), paths))
-    check(peak_mib() - before < 100, f"the node grew from {before} to {peak_mib()} MiB")
+    check(world.node.peak_mib() - before < 100, f"the node grew from {before} to {world.node.peak_mib()} MiB")
     large, many = (ok(ask(world, f"topics/dense/records?next={partition}:0&limit=1&whole=1"))["records"][0] for partition in (0, 1))
     equal((len(large["value"]), large["value_size"], len(large["headers"])), (MIB, 16 * MIB, 3), "the large record")
     equal((len(many["headers"]), many["header_count"]), (1000, 5_000_000), "the headers")
@@ -143,3 +140,26 @@ def test_large_batch(world):
     check(status == 502 and "command line" in refusal["advice"], refusal)
     printed = subprocess.run([moldau_binary(), "consume", "huge", "--from-beginning", "-e", "-b", world.bootstrap], check=True, capture_output=True).stdout
     equal(len(printed), 70 * MIB + 2, "what moldau consume prints")
+
+
+@pytest.mark.parametrize("topic, member", [("t" * 32_000, "m"), ("t", "m" * 32_000)], ids=["topic", "member"])
+def test_a_long_name_for_each_partition(world, topic, member):
+    """The member of one group can neither exhaust the node's memory nor hide other groups."""
+    def join():
+        joined.update({"errorCode": None} | messages.call(world.node.port, "JoinGroup", 5, {
+            "groupId": "wide", "groupInstanceId": member, "sessionTimeoutMs": 600_000, "rebalanceTimeoutMs": 600_000,
+            "protocolType": "consumer", "protocols": [{"name": "range"}]}))
+        return not joined["errorCode"]
+
+    world.shards, joined = 2, {}
+    world.node = world.start_node(moldau_memory_limit_bytes=512 * MIB, group_initial_rebalance_delay_ms=0)
+    world.create("t")
+    ok(ask(world, "groups/plain", "POST", {"to": "earliest", "topic": "t"}))
+    eventually(join, "the member has joined")
+    assignment = struct.pack(">hi", 0, 1) + raw.string(topic) + struct.pack(">5002i", 5000, *range(5000), -1)
+    messages.call(world.node.port, "SyncGroup", 2, {"groupId": "wide", "generationId": 1, "memberId": joined["memberId"],
+                                                    "assignments": [{"memberId": joined["memberId"], "assignment": assignment}]})
+    listed, (status, refusal), _ = ok(ask(world, "groups")), ask(world, "groups/wide"), ok(ask(world, "doctor"))
+    check(world.node.peak_mib() < 100, f"the node grew to {world.node.peak_mib()} MiB")
+    equal({group["group"]: group["lag"] for group in listed}, {"plain": 0, "wide": None}, "the lag of the groups")
+    check(status == 502 and "command line" in refusal["advice"], refusal)

@@ -79,17 +79,14 @@ result<Access, Denial> for_this_machine(const metadata::NodeConfig& node, const 
   return (preferred == usable.end() ? usable.front() : *preferred).access;
 }
 
-result<Access, Denial> for_other_machines(const metadata::NodeConfig& node, const std::vector<Listener>& usable,
+result<Access, Denial> for_other_machines(const server::ListenerStatus& listeners, const std::vector<Listener>& usable,
                                           const admin::HttpRequest& request) {
   constexpr const char* tunnel =
       "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or a proxy on the node's machine that "
       "encrypts, and a listener with passwords";
   // A firewall may hide a plain listener beside a secure one, and ACLs may tell apart the machines for which the
   // console would stand.
-  const bool is_secured = node.authorizer || std::ranges::any_of(node.network.listeners, [](const auto& listener) {
-                            return listener.protocol != metadata::SecurityProtocol::plaintext;
-                          });
-  if (is_secured) {
+  if (listeners.node.authorizer || listeners.has_secure_listener) {
     const auto with_login = std::ranges::find_if(usable, needs_login);
     if (request.is_loopback && with_login != usable.end()) return with_login->access;
     return fail(Denial{"this node has TLS, logins or ACLs, and its HTTP port is not encrypted", tunnel});
@@ -101,8 +98,8 @@ result<Access, Denial> for_other_machines(const metadata::NodeConfig& node, cons
 
 }  // namespace
 
-result<Access, Denial> decide_access(const metadata::NodeConfig& node, const metadata::ConfigMap& given,
-                                     const std::vector<runtime::Address>& bound, const admin::HttpRequest& request) {
+result<Access, Denial> decide_access(const server::ListenerStatus& listeners, const admin::HttpRequest& request) {
+  const metadata::ConfigMap& given = listeners.config;
   const std::string general = metadata::node_text(given, "moldau.console.access");
   const std::string own = request.is_local() ? general : metadata::node_text(given, "moldau.console.remote.access");
   if (general == "none") return fail(Denial{"the console is turned off", "See moldau.console.access"});
@@ -110,8 +107,9 @@ result<Access, Denial> decide_access(const metadata::NodeConfig& node, const met
     return fail(Denial{"the console serves only the node's own machine",
                        "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or set moldau.console.remote.access to read-only or "
                        "read-write. For a container, that is -e KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS=read-write"});
-  const std::vector<Listener> usable = usable_listeners(node, given, bound);
-  auto access = request.is_local() ? for_this_machine(node, usable) : for_other_machines(node, usable, request);
+  const std::vector<Listener> usable = usable_listeners(listeners.node, given, listeners.addresses);
+  auto access =
+      request.is_local() ? for_this_machine(listeners.node, usable) : for_other_machines(listeners, usable, request);
   if (access) access->is_read_only = general != "read-write" || own != "read-write";
   return access;
 }

@@ -10,8 +10,8 @@
 #include "admin/http_request.h"
 #include "base/result.h"
 #include "client/security.h"
-#include "metadata/config/load_node_config.h"
 #include "runtime/network.h"
+#include "server/node_listeners.h"
 
 namespace moldau::cli::console {
 
@@ -29,9 +29,8 @@ struct Denial {
 };
 
 // Decides by the listeners, moldau.console.access and moldau.console.remote.access, and by where the request comes
-// from. `bound` are the addresses of the broker's listeners, in their order.
-[[nodiscard]] result<Access, Denial> decide_access(const metadata::NodeConfig& node, const metadata::ConfigMap& given,
-                                                   const std::vector<runtime::Address>& bound,
+// from.
+[[nodiscard]] result<Access, Denial> decide_access(const server::ListenerStatus& listeners,
                                                    const admin::HttpRequest& request);
 
 }  // namespace moldau::cli::console

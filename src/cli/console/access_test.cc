@@ -21,15 +21,15 @@ const metadata::ConfigMap opened{{"moldau.console.remote.access", "read-write"},
 
 result<Access, Denial> access_of(const admin::HttpRequest& request, const std::vector<Listening>& listeners,
                                  const metadata::ConfigMap& config = opened, bool has_authorizer = false) {
-  metadata::NodeConfig node;
-  std::vector<runtime::Address> bound;
+  server::ListenerStatus status{.config = config};
   uint16_t port = 9092;
   for (const Listening& one : listeners) {
-    node.network.listeners.push_back({"L" + std::to_string(port), one.host, port, one.protocol});
-    bound.push_back({one.host.empty() ? "0.0.0.0" : one.host, port++});
+    status.has_secure_listener |= one.protocol != plaintext;
+    status.node.network.listeners.push_back({"L" + std::to_string(port), one.host, port, one.protocol});
+    status.addresses.push_back({one.host.empty() ? "0.0.0.0" : one.host, port++});
   }
-  if (has_authorizer) node.authorizer.emplace();
-  return decide_access(node, config, bound, request);
+  if (has_authorizer) status.node.authorizer.emplace();
+  return decide_access(status, request);
 }
 
 TEST(ConsoleAccess, other_machines_need_a_setting_and_get_no_more_than_this_one) {

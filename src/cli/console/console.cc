@@ -92,7 +92,7 @@ class Console final : public admin::Pages {
                                        : HttpAnswer{.status = 405, .body = "Pages can only be read.\n"});
     if (!node_.is_ready()) return tell(error_answer(503, "the node is not ready: " + node_.obstacle()));
     const auto listeners = node_.listeners();
-    auto access = decide_access(listeners->node, listeners->config, listeners->addresses, request);
+    auto access = decide_access(*listeners, request);
     if (!access) return tell(error_answer(403, access.error().message, access.error().advice));
     if (const auto& certificates = listeners->certificates[access->listener])
       access->tls = certificates->make_client_context();
@@ -166,7 +166,8 @@ class Console final : public admin::Pages {
                                             .request_timeout_ms = patience_ms,
                                             .response_max_bytes = static_cast<uint32_t>(response_max_bytes),
                                             .security = std::make_shared<const client::Security>(std::move(security))},
-                             .retry_timeout_ms = patience_ms});
+                             .retry_timeout_ms = patience_ms,
+                             .groups_max_bytes = node_.memory_limit_bytes() / 16});
     if (is_stopping_) cluster.give_up();
     asked_.insert(&cluster);
     auto answer = co_await run_handler(cluster, std::move(question), body);
