@@ -26,7 +26,8 @@ Broker::Broker(replicas::Replicas& held, replicas::ReplicaMover& of_replicas, qu
                return std::make_unique<ApiShard>(held.shards.of(shard), quota_buckets);
              }),
       producer_ids(held, to_controller),
-      telemetry({.max_push_bytes = held.config.network.telemetry_max_bytes}) {}
+      telemetry(telemetry::Limits::of(held.environment.memory_limit_bytes(), held.config.network.telemetry_max_bytes)) {
+}
 
 ListenerRole Broker::role_of(std::string_view listener_name) const {
   const auto& of_controller = config.network.controller_listeners;

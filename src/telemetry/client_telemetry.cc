@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "protocol/compression.h"
 
@@ -30,10 +31,29 @@ MetricFamily total(std::string name, std::string help, uint64_t value) {
   return family;
 }
 
+size_t shown_bytes(const Client& client, const ReportedMetric& metric) {
+  size_t bytes = 256 + client.client_id.size() + metric.name.size();
+  for (const auto& label : metric.labels) bytes += sizeof label + label.first.size() + label.second.size();
+  return bytes;
+}
+
 }  // namespace
 
+Limits Limits::of(size_t memory_limit_bytes, int32_t max_push_bytes) {
+  constexpr size_t client_bytes = 1024;
+  Limits limits{.max_push_bytes = max_push_bytes};
+  limits.max_clients = std::clamp<size_t>(memory_limit_bytes / 64 / client_bytes, 1, limits.max_clients);
+  limits.max_metrics_bytes = std::min(limits.max_metrics_bytes, memory_limit_bytes / 64);
+  return limits;
+}
+
+void ClientTelemetry::clear_metrics(Instance& instance) {
+  metric_count_ -= std::exchange(instance.metrics, {}).size();
+  metrics_bytes_ -= std::exchange(instance.metrics_bytes, 0);
+}
+
 void ClientTelemetry::forget(Instances::iterator instance) {
-  metric_count_ -= instance->metrics.size();
+  clear_metrics(*instance);
   by_id_.erase(instance->client.instance_id);
   instances_.erase(instance);
 }
@@ -43,7 +63,7 @@ void ClientTelemetry::forget_silent(int64_t now_ms) {
     --at;
     const int64_t silent_ms = now_ms - at->seen_ms;
     if (silent_ms <= shortest_memory_ms) return;  // the others were seen later
-    if (silent_ms <= at->subscription.push_interval_ms * remembered_intervals) continue;
+    if (silent_ms <= at->push_interval_ms * remembered_intervals) continue;
     const auto silent = at++;
     forget(silent);
   }
@@ -54,27 +74,27 @@ ClientTelemetry::Instance& ClientTelemetry::instance_of(const Client& client, co
   const auto found = by_id_.find(client.instance_id);
   if (found == by_id_.end()) {
     if (instances_.size() >= limits_.max_clients) forget(std::prev(instances_.end()));
-    instances_.push_front({.client = client, .subscription = subscription_of(client, image)});
+    instances_.push_front({.client = client});
     by_id_[client.instance_id] = instances_.begin();
   } else {
     instances_.splice(instances_.begin(), instances_, found->second);
-    Instance& instance = instances_.front();
-    Subscription now = subscription_of(instance.client, image);
-    if (now.id != instance.subscription.id) {
-      instance.subscription = std::move(now);
-      instance.asked_ms.reset();
-      instance.pushed_ms.reset();
-    }
   }
-  instances_.front().seen_ms = now_ms;
-  return instances_.front();
+  Instance& instance = instances_.front();
+  const Subscription subscription = subscription_of(instance.client, image);
+  if (std::exchange(instance.subscription_id, subscription.id) != subscription.id) {
+    instance.asked_ms.reset();
+    instance.pushed_ms.reset();
+  }
+  instance.push_interval_ms = subscription.push_interval_ms;
+  instance.seen_ms = now_ms;
+  return instance;
 }
 
 protocol::GetTelemetrySubscriptionsResponse ClientTelemetry::ask(const Client& client,
                                                                  const metadata::MetadataImage& image, int64_t now_ms) {
   protocol::GetTelemetrySubscriptionsResponse response;
   Instance& instance = instance_of(client, image, now_ms);
-  const int32_t interval_ms = instance.subscription.push_interval_ms;
+  const int32_t interval_ms = instance.push_interval_ms;
   const bool is_due =
       is_over(instance.asked_ms, interval_ms, now_ms) && is_over(instance.pushed_ms, interval_ms, now_ms);
   const bool was_sent_back = instance.last_error == ErrorCode::unknown_subscription_id ||
@@ -86,14 +106,14 @@ protocol::GetTelemetrySubscriptionsResponse ClientTelemetry::ask(const Client& c
   instance.asked_ms = now_ms;
   instance.last_error = ErrorCode::none;
   response.client_instance_id = client.instance_id;
-  response.subscription_id = instance.subscription.id;
+  response.subscription_id = instance.subscription_id;
   using enum protocol::Codec;
   for (const protocol::Codec codec : {zstd, lz4, gzip, snappy})
     response.accepted_compression_types.push_back(static_cast<int8_t>(codec));
   response.push_interval_ms = interval_ms;
   response.telemetry_max_bytes = limits_.max_push_bytes;
   response.delta_temporality = false;  // Prometheus counts from the start of the client
-  response.requested_metrics = instance.subscription.metrics;
+  response.requested_metrics = subscription_of(instance.client, image).metrics;
   return response;
 }
 
@@ -104,10 +124,10 @@ ErrorCode ClientTelemetry::admit(const Client& client, const Push& push, const m
   if (instance.has_terminated) return refuse(ErrorCode::invalid_request);
   // The first push after a question may come earlier: clients vary the interval.
   const bool has_just_asked = instance.asked_ms && (!instance.pushed_ms || *instance.asked_ms > *instance.pushed_ms);
-  const bool is_due = has_just_asked || is_over(instance.pushed_ms, instance.subscription.push_interval_ms, now_ms);
+  const bool is_due = has_just_asked || is_over(instance.pushed_ms, instance.push_interval_ms, now_ms);
   if (!is_due && !push.is_terminating) return refuse(ErrorCode::throttling_quota_exceeded);
   instance.pushed_ms = now_ms;
-  if (push.subscription_id != instance.subscription.id) return refuse(ErrorCode::unknown_subscription_id);
+  if (push.subscription_id != instance.subscription_id) return refuse(ErrorCode::unknown_subscription_id);
   if (push.compression_type < 0 || push.compression_type > static_cast<int8_t>(protocol::Codec::zstd))
     return refuse(ErrorCode::unsupported_compression_type);
   if (push.size_bytes > static_cast<size_t>(limits_.max_push_bytes)) return refuse(ErrorCode::telemetry_too_large);
@@ -121,15 +141,16 @@ void ClientTelemetry::store(const Uuid& instance_id, Report report) {
   const auto found = by_id_.find(instance_id);
   if (found == by_id_.end()) return;
   Instance& instance = *found->second;
-  metric_count_ -= instance.metrics.size();
-  const size_t room = limits_.max_metrics - std::min(metric_count_, limits_.max_metrics);
-  dropped_ += report.dropped;
-  if (report.metrics.size() > room) {
-    dropped_ += report.metrics.size() - room;
-    report.metrics.resize(room);
+  clear_metrics(instance);
+  for (ReportedMetric& metric : report.metrics) {
+    const size_t bytes = shown_bytes(instance.client, metric);
+    if (metric_count_ == limits_.max_metrics || metrics_bytes_ + bytes > limits_.max_metrics_bytes) break;
+    ++metric_count_;
+    metrics_bytes_ += bytes;
+    instance.metrics_bytes += bytes;
+    instance.metrics.push_back(std::move(metric));
   }
-  instance.metrics = std::move(report.metrics);
-  metric_count_ += instance.metrics.size();
+  dropped_ += report.dropped + report.metrics.size() - instance.metrics.size();
 }
 
 std::vector<MetricFamily> ClientTelemetry::collect(int64_t now_ms) {

@@ -19,9 +19,13 @@
 namespace moldau::telemetry {
 
 struct Limits {
-  int32_t max_push_bytes = 1'048'576;  // telemetry.max.bytes
-  size_t max_clients = 16'384;         // the ones that were silent for longest are forgotten
-  size_t max_metrics = 50'000;         // of all clients together
+  int32_t max_push_bytes = 1'048'576;   // telemetry.max.bytes
+  size_t max_clients = 16'384;          // the ones that were silent for longest are forgotten
+  size_t max_metrics = 50'000;          // of all clients together
+  size_t max_metrics_bytes = 32 << 20;  // likewise, as collect() returns them
+
+  // For a node with so much memory.
+  [[nodiscard]] static Limits of(size_t memory_limit_bytes, int32_t max_push_bytes);
 };
 inline constexpr size_t max_metrics_of_client = 1'000;
 
@@ -56,17 +60,20 @@ class ClientTelemetry {
  private:
   struct Instance {
     Client client;
-    Subscription subscription;
+    int32_t subscription_id = 0;
+    int32_t push_interval_ms = 0;
     std::optional<int64_t> asked_ms;
     std::optional<int64_t> pushed_ms;
     int64_t seen_ms = 0;
     protocol::ErrorCode last_error = protocol::ErrorCode::none;
     bool has_terminated = false;
     std::vector<ReportedMetric> metrics;
+    size_t metrics_bytes = 0;
   };
   using Instances = std::list<Instance>;
 
   [[nodiscard]] Instance& instance_of(const Client& client, const metadata::MetadataImage& image, int64_t now_ms);
+  void clear_metrics(Instance& instance);
   void forget_silent(int64_t now_ms);
   void forget(Instances::iterator instance);
 
@@ -74,6 +81,7 @@ class ClientTelemetry {
   Instances instances_;  // the one that was seen last is first
   std::map<Uuid, Instances::iterator> by_id_;
   size_t metric_count_ = 0;
+  size_t metrics_bytes_ = 0;
   uint64_t pushes_ = 0;
   uint64_t dropped_ = 0;
 };

@@ -15,7 +15,8 @@ using protozero::tag_and_type;
 using Wire = protozero::pbf_wire_type;
 
 constexpr size_t max_text_bytes = 1024;  // of one metric: name and labels
-constexpr int32_t cumulative = 2;        // AggregationTemporality
+constexpr size_t max_labels = 16;
+constexpr int32_t cumulative = 2;  // AggregationTemporality
 constexpr uint32_t no_recorded_value = 1;
 
 // Calls `visit` with each submessage that has this tag.
@@ -71,6 +72,7 @@ std::string value_text(pbf_reader value) {
 }
 
 void add_label(pbf_reader attribute, MetricLabels& labels) {
+  if (labels.size() > max_labels) return;  // the metric is dropped
   std::string name = identifier(text_of(attribute, 1));
   if (name.empty()) return;
   if (name.front() >= '0' && name.front() <= '9') name.insert(0, "_");
@@ -91,15 +93,13 @@ class Decoder {
   explicit Decoder(size_t limit) : limit_(limit) {}
 
   void add(pbf_reader metric) {
-    const std::string name = text_of(metric, 1);
+    const std::string name = text_of(metric, 1).substr(0, 2 * max_text_bytes);  // still too long to be kept
     while (metric.next()) {
       switch (metric.tag_and_type()) {
         case tag_and_type(5, Wire::length_delimited):
-          add_points(metric.get_message(), metric_name(name, MetricKind::gauge), MetricKind::gauge);
-          break;
+          return add_points(metric.get_message(), metric_name(name, MetricKind::gauge), MetricKind::gauge);
         case tag_and_type(7, Wire::length_delimited):
-          add_sum(metric.get_message(), name);
-          break;
+          return add_sum(metric.get_message(), name);
         case tag_and_type(9, Wire::length_delimited):   // Histogram
         case tag_and_type(10, Wire::length_delimited):  // ExponentialHistogram
         case tag_and_type(11, Wire::length_delimited):  // Summary
@@ -159,7 +159,7 @@ class Decoder {
       }
     }
     if ((flags & no_recorded_value) != 0 || std::isnan(metric.value)) return;  // nothing was measured yet
-    if (report.metrics.size() >= limit_ || text_bytes(metric) > max_text_bytes)
+    if (report.metrics.size() >= limit_ || metric.labels.size() > max_labels || text_bytes(metric) > max_text_bytes)
       ++report.dropped;
     else
       report.metrics.push_back(std::move(metric));

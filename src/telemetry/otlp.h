@@ -11,7 +11,8 @@
 
 namespace moldau::telemetry {
 
-// Returns at most `limit` metrics. Drops histograms, sums of differences, and metrics whose text is very long.
+// Returns at most `limit` metrics. Drops histograms, sums of differences, and metrics with very long text or many
+// labels.
 [[nodiscard]] result<Report, std::string> decode_otlp(ByteView bytes, size_t limit);
 
 }  // namespace moldau::telemetry

@@ -101,6 +101,16 @@ TEST(Otlp, drops_what_it_cannot_show) {
   EXPECT_EQ(limited.dropped, 1U);
 }
 
+TEST(Otlp, drops_a_metric_with_many_labels) {
+  for (const int labels : {16, 17, 50'000}) {
+    const std::string point = message([labels](pbf_writer& to) {
+      for (int i = 0; i < labels; ++i) to.add_message(7, attribute(std::to_string(i), "v"));
+    });
+    EXPECT_EQ(decoded(pushed("a", 5, message([&](pbf_writer& to) { to.add_message(1, point); }))).dropped,
+              labels > 16 ? 1U : 0U);
+  }
+}
+
 TEST(Otlp, malformed_bytes_are_an_error_or_nothing) {
   const std::string whole = pushed("a", 7, sum_of(1, cumulative, true));
   for (size_t length = 1; length < whole.size(); ++length)

@@ -10,6 +10,9 @@
 
 namespace moldau::telemetry {
 
+// Of a client's id, and of the name and version of its software, so much is kept.
+inline constexpr size_t max_client_text_bytes = 255;
+
 struct Client {
   Uuid instance_id;  // new for each start of the client
   std::string client_id;

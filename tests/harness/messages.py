@@ -134,10 +134,10 @@ class Decoder(Codec):
         return None if size < 0 else self.take(size).decode() if field.base == "string" else self.take(size)
 
 
-def encode_request(api, version, request):
+def encode_request(api, version, request, **header):
     """Returns the frame of a request. Missing fields get their defaults; those of other versions are left out."""
     encoder = Encoder(api, "request", version)
-    return raw.request(encoder.message.key, version, b"\0" * encoder.is_flexible + encoder.struct(request))
+    return raw.request(encoder.message.key, version, b"\0" * encoder.is_flexible + encoder.struct(request), **header)
 
 
 def decode_response(api, version, frame):
@@ -149,7 +149,7 @@ def decode_response(api, version, frame):
     return response
 
 
-def call(port, api, version, request):
+def call(port, api, version, request, **header):
     """Sends a request on a new connection. Returns the response, or None if the node closes the connection."""
-    frame = raw.ask(port, encode_request(api, version, request))
+    frame = raw.ask(port, encode_request(api, version, request, **header))
     return None if frame is None else decode_response(api, version, frame)

@@ -86,8 +86,8 @@ task<Reply> handle_api_versions(RequestContext& context, Gate<ApiKey::api_versio
       response.error_code = ErrorCode::invalid_request;
       co_return make_reply(context, response);
     }
-    context.connection.software_name = request.client_software_name;
-    context.connection.software_version = request.client_software_version;
+    context.connection.software_name = request.client_software_name.substr(0, telemetry::max_client_text_bytes);
+    context.connection.software_version = request.client_software_version.substr(0, telemetry::max_client_text_bytes);
   }
   if (context.connection.role == ListenerRole::broker && means_another(request, context.broker)) {
     response.error_code = ErrorCode::rebootstrap_required;

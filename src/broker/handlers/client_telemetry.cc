@@ -13,11 +13,11 @@ namespace moldau::broker {
 using protocol::ErrorCode;
 using runtime::task;
 
-static constexpr size_t most_expansion = 16;  // by decompression
+static constexpr size_t max_expansion = 16;  // by decompression
 
 static telemetry::Client client_of(const RequestContext& context, const Uuid& instance_id) {
   return {.instance_id = instance_id,
-          .client_id = context.client_id,
+          .client_id = context.client_id.substr(0, telemetry::max_client_text_bytes),
           .software_name = context.connection.software_name,
           .software_version = context.connection.software_version,
           .address = context.connection.peer.host,
@@ -47,7 +47,7 @@ static result<telemetry::Report, std::string> read_report(const protocol::PushTe
                                                           size_t max_push_bytes) {
   if (request.metrics.empty()) return telemetry::Report{};
   const auto codec = static_cast<protocol::Codec>(request.compression_type);
-  const auto bytes = protocol::decompress(codec, request.metrics, max_push_bytes * most_expansion);
+  const auto bytes = protocol::decompress(codec, request.metrics, max_push_bytes * max_expansion);
   if (!bytes) return fail(std::string(bytes.error().what));
   return telemetry::decode_otlp(*bytes, telemetry::max_metrics_of_client);
 }
@@ -68,7 +68,9 @@ task<Reply> handle_push_telemetry(RequestContext& context, Gate<ApiKey::push_tel
   response.error_code = co_await with_telemetry(
       context.broker, [&](auto& telemetry, int64_t now_ms) { return telemetry.admit(client, push, *image, now_ms); });
   if (response.error_code != ErrorCode::none) co_return make_reply(context, response);
-  auto report = read_report(request, static_cast<size_t>(context.broker.config.network.telemetry_max_bytes));
+  result<telemetry::Report, std::string> report = telemetry::Report{};
+  co_await context.broker.replicas.environment.run_off_shard(
+      [&] { report = read_report(request, static_cast<size_t>(context.broker.config.network.telemetry_max_bytes)); });
   if (report) {
     co_await with_telemetry(context.broker, [&](auto& telemetry, int64_t) {
       telemetry.store(client.instance_id, std::move(*report));
