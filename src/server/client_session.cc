@@ -69,9 +69,13 @@ task<void> ClientSession::run() {
 // Connections that never log in must not take the places of those that would.
 void ClientSession::begin_login() {
   pending_login_ = logins_.sessions.insert(logins_.sessions.end(), this);
-  if (logins_.sessions.size() > limits_.max_logins)
-    logins_.sessions.front()->refuse(
-        {broker::RefusalKind::slow, "too many connections have not logged in, and this one is the oldest"});
+  // OpenSSL allocates as much as a handshake message announces, up to 170 KiB.
+  const bool is_scarce = tls_ != nullptr && broker_.replicas.environment.memory_alarm() != AlarmLevel::none;
+  while (logins_.sessions.size() > limits_.max_logins / (is_scarce ? 4 : 1)) {
+    ClientSession& oldest = *logins_.sessions.front();
+    oldest.end_login();
+    oldest.refuse({broker::RefusalKind::slow, "too many connections have not logged in, and this one is the oldest"});
+  }
 }
 
 void ClientSession::end_login() {
@@ -183,6 +187,7 @@ bool ClientSession::is_logging_in() const {
 // then, what it sends stays in the sockets.
 task<void> ClientSession::wait_out_pause() {
   timers_.note_incomplete(false);  // the client's time for the next request begins afterwards
+  buffer_.shrink();
   while (!closed_ && runtime::Shard::current().now_us() < client_.paused_until_us)
     co_await changed_.wait_until(client_.paused_until_us);
   client_.paused_until_us = 0;
@@ -230,6 +235,12 @@ task<void> ClientSession::read_requests() {
       if (!overlaps) ++exclusive_;
       requests_.spawn(serve(std::move(**next), slot));
       if (shard_.shard.is_turn_long()) co_await runtime::yield();
+      continue;
+    }
+    // Other connections wait for the frame that overdraws, so it must not wait itself, behind a long poll for example.
+    if (!slots_.empty() && buffer_.would_overdraw()) {
+      timers_.note_incomplete(false);
+      co_await changed_.wait();
       continue;
     }
     timers_.note_incomplete(buffer_.pending_bytes() > 0 || awaits_login());

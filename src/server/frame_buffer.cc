@@ -79,7 +79,12 @@ bool FrameBuffer::exceeds_budget() const {
   return next_frame_bytes_ > initial_block_bytes && !budget_->has_room(wanted_capacity());
 }
 
-bool FrameBuffer::lacks_memory() const { return budget_->is_overdrawn && !has_room() && exceeds_budget(); }
+bool FrameBuffer::lacks_memory() const { return budget_->is_overdrawn && would_overdraw(); }
+
+void FrameBuffer::shrink() {
+  if (block_ && pending_bytes() == 0 && (block_->capacity() > usual_block_bytes || block_->overdraws()))
+    block_ = nullptr;
+}
 
 // Offers the free part of the block. For a large frame it offers only what the frame lacks, so that the next frame
 // starts in its own block.
@@ -95,8 +100,7 @@ MutableByteView FrameBuffer::offer() {
 // 3. Copy the incomplete frame to a larger block. One that overdraws the budget holds the whole frame.
 MutableByteView FrameBuffer::space() {
   const size_t pending = pending_bytes();
-  // A connection that waits for its next request keeps no large block.
-  if (block_ && pending == 0 && (block_->capacity() > usual_block_bytes || block_->overdraws())) block_ = nullptr;
+  shrink();  // the connection may wait long for its next request
   const bool is_ours_alone = block_ && block_.use_count() == 1;
   if (!block_ || (is_ours_alone && pending == 0)) begin_ = end_ = 0;
   if (has_room()) return offer();

@@ -67,6 +67,11 @@ class FrameBuffer {
   // The first `bytes` of the last space() have been read.
   void filled(size_t bytes);
 
+  // Gives up a large block in which no further frame has begun.
+  void shrink();
+
+  // Whether space() would need a block that exceeds the budget.
+  [[nodiscard]] bool would_overdraw() const { return !has_room() && exceeds_budget(); }
   // Whether space() would need a large block for which there is no memory now. Then wait for the budget.
   [[nodiscard]] bool lacks_memory() const;
   // The size of the incomplete frame, with its prefix; 0 if it is not known yet.

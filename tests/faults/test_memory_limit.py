@@ -5,7 +5,9 @@ import gzip
 import resource
 import struct
 
-from tests.harness import raw
+import pytest
+
+from tests.harness import messages, raw
 from tests.harness.checks import check, equal, eventually
 
 MiB = 1 << 20
@@ -155,3 +157,42 @@ def test_idle_consumers_are_not_disturbed(world):
             stack.enter_context(raw.Connection(node.port)).send(fetch("idle", range(500), -1))
             equal(raw.produce(node.port, "busy", raw.batch()).error, 0, "the error for a record beside waiting consumers")
         equal(node.metric("moldau_refused_total", reason="memory"), 0.0, "connections that were closed for their memory")
+
+
+def test_what_clients_report_of_themselves(world):
+    def field(tag, content):
+        return bytes([tag << 3 | 2]) + messages.unsigned_varint(len(content)) + content
+
+    node, client = world.start_node(moldau_memory_limit_bytes=LIMIT), '"' * 32_000
+    with raw.Connection(node.port) as connection:
+        for _ in range(8000):
+            connection.send(messages.encode_request("GetTelemetrySubscriptions", 0, {}, client=client))
+            connection.answer()
+    check(node.peak_mib() < 100, f"the node took {node.peak_mib()} MiB for its clients")
+    labels = b"".join(field(7, field(1, b"k%d" % number) + field(2, field(1, b'"' * 50))) for number in range(16))
+    report = field(1, field(2, field(2, field(1, b"name") + field(5, field(1, labels) * 900))))
+    for _ in range(50):
+        subscription = messages.call(node.port, "GetTelemetrySubscriptions", 0, {}, client=client)
+        pushed = {name: subscription[name] for name in ("clientInstanceId", "subscriptionId")} | {"metrics": report}
+        equal(messages.call(node.port, "PushTelemetry", 0, pushed), {}, "the response to a push")
+    check(node.metric("moldau_client_metrics_dropped_total") > 0, "all series are kept")
+    check(node.peak_mib() < 150, f"the node took {node.peak_mib()} MiB for a scrape")
+
+
+@pytest.mark.parametrize("cause", ["quota", "long_poll"])
+def test_a_connection_that_waits_keeps_no_other_from_a_large_request(world, cause):
+    world.shards = 1
+    node = world.node = world.start_node(queued_max_request_bytes=2 * MiB, socket_request_max_bytes=2 * MiB)
+    world.create("topic")
+    world.create("idle")
+    messages.call(node.port, "AlterClientQuotas", 1, {"entries": [
+        {"entity": [{"entityType": "client-id", "entityName": "slow"}], "ops": [{"key": "producer_byte_rate", "value": 1000.0}]}]})
+    batch = raw.batch([raw.record(bytes(900_000))])
+    with contextlib.ExitStack() as stack:
+        for _ in range(6):
+            connection = stack.enter_context(raw.Connection(node.port, timeout=0.5))
+            with contextlib.suppress(TimeoutError):
+                connection.send((fetch("idle", [0], -1) if cause == "long_poll" else b"") + raw.produce_frame("topic", 0, batch, client="slow"))
+                connection.answer()
+        produced = raw.produce(node.port, "topic", batch)
+        check(produced and not produced.error, "the node has closed the connection for lack of memory")

@@ -2,6 +2,7 @@
 import contextlib
 import itertools
 import json
+import select
 import subprocess
 
 import crc32c
@@ -9,7 +10,8 @@ import pytest
 
 from tests.faults.test_memory_limit import LIMIT, check_peak, commit, init_producer
 from tests.harness import messages, raw
-from tests.harness.checks import check, equal, eventually
+from tests.harness.certificates import Authority
+from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.node import moldau_binary
 
 RETRY, TOO_LARGE = "COORDINATOR_LOAD_IN_PROGRESS", "MESSAGE_TOO_LARGE"
@@ -182,3 +184,27 @@ def test_offsets_that_are_set_right_after_their_share_group_was_deleted(node):
     check(alter(groups[-2], [199], 7), "the new offset is rejected")
     eventually(lambda: offset_of(groups[-1]) == -1, "the old state is gone")
     equal(offset_of(groups[-2]), 7, "the new offset")
+
+
+def test_the_last_level_of_the_alarm(world, node):
+    """A full node restarts with less memory."""
+    eventually(lambda: init_producer(node, "running") == 0, "the coordinator is loaded")
+    producer = call(node, "InitProducerId", 1, transactionalId="running", transactionTimeoutMs=60_000)
+    fill(node, ids_at(0), "m" * 4000)
+    node.stop()
+    tls_port = node.port + 3
+    node.properties["listeners"] += f",SSL://127.0.0.1:{tls_port}"
+    node.properties["listener.security.protocol.map"] += ",SSL:SSL"
+    node.properties |= {"moldau.memory.limit.bytes": LIMIT // 2, "moldau.request.receive.timeout.ms": 3_600_000,
+                        "ssl.keystore.location": Authority(world.folder / "authority").issue("localhost").both}
+    node.start()
+    eventually(lambda: node.metric("moldau_memory_alarm") == 3, "the alarm has its last level")
+    eventually(lambda: errors(call(node, "DescribeTransactions", 0, transactionalIds=["running"])["transactionStates"]) == {None}, "it is loaded")
+    equal(errors([call(node, "AddOffsetsToTxn", 1, transactionalId="running", groupId="a", **producer)]), {RETRY}, "the error of a transaction")
+    equal(raw.produce(node.port, "topic", raw.batch()).error, 0, "the error of an ordinary batch")
+    with contextlib.suppress(ConnectionError):
+        raw.ask(node.port, raw.produce_frame("topic", 0, bytes(24 << 20)))
+    eventually(lambda: "arrives during a memory alarm" in node.said(), "a large frame is refused")
+    with contextlib.ExitStack() as stack:  # without the alarm, each shard has room for 128 handshakes
+        strangers = [stack.enter_context(raw.Connection(tls_port)) for _ in range(120)]
+        check(select.select([each.socket for each in strangers], [], [], TIMEOUT)[0], "no handshake was ended")
