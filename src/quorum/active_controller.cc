@@ -198,6 +198,9 @@ task<ErrorCode> ActiveController::change(int16_t version, Until until, const Dec
   if (error == ErrorCode::none) log_elections(records);
   if (until == Until::shown_here) co_await state_.feed().all_shown();
   if (until == Until::applied_here) co_await state_.feed().all_applied();
+  constexpr int64_t apply_timeout_us = 1'000'000;
+  if (until == Until::applied_here_or_timeout && error == ErrorCode::none)
+    co_await state_.feed().all_applied(runtime::Shard::current().now_us() + apply_timeout_us);
   co_return error;
 }
 

@@ -23,7 +23,12 @@
 namespace moldau::quorum {
 
 // What a change waits for.
-enum class Until : uint8_t { committed, shown_here, applied_here };
+enum class Until : uint8_t {
+  committed,
+  shown_here,
+  applied_here,
+  applied_here_or_timeout,  // for other nodes, which a slow data disk of this one must not hold up
+};
 
 class ActiveController {
  public:

@@ -78,7 +78,8 @@ class ControllerChannel {
     // This node authorizes the client's next forwarded request.
     constexpr bool changes_acls =
         std::is_same_v<Request, protocol::CreateAclsRequest> || std::is_same_v<Request, protocol::DeleteAclsRequest>;
-    return change_by(std::move(request), version, changes_acls ? Until::applied_here : Until::committed, requester);
+    return change_by(std::move(request), version, changes_acls ? Until::applied_here_or_timeout : Until::committed,
+                     requester);
   }
 
   // Lets a controller of this node decide on a request whose answer depends on who asks: `decide` checks that. Returns

@@ -36,9 +36,10 @@ task<void> Feed::deliver() {
   is_delivering_ = false;
 }
 
-task<void> Feed::reached(const uint64_t& count) {
+task<void> Feed::reached(const uint64_t& count, int64_t deadline_us) {
   const uint64_t number = published_;
-  while (count < number) co_await advanced_.wait();
+  while (count < number)
+    if (!co_await advanced_.wait_until(deadline_us)) break;
 }
 
 task<void> Feed::stop() {

@@ -29,9 +29,12 @@ class Feed {
   // be the newest.
   [[nodiscard]] runtime::task<void> start(metadata::MetadataImagePtr image);
   void publish(metadata::PublishedMetadata published);
-  // These return once the shards show, or have applied, everything that was published before the call.
+  // These return once the shards show, or have applied, everything that was published before the call; or at the
+  // deadline.
   [[nodiscard]] runtime::task<void> all_shown() { return reached(shown_); }
-  [[nodiscard]] runtime::task<void> all_applied() { return reached(applied_); }
+  [[nodiscard]] runtime::task<void> all_applied(int64_t deadline_us = INT64_MAX) {
+    return reached(applied_, deadline_us);
+  }
   // Whether the shards have applied everything.
   [[nodiscard]] bool is_idle() const { return applied_ == published_; }
   // The last record of the newest image that every shard has applied; no_offset before start().
@@ -41,7 +44,7 @@ class Feed {
 
  private:
   runtime::task<void> deliver();
-  runtime::task<void> reached(const uint64_t& count);
+  runtime::task<void> reached(const uint64_t& count, int64_t deadline_us = INT64_MAX);
 
   Steps steps_;
   std::optional<metadata::PublishedMetadata> waiting_;

@@ -102,5 +102,18 @@ TEST(AclsInCluster, hold_at_the_controller_once_they_are_acknowledged) {
   }
 }
 
+TEST(AclsInCluster, a_controller_that_applies_them_slowly_still_responds) {
+  TestCluster cluster(3, 1, with_authorizer, TestCluster::Controllers::first_broker);
+  ASSERT_TRUE(cluster.run_until_ready());
+  cluster.run_client([&cluster](Cluster& client) -> task<void> {
+    co_await runtime::sleep_ms(2000);
+    co_await client.metadata(std::nullopt);
+    cluster.world.off_shard_ms = 20'000;
+    const int64_t began_ms = runtime::Shard::current().now_ms();
+    EXPECT_EQ(co_await create_at(client, 2, acl_on_cluster(all_operations, allow, "10.0.0.0/16")), ErrorCode::none);
+    EXPECT_LT(runtime::Shard::current().now_ms() - began_ms, 2000);
+  });
+}
+
 }  // namespace
 }  // namespace moldau::server
