@@ -75,7 +75,7 @@ export function Groups() {
     <div class="wide"><table>
       <thead><tr><th scope="col">Group</th><th scope="col" class="extra">State</th><th scope="col" class="number extra">Members</th><th scope="col" class="extra">Topics</th><th scope="col" class="number">Not read yet</th><th scope="col" class="number">Behind</th></tr></thead>
       <tbody>${shown.slice(0, 500).map((g, i) => html`<tr key=${g.group}><th scope="row"><a href=${to("groups", g.group)}>${g.group}</a></th>
-        <td class="extra">${state(g.state)}</td><td class="number extra">${g.members}</td><td class="cut extra">${g.topics.join(", ")}</td><td class="number">${brief(g.lag)}</td>
+        <td class="extra">${state(g.state)}</td><td class="number extra">${brief(g.members)}</td><td class="cut extra">${g.topics.join(", ")}</td><td class="number">${brief(g.lag)}</td>
         <td class="number">${g.lag === 0 ? "0 s" : i < withTime ? html`<${LagTime} group=${g.group} />` : ""}</td></tr>`)}</tbody></table></div>
     <p class="quiet" role="status">${shown.length ? plural(shown.length, "group") : data.length ? "No group fits." : `${noGroup()} Try: ${command("moldau consume TOPIC --group NAME")}`}</p>`;
 }

@@ -253,11 +253,8 @@ task<client_result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clu
   co_return offsets;
 }
 
-task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id) {
-  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
-  MOLDAU_CO_TRY(auto listed, co_await broker->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
-  if (listed.message.error_code != ErrorCode::none)
-    co_return fail(server_error(listed.message.error_code, fmt::format("the groups at {}", broker->address())));
+static task<client_result<std::map<std::string, CoordinatedGroup>>> describe_listed(
+    BrokerPtr broker, std::span<const protocol::ListGroupsResponse::ListedGroup> listed, GroupBudget& budget) {
   std::map<std::string, CoordinatedGroup> groups;
   protocol::DescribeGroupsRequest describe_classic;
   protocol::ConsumerGroupDescribeRequest describe_consumer;
@@ -269,7 +266,7 @@ task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster
       {"consumer", &describe_consumer.group_ids},
       {std::string(share_group_type), &share_groups},
       {std::string(streams_group_type), &streams_groups}};
-  for (const auto& group : listed.message.groups) {
+  for (const auto& group : listed) {
     const std::string type = group.group_type.empty() ? "classic" : group.group_type;
     const auto same = by_type.find(type);
     if (same == by_type.end()) continue;
@@ -280,7 +277,6 @@ task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster
     wanted.group_id = group.group_id;
     wanted.topics.reset();
   }
-  GroupBudget budget(cluster);
   const auto describe = [&groups, &broker, &budget](auto& described) {
     CoordinatedGroup& group = groups[described.group_id];
     if (described.error_code == ErrorCode::none)
@@ -318,8 +314,27 @@ task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster
     MOLDAU_CO_TRY(auto described, co_await share_groups_coordinated_by(broker, std::move(share_groups), budget));
     for (CoordinatedGroup& group : described) groups[group.description.id] = std::move(group);
   }
+  co_return groups;
+}
+
+task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id) {
+  MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
+  MOLDAU_CO_TRY(auto listed, co_await broker->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
+  if (listed.message.error_code != ErrorCode::none)
+    co_return fail(server_error(listed.message.error_code, fmt::format("the groups at {}", broker->address())));
+  std::ranges::sort(listed.message.groups, {}, &protocol::ListGroupsResponse::ListedGroup::group_id);
+  // A broker closes the connection if a request is too large for its memory.
+  constexpr size_t max_request_bytes = 256 << 10, bytes_per_group = 256;
+  GroupBudget budget(cluster);
   std::vector<CoordinatedGroup> all;
-  for (auto& [id, group] : groups) all.push_back(std::move(group));
+  for (std::span rest(listed.message.groups); !rest.empty();) {
+    size_t count = 0;
+    for (size_t bytes = 0; count < rest.size() && bytes < max_request_bytes; ++count)
+      bytes += bytes_per_group + rest[count].group_id.size();
+    MOLDAU_CO_TRY(auto groups, co_await describe_listed(broker, rest.first(count), budget));
+    for (auto& [id, group] : groups) all.push_back(std::move(group));
+    rest = rest.subspan(count);
+  }
   co_return all;
 }
 

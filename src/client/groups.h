@@ -71,7 +71,7 @@ struct GroupList {
 // Of every broker.
 task<client_result<GroupList>> list_groups(Cluster& cluster);
 task<client_result<GroupDescription>> describe_group(Cluster& cluster, std::string group_id);
-// All groups that this broker coordinates, sorted by id. It takes eight requests, however many they are. Needs Apache
+// All groups that this broker coordinates, sorted by id. It takes up to eight requests for a thousand. Needs Apache
 // Kafka 3.0 or later.
 task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster& cluster, int32_t broker_id);
 // Every offset that the group has committed, sorted by partition; empty for a group that does not exist. With

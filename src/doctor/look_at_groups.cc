@@ -21,7 +21,11 @@ task<void> ask_for_groups(Examination& examination, int32_t broker) {
   if (!groups) co_return examination.note_failure(broker, groups.error());
   for (client::CoordinatedGroup& group : *groups) {
     const std::string& id = group.description.id;
-    if (group.error) examination.miss(std::string(protocol::error_name(group.error->code)), "group " + id);
+    if (group.error) {  // it would seem to have no members, or no offsets
+      examination.miss(std::string(protocol::error_name(group.error->code)), "group " + id);
+      examination.facts.groups.erase(id);
+      continue;
+    }
     GroupFacts& facts = examination.facts.groups[id];
     facts.description = std::move(group.description);
     std::map<TopicPartition, ReadPosition> before = std::exchange(facts.positions, {});

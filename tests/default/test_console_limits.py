@@ -144,7 +144,7 @@ def test_large_batch(world):
 
 @pytest.mark.parametrize("topic, member", [("t" * 32_000, "m"), ("t", "m" * 32_000)], ids=["topic", "member"])
 def test_a_long_name_for_each_partition(world, topic, member):
-    """The member of one group can neither exhaust the node's memory nor hide other groups."""
+    """Such a group is left out, and takes little memory."""
     def join():
         joined.update({"errorCode": None} | messages.call(world.node.port, "JoinGroup", 5, {
             "groupId": "wide", "groupInstanceId": member, "sessionTimeoutMs": 600_000, "rebalanceTimeoutMs": 600_000,
@@ -163,3 +163,14 @@ def test_a_long_name_for_each_partition(world, topic, member):
     check(world.node.peak_mib() < 100, f"the node grew to {world.node.peak_mib()} MiB")
     equal({group["group"]: group["lag"] for group in listed}, {"plain": 0, "wide": None}, "the lag of the groups")
     check(status == 502 and "command line" in refusal["advice"], refusal)
+
+
+def test_more_group_ids_than_fit_into_a_request(world):
+    world.node = world.start_node(moldau_memory_limit_bytes=512 * MIB, group_initial_rebalance_delay_ms=0, offsets_topic_num_partitions=1)
+    world.create("t")
+    ok(ask(world, "groups/plain", "POST", {"to": "earliest", "topic": "t"}))
+    for number in range(140):
+        messages.call(world.node.port, "JoinGroup", 3, {"groupId": f"{number:032000}", "sessionTimeoutMs": 600_000, "rebalanceTimeoutMs": 600_000,
+                                                        "protocolType": "consumer", "protocols": [{"name": "range"}]})
+    equal(len(ok(ask(world, "groups"))), 141, "the number of groups")
+    check("does not answer" not in json.dumps(ok(ask(world, "doctor"))), "the doctor takes the broker for dead")

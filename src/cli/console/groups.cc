@@ -55,7 +55,7 @@ boost::json::object summary(const client::CoordinatedGroup& group, const std::ma
   return {{"group", group.description.id},
           {"state", group.description.state},
           {"type", group.description.type},
-          {"members", group.description.members.size()},
+          {"members", group.error ? boost::json::value() : boost::json::value(group.description.members.size())},
           {"topics", boost::json::array(topics.begin(), topics.end())},
           {"lag", group.error ? boost::json::value() : boost::json::value(lag)}};
 }
