@@ -107,6 +107,7 @@ TEST(RecreatedTopic, inherits_no_offset_from_a_deletion_that_the_coordinator_has
   EXPECT_EQ(committed(world, member.group, "t", 1), 7);
   OffsetFetchGroup all;
   all.group.group_id = member.group;
+  all.group.topics.reset();
   EXPECT_EQ(world.ask<FetchedGroup>(all, 8).topics.at(0).partitions.size(), 1u);
   world.shard().for_each_offset(
       [](const auto&, const auto&, int32_t partition, const auto&) { EXPECT_EQ(partition, 1); });

@@ -198,6 +198,9 @@ TEST(StreamsGroup, tells_members_where_to_query_each_others_state) {
   StreamsClient a{world, "a"}, b{world, "b"};
   StreamsRequest request = a.request();
   StreamsRequest::Endpoint endpoint;
+  endpoint.host = std::string(256, 'a');
+  request.user_endpoint = endpoint;
+  EXPECT_EQ(world.ask<StreamsHeartbeatAnswer>(request, 1).response.error_code, ErrorCode::invalid_request);
   endpoint.host = "a.example";
   endpoint.port = 8080;
   request.user_endpoint = endpoint;
