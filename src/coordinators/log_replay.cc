@@ -1,6 +1,5 @@
 #include "coordinators/log_replay.h"
 
-#include "base/log.h"
 #include "base/mutant.h"
 #include "protocol/control_record.h"
 #include "protocol/legacy_batch.h"
@@ -70,8 +69,8 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
                    protocol::convert_legacy_batch((*batch)->bytes, log->environment().memory_plan().max_batch_bytes))
         replayed.records += replay_batch(*converted, target);
       else
-        log_warning("{}-{}: skipping the batch before offset {}: {}", partition.topic(), partition.index(), next,
-                    converted.error().what);
+        co_return fail(storage::Error(ErrorCode::corrupt_message,
+                                      fmt::format("the batch before offset {}: {}", next, converted.error().what)));
     }
     if (next == before)
       co_return fail(storage::Error(ErrorCode::corrupt_message, fmt::format("no whole batch at offset {}", next)));

@@ -10,7 +10,11 @@ metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::Me
   metadata::TopicConfig config =
       metadata::topic_config(shard.topic_defaults, image.find_configs(metadata::ResourceType::topic, topic));
   // Only its coordinator knows which records are superfluous, and a broker's log.retention.bytes would apply here too.
-  if (topic == protocol::share_group_state_topic) config.retention_bytes = config.retention_ms = -1;
+  if (topic == protocol::share_group_state_topic) {
+    config.retention_bytes = config.retention_ms = -1;
+    config.cleanup_compact = false;
+    config.cleanup_delete = true;
+  }
   return config;
 }
 

@@ -70,7 +70,8 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
     if (step != ScanStep::batch) break;
     const protocol::RecordBatchHeader& batch = scanner.header();
     // A compressed message of magic 0 or 1 names only its last offset, as if there were a gap before it.
-    if (is_dense && batch.magic < 2 && protocol::is_crc_right_in_any_magic(scanner.bytes()))
+    if (is_dense && batch.magic < 2 && batch.codec() != protocol::Codec::none &&
+        protocol::is_crc_right_in_any_magic(scanner.bytes()))
       is_dense = segment->layout().is_dense = false;
     const bool is_in_order =
         batch.last_offset_delta >= 0 && (is_dense ? batch.base_offset == next : batch.base_offset >= next);

@@ -78,7 +78,9 @@ task<io_result<>> Connection::handshake_once() {
     }
     if (!problem_.empty()) co_return failed("do the TLS handshake with");
     if (error == SSL_ERROR_NONE) break;
-    const auto received = co_await inner_->read(transport_.space());
+    // Less than all of the space, so that it does not grow for a stranger.
+    const MutableByteView space = transport_.space();
+    const auto received = co_await inner_->read(space.first(space.size() - 1));
     if (!received) co_return std::unexpected(received.error());
     if (*received == 0) {
       // Probes of the port say nothing at all.

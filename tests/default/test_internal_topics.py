@@ -1,4 +1,4 @@
-"""Neither a setting nor a request takes the coordinators' state away."""
+"""The rules that protect the coordinators' state."""
 import pytest
 
 from tests.harness import messages, raw, requests
