@@ -14,6 +14,7 @@ namespace moldau::server {
 using runtime::task;
 
 static constexpr int64_t memory_wait_us = 30'000'000;
+static constexpr int64_t memory_recheck_us = 100'000;
 static constexpr size_t max_parts_in_a_write = 256;
 
 ClientSession::ClientSession(broker::Broker& broker, broker::ApiShard& shard,
@@ -73,8 +74,8 @@ void ClientSession::begin_login() {
   const bool is_scarce = tls_ != nullptr && broker_.replicas.environment.memory_alarm() != AlarmLevel::none;
   while (logins_.sessions.size() > limits_.max_logins / (is_scarce ? 4 : 1)) {
     ClientSession& oldest = *logins_.sessions.front();
-    oldest.end_login();
     oldest.refuse({broker::RefusalKind::slow, "too many connections have not logged in, and this one is the oldest"});
+    oldest.end_login();  // if it was closed before it began
   }
 }
 
@@ -240,7 +241,7 @@ task<void> ClientSession::read_requests() {
     // Other connections wait for the frame that overdraws, so it must not wait itself, behind a long poll for example.
     if (!slots_.empty() && buffer_.would_overdraw()) {
       timers_.note_incomplete(false);
-      co_await changed_.wait();
+      co_await changed_.wait_until(shard_.shard.now_us() + memory_recheck_us);
       continue;
     }
     timers_.note_incomplete(buffer_.pending_bytes() > 0 || awaits_login());
