@@ -43,6 +43,7 @@ class Broker final : public replicas::Subscriber {
   ProducerIds producer_ids;
   LoggerLevel logger_level;
   telemetry::ClientTelemetry telemetry;  // on shard 0
+  runtime::Mutex decoding_telemetry;     // likewise
   std::string cluster_id;
   std::atomic<bool> is_unformatted{false};  // a voter that has no cluster id yet says only that
   // Whether this node could go by a changed configuration, as far as files of its own decide it. The node sets it; from

@@ -52,6 +52,21 @@ static result<telemetry::Report, std::string> read_report(const protocol::PushTe
   return telemetry::decode_otlp(*bytes, telemetry::max_metrics_of_client);
 }
 
+// On the shard of the telemetry. One at a time: anybody may push, and appends need the same threads.
+static task<ErrorCode> store_report(Broker& broker, const telemetry::Client& client,
+                                    const protocol::PushTelemetryRequest& request) {
+  const runtime::Mutex::Held turn = co_await broker.decoding_telemetry.lock();
+  result<telemetry::Report, std::string> report = telemetry::Report{};
+  co_await broker.replicas.environment.run_off_shard(
+      [&] { report = read_report(request, static_cast<size_t>(broker.config.network.telemetry_max_bytes)); });
+  if (!report) {
+    log_debug("client {} has pushed metrics that cannot be read: {}", client.client_id, report.error());
+    co_return ErrorCode::invalid_record;
+  }
+  broker.telemetry.store(client.instance_id, std::move(*report));
+  co_return ErrorCode::none;
+}
+
 task<Reply> handle_push_telemetry(RequestContext& context, Gate<ApiKey::push_telemetry>) {
   MOLDAU_DECODE(PushTelemetryRequest, request, context);
   protocol::PushTelemetryResponse response;
@@ -68,18 +83,8 @@ task<Reply> handle_push_telemetry(RequestContext& context, Gate<ApiKey::push_tel
   response.error_code = co_await with_telemetry(
       context.broker, [&](auto& telemetry, int64_t now_ms) { return telemetry.admit(client, push, *image, now_ms); });
   if (response.error_code != ErrorCode::none) co_return make_reply(context, response);
-  result<telemetry::Report, std::string> report = telemetry::Report{};
-  co_await context.broker.replicas.environment.run_off_shard(
-      [&] { report = read_report(request, static_cast<size_t>(context.broker.config.network.telemetry_max_bytes)); });
-  if (report) {
-    co_await with_telemetry(context.broker, [&](auto& telemetry, int64_t) {
-      telemetry.store(client.instance_id, std::move(*report));
-      return true;
-    });
-  } else {
-    log_debug("client {} has pushed metrics that cannot be read: {}", client.client_id, report.error());
-    response.error_code = ErrorCode::invalid_record;
-  }
+  response.error_code = co_await runtime::call_on(context.broker.replicas.first_shard().shard,
+                                                  [&] { return store_report(context.broker, client, request); });
   co_return make_reply(context, response);
 }
 
