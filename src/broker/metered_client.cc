@@ -71,7 +71,8 @@ task<MeteredClientPtr> MeteredClients::make(quotas::ClientQuotas quotas, std::st
 
 void MeteredClients::count_pause(const MeteredClient& client, const char* quota, int64_t pause_ms) {
   const MetricLabels labels{{"quota", quota}, {"user", client.user}, {"client_id", client.client_id}};
-  if (shown_.size() >= max_clients && !shown_.contains(labels)) {
+  constexpr size_t max_shown = 1000;  // each takes kilobytes
+  if (shown_.size() >= max_shown && !shown_.contains(labels)) {
     for (const MetricLabels& old : shown_) {
       metrics_.retire(pauses_name, old);
       metrics_.retire(pause_ms_name, old);

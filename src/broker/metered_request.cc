@@ -12,9 +12,6 @@ namespace moldau::broker {
 using protocol::ApiKey;
 using runtime::task;
 
-// Clients whose longer ids begin alike share their quotas, so that ids cannot fill the memory.
-static constexpr size_t max_metered_id_bytes = 256;
-
 // Where the throttle time stands in the frame of a response; null if the response has none, or not at its beginning.
 static std::byte* throttle_time_in(Reply& reply, int16_t api_key, int16_t version) {
   const int16_t first_version = protocol::first_version_with_throttle_time(api_key);
@@ -36,7 +33,7 @@ task<Reply> serve_metered(RequestContext& context, task<Reply> work) {
   MeteredClients& clients = context.shard.metered_clients;
   const MeteredClientPtr client =
       co_await clients.find(context.image()->client_quotas, context.connection.principal.name,
-                            context.client_id.substr(0, max_metered_id_bytes));
+                            context.client_id.substr(0, quotas::max_client_id_bytes));
   context.payer = client;
   const bool is_timed = client->time.bucket != nullptr;
   Reply reply = co_await (is_timed ? charge_time(client, std::move(work)) : std::move(work));

@@ -37,7 +37,7 @@ std::optional<Limit> find_limit(const ClientQuotas& quotas, const std::string& k
     if (value == values->end()) continue;
     Limit limit{.rate = value->second, .sharers = {}};
     if (level.user != Part::absent) limit.sharers.user = user;
-    if (level.client_id != Part::absent) limit.sharers.client_id = client_id;
+    if (level.client_id != Part::absent) limit.sharers.client_id = client_id.substr(0, max_client_id_bytes);
     return limit;
   }
   return std::nullopt;

@@ -18,6 +18,9 @@ inline constexpr const char* request_percentage = "request_percentage";
 inline constexpr const char* controller_mutation_rate = "controller_mutation_rate";
 inline constexpr const char* connection_creation_rate = "connection_creation_rate";
 
+// Clients whose longer ids begin alike share their quotas, so that ids cannot fill the memory.
+inline constexpr size_t max_client_id_bytes = 256;
+
 // Those who share a quota: all with this user and this client id; null: any.
 struct Sharers {
   std::optional<std::string> user;

@@ -53,5 +53,11 @@ TEST(FindLimit, looks_at_each_key_by_itself) {
   EXPECT_EQ(found(quotas, "ann", "app"), "*/app=2");
 }
 
+TEST(FindLimit, keeps_only_the_beginning_of_a_long_client_id) {
+  ClientQuotas quotas;
+  quotas.insert_or_assign({{"client-id", std::nullopt}}, {{key, 2}});
+  EXPECT_EQ(found(quotas, "ann", std::string(32'000, 'c')), "*/" + std::string(max_client_id_bytes, 'c') + "=2");
+}
+
 }  // namespace
 }  // namespace moldau::quotas
