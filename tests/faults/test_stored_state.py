@@ -156,6 +156,7 @@ def test_a_restart_with_many_producers(node, monkeypatch):
 def test_a_long_id_of_a_share_group(node):
     for api, version in ("ShareGroupHeartbeat", 1), ("ShareFetch", 1), ("AlterShareGroupOffsets", 0):
         equal(errors([call(node, api, version, groupId="g" * 1001, memberId="m")]), {"INVALID_GROUP_ID"}, f"the error of {api}")
+    equal(errors([call(node, "ShareFetch", 1, groupId="g", memberId="m" * 256)]), {"INVALID_REQUEST"}, "the error for a long member id")
 
 
 def test_memory_that_one_shard_has_freed_serves_the_other(node):

@@ -219,6 +219,8 @@ result<void, share::Refusal> check_member(const RequestContext& context, const G
   if (!serves_share_groups(context)) return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
   if (group.empty() || member.empty())
     return refuse(ErrorCode::invalid_request, "The group id and the member id must not be empty.");
+  // Each locked range may keep a copy. Clients send UUIDs.
+  if (member.size() > 255) return refuse(ErrorCode::invalid_request, "The member id must have at most 255 bytes.");
   if (group.size() > max_committing_group_id_bytes) return refuse(ErrorCode::invalid_group_id, share_group_id_too_long);
   if (!gate.template may<Operation::read, ResourceType::group>(group))
     return refuse(ErrorCode::group_authorization_failed,
