@@ -33,8 +33,8 @@ moldau_module(telemetry LIBRARIES moldau_metadata)
 set(moldau_node_for_test moldau_server moldau_protocol_json)
 moldau_module(quorum LIBRARIES moldau_storage moldau_client moldau_raft moldau_controller moldau_security
                      TEST_LIBRARIES ${moldau_node_for_test})
-moldau_module(replicas LIBRARIES moldau_quorum moldau_replication moldau_delivery TEST_LIBRARIES ${moldau_node_for_test})
-moldau_module(coordinators LIBRARIES moldau_replicas moldau_groups moldau_transactions moldau_share
+moldau_module(replicas LIBRARIES moldau_quorum moldau_replication TEST_LIBRARIES ${moldau_node_for_test})
+moldau_module(coordinators LIBRARIES moldau_replicas moldau_groups moldau_transactions moldau_share moldau_delivery
                            TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(broker LIBRARIES moldau_coordinators moldau_telemetry moldau_re2 TEST_LIBRARIES ${moldau_node_for_test})
 moldau_module(server LIBRARIES moldau_broker TEST_LIBRARIES moldau_protocol_json)

@@ -1,8 +1,6 @@
 #include "broker/fetch_read.h"
 
-#include "base/mutant.h"
 #include "broker/partition_requests.h"
-#include "delivery/readable_records.h"
 
 namespace moldau::broker {
 
@@ -75,8 +73,7 @@ void take(FetchedPartition& result, replicas::ReadAnswer read, bool read_committ
 // the most caught-up. -1: the leader itself.
 int32_t preferred_replica(const Partition& partition, const metadata::MetadataImage& image, std::string_view rack,
                           std::string_view listener, Offset offset) {
-  // With priorities, only the leader delivers what consumers ask for.
-  if (!partition.is_leader() || partition.delivery().priorities > 1) return -1;
+  if (!partition.is_leader()) return -1;
   const auto is_near = [&](int32_t id) {
     const metadata::Broker* broker = image.find_broker(id);
     return broker != nullptr && broker->rack == rack && !broker->fenced && broker->find_endpoint(listener) != nullptr;
@@ -89,32 +86,6 @@ int32_t preferred_replica(const Partition& partition, const metadata::MetadataIm
     if (best == nullptr || follower.log_end > best->log_end) best = &follower;
   }
   return best == nullptr ? -1 : best->broker;
-}
-
-// Keeps from a consumer what it may not read now. Returns the end of what it need not read any more, if it has nothing
-// to read before that.
-task<std::optional<Offset>> leave_out_unreadable(FetchedPartition& result, std::shared_ptr<storage::Log> log) {
-  Bytes records(result.size_bytes);
-  const auto filled = co_await result.file->read_at(result.position, records);
-  if (!filled) {
-    refuse(result, ErrorCode::kafka_storage_error);
-    co_return std::nullopt;
-  }
-  records.resize(*filled);
-  delivery::ReadablePart readable;
-  const auto filter = [&readable, &records, now_ms = log->expiry_now_ms()] {
-    readable = delivery::readable_part(records, now_ms);
-  };
-  if (delivery::takes_long_to_read(records))
-    co_await log->environment().run_off_shard(filter);
-  else
-    filter();
-  if (readable.bytes) {
-    result.file = nullptr;
-    result.size_bytes = readable.bytes->size();
-    result.bytes = std::make_shared<const Bytes>(std::move(*readable.bytes));
-  }
-  co_return readable.has_records ? std::nullopt : std::optional(readable.end);
 }
 
 // CORRUPT_MESSAGE ends most applications, or makes them seek past the records. If a sound replica may have them, the
@@ -146,14 +117,10 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
         preferred_replica(partition, *call.image, call.terms->rack, call.terms->listener, Offset(item.fetch_offset));
     if (call.result->answer.preferred_read_replica >= 0) terms.max_bytes = 0;
   }
-  // Producers may go on while this reads.
-  Offset end_before =
-      call.terms->read_committed ? partition.log().last_stable_offset() : partition.log().high_watermark();
-  if (MOLDAU_MUTANT("open-transaction-stops-priorities")) end_before = partition.log().high_watermark();
   replicas::ReadAnswer read = co_await partition.read(Offset(item.fetch_offset), std::move(terms));
   if (read.error != ErrorCode::none) {
     call.result->answer.aborted_transactions.reset();
-    const bool is_from_broker = call.terms->follower || call.terms->reads_waiting;
+    const bool is_from_broker = call.terms->follower || call.terms->is_debugging;
     co_return call.refuse(is_from_broker ? read.error : error_for_consumer(partition, read.error));
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
@@ -164,16 +131,6 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
     call.result->size_bytes = 0;
     call.result->ends_wait = true;
   }
-  if (const auto& progress = partition.delivery_progress(); progress && call.terms->follower) {
-    auto& told = call.result->answer.delivery_progress;
-    told.waiting_from = progress->waiting_from.value();
-    told.seen_to = progress->seen_to.value();
-    told.leader_epoch = progress->epoch.value();
-  }
-  if (!partition.has_delivery_times() || call.terms->follower || call.terms->reads_waiting) co_return;
-  std::optional<Offset> done(item.fetch_offset);
-  if (call.result->size_bytes > 0) done = co_await leave_out_unreadable(*call.result, partition.shared_log());
-  if (done && *done >= end_before && !call.terms->is_observer) partition.demand_more();
 }
 
 // Every shard reads with the whole budget. Drops the records that exceed it in total, in the order of the items.
@@ -183,7 +140,6 @@ void keep_within(std::vector<FetchedPartition>& results, uint64_t budget_bytes) 
     if (result.size_bytes == 0) continue;
     if (has_data && result.size_bytes > budget_bytes) {
       result.file = nullptr;
-      result.bytes = nullptr;
       result.size_bytes = 0;
       result.answer.aborted_transactions.reset();
       continue;

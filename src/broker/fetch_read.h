@@ -21,8 +21,7 @@ struct FetchedPartition {
   runtime::FilePtr file;
   uint64_t position = 0;
   uint64_t size_bytes = 0;
-  std::shared_ptr<const Bytes> bytes;  // the records instead of a file, without those that cannot be read now
-  bool ends_wait = false;              // an error or a diverging epoch: the fetch must answer at once
+  bool ends_wait = false;  // an error or a diverging epoch: the fetch must answer at once
 };
 
 // Turns the result into an error.
@@ -31,9 +30,8 @@ void refuse(FetchedPartition& result, protocol::ErrorCode error);
 struct FetchTerms {
   int16_t version = 0;
   bool read_committed = false;
-  bool reads_waiting = false;  // also records that wait for their delivery time: see replicas::debugging_consumer_id
-  bool is_observer = false;    // it demands no records of a topic with priorities
-  int32_t max_bytes = 0;       // for the whole response
+  bool is_debugging = false;  // see replicas::debugging_consumer_id
+  int32_t max_bytes = 0;      // for the whole response
   // The broker that fetches, if the reader is a follower, and its epoch.
   std::optional<std::pair<int32_t, int64_t>> follower;
   std::string rack;                  // of a consumer (KIP-392); empty if it did not say

@@ -89,7 +89,6 @@ struct Reply {
     runtime::FilePtr file;
     uint64_t position = 0;
     uint64_t size_bytes = 0;
-    std::shared_ptr<const Bytes> bytes;  // if set, send these, and there is no file
   };
   Bytes frame;                                      // empty if there is no response (Produce with acks=0)
   std::vector<FileRange> ranges;                    // sorted by after_bytes

@@ -35,7 +35,7 @@ std::string value_text(const DeadLetter& letter) {
 }
 
 task<ExitCode> list(const Context& context, const ListOptions& options, client::Cluster& cluster) {
-  DeadLetterReader reader(cluster, options.topic, {.is_observer = true});
+  DeadLetterReader reader(cluster, options.topic, {});
   if (const auto begun = co_await reader.begin(options.all); !begun) co_return fail_with(context, begun.error());
   using enum Table::Align;
   Table table({{"LETTER"}, {"RECORD"}, {"GROUP"}, {"DELIVERIES", right}, {"WHY"}, {"VALUE"}});

@@ -34,7 +34,6 @@ constexpr std::string_view text_names[] = {"meta.properties",
                                            "log-start-offset-checkpoint",
                                            "replication-offset-checkpoint",
                                            "cleaner-offset-checkpoint",
-                                           "delivery-checkpoint",
                                            ".kafka_cleanshutdown"};
 
 template <class Number>

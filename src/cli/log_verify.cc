@@ -82,10 +82,6 @@ std::string fault_in(const LogFile& file, ByteView bytes) {
     const auto epochs = storage::decode_leader_epochs(bytes);
     return epochs ? "" : epochs.error();
   }
-  if (file.path.ends_with(storage::delivery_file)) {
-    const auto progress = storage::decode_delivery_progress(bytes);
-    return progress ? "" : progress.error();
-  }
   if (file.kind != LogFile::Kind::text || !file.path.ends_with("-checkpoint")) return "";
   const auto offsets = storage::decode_partition_offsets(bytes);
   return offsets ? "" : offsets.error();

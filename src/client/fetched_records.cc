@@ -65,7 +65,6 @@ bool is_abort_marker(const FetchedRecord& record) {
 
 FetchOptions for_preview(FetchOptions options, size_t field_max_bytes) {
   options.max_bytes = std::min(options.max_bytes, 4 << 20);
-  options.is_observer = true;
   options.poll_max_bytes = 2 << 20;
   options.field_max_bytes = field_max_bytes;
   options.truncates = true;

@@ -20,7 +20,6 @@ struct FetchOptions {
   int32_t min_bytes = 1;
   int32_t max_bytes = 50 << 20;           // of one response
   int32_t partition_max_bytes = 1 << 20;  // a larger first batch still comes whole
-  bool is_observer = false;  // it only looks: a topic with priorities does not deliver more records for its sake
   // A poll ends with the record that reaches this, counting decompressed bytes and the records' own structures.
   size_t poll_max_bytes = 16 << 20;
   // Of a record's key, of its value, and of its headers together. No record has more than `max_record_headers`.

@@ -19,7 +19,6 @@ protocol::FetchRequest request_for(const FetchOptions& options, int32_t max_wait
   request.min_bytes = options.min_bytes;
   request.max_bytes = options.max_bytes;
   request.isolation_level = static_cast<int8_t>(options.isolation);
-  request.is_observer = options.is_observer;
   request.session_id = 0;
   request.session_epoch = no_session_epoch;
   return request;

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 
-#include "delivery/readable_records.h"
+#include "delivery/record_times.h"
+#include "delivery/schedule_producer.h"
 #include "protocol/batch_builder.h"
 #include "protocol/legacy_batch.h"
 #include "storage/batch_scanner.h"
@@ -45,15 +46,45 @@ static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHead
   return records;
 }
 
+namespace {
+struct OffsetRun {
+  int64_t first_offset = 0;
+  int64_t last_offset = 0;
+  bool is_readable = false;
+};
+}  // namespace
+
+// Divides the offsets of a batch that a schedule topic has delivered into those that have expired since and the others.
+// What cannot be parsed is readable: a member will notice.
+static std::vector<OffsetRun> runs_by_expiry(ByteView batch, int64_t now_ms, size_t max_bytes) {
+  protocol::RecordIterator records(batch, max_bytes);
+  const int64_t last = records.header().last_offset().value();
+  int64_t next = records.header().base_offset.value();
+  std::vector<OffsetRun> runs;
+  const auto extend_to = [&](int64_t offset, bool is_readable) {
+    if (runs.empty() || runs.back().is_readable != is_readable) runs.push_back({next, offset, is_readable});
+    runs.back().last_offset = offset;
+    next = offset + 1;
+  };
+  for (auto record = records.next(); record && *record != nullptr; record = records.next()) {
+    const int64_t offset = (*record)->offset.value();
+    if (offset < next || offset > last || std::ssize(runs) == max_examined_records) break;
+    const auto expiry_ms = delivery::find_number((*record)->headers, delivery::expire_at_header);
+    extend_to(offset, !expiry_ms || *expiry_ms > now_ms);
+  }
+  if (next <= last) extend_to(last, true);
+  return runs;
+}
+
 // Adds what a group must know of a batch. `whole` has its offsets and place, and says whether it was aborted.
+// `expiry_now_ms`: null if its records cannot expire.
 static void examine_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch whole,
-                          const SharedLogQuestion& question, std::optional<int64_t> delivery_now_ms,
+                          const SharedLogQuestion& question, std::optional<int64_t> expiry_now_ms,
                           size_t max_record_bytes, std::vector<share::ReadBatch>& batches) {
-  std::vector<delivery::OffsetRun> runs{{whole.first_offset, whole.last_offset, !whole.is_unreadable}};
-  if (delivery_now_ms && !whole.is_unreadable && header.magic >= 2)
-    runs = delivery::readable_runs(bytes, *delivery_now_ms);
+  std::vector<OffsetRun> runs{{whole.first_offset, whole.last_offset, !whole.is_unreadable}};
+  if (expiry_now_ms && !whole.is_unreadable) runs = runs_by_expiry(bytes, *expiry_now_ms, max_record_bytes);
   if (!question.needs_keys) {
-    for (const delivery::OffsetRun& run : runs) {
+    for (const OffsetRun& run : runs) {
       whole.first_offset = run.first_offset;
       whole.last_offset = run.last_offset;
       whole.is_unreadable = !run.is_readable;
@@ -68,7 +99,7 @@ static void examine_batch(const protocol::RecordBatchHeader& header, ByteView by
     }
     whole.records = records_in(header, bytes, whole.first_offset, whole.last_offset, max_record_bytes);
     std::erase_if(whole.records, [&runs](const share::ReadRecord& record) {
-      const auto run = std::ranges::lower_bound(runs, record.offset, {}, &delivery::OffsetRun::last_offset);
+      const auto run = std::ranges::lower_bound(runs, record.offset, {}, &OffsetRun::last_offset);
       return run != runs.end() && !run->is_readable;
     });
   }
@@ -97,15 +128,11 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
   std::ranges::sort(read.aborted, {}, &storage::AbortedRange::first_offset);
   std::vector<ProducerId> aborting;  // whose transactions are open here and will be aborted
   auto next_aborted = read.aborted.begin();
-  const bool has_delivery_times = partition.has_delivery_times();
-  const bool looks_inside = question.needs_keys || has_delivery_times;
   storage::BatchScanner scanner(read.file, read.position, read.position + read.size_bytes,
-                                looks_inside ? storage::ScanDepth::whole_batches : storage::ScanDepth::headers);
+                                question.needs_keys ? storage::ScanDepth::whole_batches : storage::ScanDepth::headers);
   runtime::Environment& environment = partition.log().environment();
-  const std::optional<int64_t> delivery_now_ms =
-      has_delivery_times ? std::optional(partition.log().expiry_now_ms()) : std::nullopt;
-  const int64_t max_records =
-      looks_inside ? std::min(question.max_records, max_examined_records) : question.max_records;
+  int64_t max_records =
+      question.needs_keys ? std::min(question.max_records, max_examined_records) : question.max_records;
   while (part.batches.empty() || part.batches.back().last_offset - question.from + 1 < max_records) {
     const storage::ScanStep step = scanner.next();
     if (step == storage::ScanStep::need_bytes) {
@@ -120,13 +147,18 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
     const bool is_aborted = header.is_transactional() && found != aborting.end();
     if (is_aborted && header.is_control()) aborting.erase(found);  // the marker that ends it
     const bool is_compressed = header.codec() != protocol::Codec::none;
-    ByteView bytes = looks_inside ? scanner.bytes() : ByteView();
-    Bytes wrapper;
-    if (header.magic < 2 && is_compressed && !looks_inside) {
-      wrapper.resize(header.size_bytes());
-      const auto filled = co_await read.file->read_at(scanner.position(), wrapper);
-      if (!filled || *filled < wrapper.size()) break;
-      bytes = wrapper;
+    ByteView bytes = question.needs_keys ? scanner.bytes() : ByteView();
+    std::optional<int64_t> expiry_now_ms;
+    if (delivery::ScheduleProducer::is_any(header.producer_id)) {
+      expiry_now_ms = partition.log().expiry_now_ms();
+      max_records = std::min(max_records, max_examined_records);
+    }
+    Bytes content;
+    if (bytes.empty() && (expiry_now_ms || (header.magic < 2 && is_compressed))) {
+      content.resize(header.size_bytes());
+      const auto filled = co_await read.file->read_at(scanner.position(), content);
+      if (!filled || *filled < content.size()) break;
+      bytes = content;
     }
     if (question.needs_keys) part.bytes.insert(part.bytes.end(), bytes.begin(), bytes.end());
     const auto examine = [&] {
@@ -139,7 +171,7 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
       if (header.magic < 2 && !bytes.empty())
         examine_legacy_batch(header, bytes, whole, question, max_bytes, part.batches);
       else
-        examine_batch(header, bytes, whole, question, delivery_now_ms, max_bytes, part.batches);
+        examine_batch(header, bytes, whole, question, expiry_now_ms, max_bytes, part.batches);
     };
     if (is_compressed && !bytes.empty())
       co_await environment.run_off_shard(examine);

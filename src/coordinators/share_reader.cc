@@ -219,7 +219,6 @@ task<ShareRead> ShareReader::read(share::HolderPtr holder, share::Wish wish, uin
     // The group's offset is beyond the end of the log, until that has grown.
     if (part.error != ErrorCode::none && part.error != ErrorCode::offset_out_of_range && result.acquired.empty())
       result.error = part.error;
-    if (part.error == ErrorCode::none && part.batches.empty()) partition_->demand_more();
     if (part.error != ErrorCode::none || part.batches.empty()) co_return result;
     const size_t known = result.acquired.size();
     if (!needs_keys) {

@@ -221,20 +221,6 @@ TEST(ShareReaders, tell_what_is_in_flight_to_those_who_may_describe_the_group) {
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, give_out_delayed_records_only_once_they_are_delivered) {
-  const server::Story story = [](TestBroker& broker) -> task<void> {
-    co_await replicas::create(broker, "t", 1, {{"moldau.delivery.delay.ms", "1"}});
-    co_await begin_at_first(broker);
-    co_await write(broker, 3);
-    Member member{broker};
-    co_await member.join();
-    EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(3, 5, 1))) << "the copies";
-    EXPECT_EQ(co_await member.acknowledge(3, 5, accept), ErrorCode::none);
-    EXPECT_THAT(co_await member.fetch(), IsEmpty());
-  };
-  server::with_broker(story, 2, few_partitions);
-}
-
 TEST(ShareReaders, a_member_that_waits_gets_new_records_and_released_ones) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);

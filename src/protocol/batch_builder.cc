@@ -49,7 +49,7 @@ Bytes BatchBuilder::finish() {
   header.base_offset = options_.base_offset;
   header.length = static_cast<int32_t>(batch.size() - batch_overhead_bytes);
   header.leader_epoch = options_.leader_epoch;
-  header.attributes = static_cast<int16_t>(static_cast<int16_t>(options_.codec) | options_.delivery_marks);
+  header.attributes = static_cast<int16_t>(options_.codec);
   if (options_.timestamp_type == TimestampType::log_append_time) header.attributes |= log_append_time_bit;
   if (options_.is_transactional) header.attributes |= transactional_bit;
   if (options_.is_control) header.attributes |= control_bit;

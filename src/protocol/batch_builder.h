@@ -27,7 +27,6 @@ struct BatchOptions {
   bool is_transactional = false;
   bool is_control = false;
   std::optional<int64_t> delete_horizon_ms = std::nullopt;
-  int16_t delivery_marks = 0;  // see protocol/delivery_marks.h
 };
 
 class BatchBuilder {

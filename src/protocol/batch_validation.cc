@@ -7,7 +7,6 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "protocol/batch_builder.h"
-#include "protocol/delivery_marks.h"
 #include "protocol/record_checks.h"
 
 namespace moldau::protocol {
@@ -70,11 +69,6 @@ BatchRejection records_rejected(RecordFindings findings) {
   return rejected;
 }
 
-// Of records that have waited. They were accepted once, and must not be lost because their copies are a little larger.
-bool is_copy(const RecordBatchHeader& header, AppendOrigin origin) {
-  return origin == AppendOrigin::coordinator && (header.attributes & delivered_bit) != 0;
-}
-
 struct Append {
   AppendOrigin origin;
   Offset first_offset;
@@ -99,7 +93,7 @@ result<Plan, BatchRejection> check_header(ByteView batch, const Append& append, 
     return invalid(fmt::format("the batch has epoch {} where the leader has {}", header.leader_epoch, append.epoch));
   if (append.origin == AppendOrigin::client && header.base_offset != Offset(0))
     return invalid(fmt::format("the batch has base offset {}, a producer's has 0", header.base_offset));
-  if (!is_copy(header, append.origin)) MOLDAU_CHECK(check_size(batch.size(), settings));
+  MOLDAU_CHECK(check_size(batch.size(), settings));
   if (!is_batch_crc_right(batch) && !MOLDAU_MUTANT("crc-unchecked"))
     return fail(rejection(ErrorCode::corrupt_message,
                           fmt::format("the batch has CRC {:#x}, its bytes have {:#x}", header.crc, batch_crc(batch))));
@@ -146,16 +140,14 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
                                                         size_t decompressed_bound_bytes, bool* is_within_bound) {
   std::optional<BatchBuilder> builder;
   const RecordBatchHeader header = read_batch_header(batch);
-  const bool is_limited = !is_copy(header, append.origin);
   // Recompression and compaction hold all decompressed records in memory, and a small batch can expand enormously.
   const bool is_held = (plan.is_rewritten || settings.is_compacted) && !MOLDAU_MUTANT("held-batch-unbounded");
-  if (is_held && is_limited)
+  if (is_held)
     decompressed_bound_bytes =
         std::min(decompressed_bound_bytes, max_decompressed_bytes(header, settings.batch_memory_bytes));
   // Uncompressed records beyond max.message.bytes will be rejected anyway, so do not copy more.
-  const size_t copied_max_bytes = plan.wanted == Codec::none && is_limited
-                                      ? static_cast<size_t>(std::max(settings.max_message_bytes, 0))
-                                      : SIZE_MAX;
+  const size_t copied_max_bytes =
+      plan.wanted == Codec::none ? static_cast<size_t>(std::max(settings.max_message_bytes, 0)) : SIZE_MAX;
   if (plan.is_rewritten) builder.emplace(builder_for(batch, plan, append, settings));
   auto findings = builder ? check_and_copy_records(batch, settings, append.clock_ms, decompressed_bound_bytes,
                                                    copied_max_bytes, *builder)
@@ -171,10 +163,9 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
   if (findings->error_count > 0) return fail(records_rejected(std::move(*findings)));
 
   if (builder) {
-    if (plan.wanted == Codec::none && is_limited)
-      MOLDAU_CHECK(check_size(builder->uncompressed_size_bytes(), settings));
+    if (plan.wanted == Codec::none) MOLDAU_CHECK(check_size(builder->uncompressed_size_bytes(), settings));
     Bytes rewritten = builder->finish();
-    if (is_limited) MOLDAU_CHECK(check_size(rewritten.size(), settings));
+    MOLDAU_CHECK(check_size(rewritten.size(), settings));
     return ValidatedBatch{.header = read_batch_header(rewritten), .rewritten = std::move(rewritten)};
   }
   if (plan.codec != Codec::none && !findings->has_offsets_in_order)

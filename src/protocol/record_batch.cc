@@ -7,7 +7,6 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "protocol/decompressed_bytes.h"
-#include "protocol/delivery_marks.h"
 #include "protocol/reader.h"
 
 namespace moldau::protocol {
@@ -97,14 +96,6 @@ void patch_timestamp(MutableByteView batch, TimestampType type, int64_t max_time
   if (type == TimestampType::log_append_time) attributes |= log_append_time_bit;
   store_be(batch.data() + attributes_at, attributes);
   store_be(batch.data() + max_timestamp_at, max_timestamp_ms);
-  store_be(batch.data() + crc_at, batch_crc(batch));
-}
-
-void patch_delivery_marks(MutableByteView batch, int16_t marks) {
-  const int16_t attributes = read_batch_header(batch).attributes;
-  const auto marked = static_cast<int16_t>((attributes & ~delivery_marks) | marks);
-  if (marked == attributes) return;
-  store_be(batch.data() + attributes_at, marked);
   store_be(batch.data() + crc_at, batch_crc(batch));
 }
 

@@ -86,8 +86,6 @@ void patch_base_offset(MutableByteView batch, Offset base_offset);
 void patch_leader_epoch(MutableByteView batch, LeaderEpoch epoch);
 // If type or timestamp change, also clears the reserved attributes, as Kafka does, and updates the CRC.
 void patch_timestamp(MutableByteView batch, TimestampType type, int64_t max_timestamp_ms);
-// Sets the delivery marks of the batch to `marks`, and updates the CRC.
-void patch_delivery_marks(MutableByteView batch, int16_t marks);
 
 // One framed batch of any magic. Its contents are not validated.
 struct BatchBytes {

@@ -20,7 +20,6 @@ const std::vector<Subscriber*>& subscribers_of(const ReplicaShard& shard) { retu
 void set_replication(const ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   const int32_t broker = shard.replicas.config.node_id.value();
   partition.set_min_insync_replicas(config.min_insync_replicas);
-  partition.set_delivery({.delay_ms = config.delivery_delay_ms, .priorities = config.priorities});
   partition.set_throttled(names_replica(config.leader_replication_throttled_replicas, partition.index(), broker),
                           names_replica(config.follower_replication_throttled_replicas, partition.index(), broker));
 }
@@ -164,10 +163,7 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
 
 task<void> apply_config(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
   partition.log().update_config(log_config(config));
-  const Partition::Delivery old_delivery = partition.delivery();
   set_replication(shard, partition, config);
-  if (partition.delivery() != old_delivery && partition.is_leader())
-    for (Subscriber* subscriber : subscribers_of(shard)) subscriber->delivery_changed(shard, partition);
   const bool has_changed = set_durability(shard, partition, config);
   partition.check_isr();
   if (has_changed && !partition.is_leader())

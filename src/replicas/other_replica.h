@@ -12,8 +12,7 @@
 
 namespace moldau::replicas {
 
-// The replica id of a reader that gets committed records as they lie in the log, also those that wait for their
-// delivery time. To Apache Kafka it is a consumer for debugging.
+// The replica id of a reader that gets committed records from any replica: Kafka's consumer for debugging.
 inline constexpr int32_t debugging_consumer_id = -2;
 
 class OtherReplica {

@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/mutant.h"
-#include "delivery/record_times.h"
 #include "protocol/batch_validation.h"
 
 namespace moldau::replicas {
@@ -291,23 +290,10 @@ task<AppendAnswer> Partition::append(MutableByteView records, AppendTerms terms)
     answer.message = std::move(batch.error().message);
     co_return answer;
   }
-  const LeaderEpoch epoch(leader_epoch_);  // another leader may be elected while the delivery times are read
-  std::optional<runtime::Mutex::Held> turn;
-  if (has_delivery_times()) {
-    turn.emplace(co_await marking_.lock());
-    auto marked = co_await mark_delivery_times(records.first(batch->size()));
-    if (!marked) {
-      answer.error = marked.error().code;
-      answer.message = std::move(marked.error().message);
-      answer.record_errors = std::move(marked.error().record_errors);
-      co_return answer;
-    }
-  }
   auto appended_info = co_await append_to_log({.records = records.first(batch->size()),
-                                               .leader_epoch = epoch,
+                                               .leader_epoch = LeaderEpoch(leader_epoch_),
                                                .verification_guard = terms.verification_guard,
                                                .needs_known_producer = terms.needs_known_producer});
-  turn.reset();
   if (!appended_info) {
     answer.error = appended_info.error().code;
     answer.message = std::move(appended_info.error().message);
@@ -323,21 +309,6 @@ task<AppendAnswer> Partition::append(MutableByteView records, AppendTerms terms)
     co_return answer;
   }
   co_return co_await answer_appended(*appended_info, terms);
-}
-
-task<result<void, protocol::BatchRejection>> Partition::mark_delivery_times(MutableByteView batch) {
-  const delivery::DeliveryTerms terms{
-      .topic_delay_ms = delivery_.delay_ms,
-      .priorities = delivery_.priorities,
-      .retention_ms = log_->config().retention_ms,
-      .now_ms = log_->expiry_now_ms(),
-      .sets_timestamps = log_->config().timestamp_type == protocol::TimestampType::log_append_time,
-      // Not this node's own limit, because every later leader must read the batch too.
-      .batch_memory_bytes = runtime::MemoryPlan::min_batch_bytes};
-  if (!delivery::takes_long(batch)) co_return delivery::mark_times(batch, terms);
-  result<void, protocol::BatchRejection> marked;
-  co_await log_->environment().run_off_shard([&] { marked = delivery::mark_times(batch, terms); });
-  co_return marked;
 }
 
 task<AppendAnswer> Partition::answer_appended(const storage::AppendInfo& info, AppendTerms terms) {

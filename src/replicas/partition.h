@@ -9,7 +9,6 @@
 // the partition may be deleted meanwhile.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,7 +22,6 @@
 #include "replicas/partition_context.h"
 #include "replication/leader_replica.h"
 #include "runtime/keyed_mutex.h"
-#include "storage/checkpoints.h"
 #include "storage/group_commit.h"
 #include "storage/log.h"
 
@@ -133,23 +131,6 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] const replication::LeaderReplica* leading() const { return leading_ ? &*leading_ : nullptr; }
   void set_min_insync_replicas(int32_t count) { min_insync_replicas_ = count; }
   [[nodiscard]] int32_t min_insync_replicas() const { return min_insync_replicas_; }
-  // The topic's settings for delivery times (docs/delivery-times.md).
-  struct Delivery {
-    int64_t delay_ms = -1;   // of records that do not say it themselves; -1: none has a delivery time
-    int32_t priorities = 1;  // with more than one, records wait until consumers ask for them
-    friend bool operator==(const Delivery&, const Delivery&) = default;
-  };
-  void set_delivery(Delivery delivery) { delivery_ = delivery; }
-  [[nodiscard]] const Delivery& delivery() const { return delivery_; }
-  [[nodiscard]] bool has_delivery_times() const { return delivery_.delay_ms >= 0; }
-  // As this replica has learned as the leader or from it. A later leader need not read what is before.
-  void set_delivery_progress(storage::DeliveryProgress progress) { delivery_progress_ = progress; }
-  [[nodiscard]] const std::optional<storage::DeliveryProgress>& delivery_progress() const { return delivery_progress_; }
-  // `deliver_more` is called when a consumer has read all there is. Null: nobody has more.
-  void on_demand(std::function<void()> deliver_more) { deliver_more_ = std::move(deliver_more); }
-  void demand_more() const {
-    if (deliver_more_) deliver_more_();
-  }
   // Whether the topic's settings name this replica among those whose copying is throttled.
   void set_throttled(bool as_leader, bool as_follower) {
     is_throttled_as_leader_ = as_leader;
@@ -263,7 +244,6 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] bool holds_back(int32_t follower) const;
   void set_high_watermark(Offset to);
   runtime::task<storage::log_result<storage::AppendInfo>> append_to_log(storage::LeaderAppend append);
-  [[nodiscard]] runtime::task<result<void, protocol::BatchRejection>> mark_delivery_times(MutableByteView batch);
   [[nodiscard]] runtime::task<AppendAnswer> answer_appended(const storage::AppendInfo& info, AppendTerms terms);
   static void fire(Watches& watches);
 
@@ -278,9 +258,6 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   int64_t leading_since_ms_ = 0;
   int64_t ended_leaderships_ = 0;  // how often this broker has stopped leading
   int32_t min_insync_replicas_ = 1;
-  Delivery delivery_;
-  std::optional<storage::DeliveryProgress> delivery_progress_;
-  std::function<void()> deliver_more_;
   bool is_throttled_as_leader_ = false;
   bool is_throttled_as_follower_ = false;
   Offset released_end_{0};  // of the appends that have returned from the log, and with flush.messages were flushed
@@ -295,7 +272,6 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   uint64_t truncations_ = 0;
   runtime::Mutex truncating_;
   runtime::Mutex entering_;    // a leader's appends pass through it only while it is held
-  runtime::Mutex marking_;     // batches whose delivery times are being read must not overtake each other
   runtime::Signal committed_;  // a group commit has ended
   runtime::KeyedMutex<ProducerId> verifying_;
 };

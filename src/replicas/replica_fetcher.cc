@@ -320,8 +320,6 @@ task<void> ReplicaFetcher::take_partition(PartitionKey key, const FetchResponse:
         "markers among them (delete.retention.ms)");
   }
   co_await do_step(key, partition, epoch, step, records);
-  if (const auto& told = answer.delivery_progress; told.seen_to >= 0)
-    partition->set_delivery_progress({Offset(told.waiting_from), Offset(told.seen_to), LeaderEpoch(told.leader_epoch)});
   if (Copy* same = find(key, epoch))
     same->is_caught_up =
         answer.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;

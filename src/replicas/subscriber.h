@@ -37,9 +37,6 @@ class Subscriber {
   // has stopped using the log.
   virtual runtime::task<void> removed(ReplicaShard&, PartitionKey) { return runtime::ready(); }
 
-  // This node leads the partition, and its topic's settings for delivery times have changed.
-  virtual void delivery_changed(ReplicaShard&, Partition&) {}
-
   // Topics were deleted, and their partitions on this shard removed. Called on every shard.
   virtual void topics_deleted(ReplicaShard&, std::span<const metadata::TopicPtr>) {}
   // A broker setting, a feature or a quota may have changed. Called on shard 0, also for the first image.

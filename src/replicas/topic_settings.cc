@@ -45,9 +45,6 @@ storage::LogConfig log_config(const metadata::TopicConfig& config) {
   log.max_compaction_lag_ms = config.max_compaction_lag_ms;
   log.min_cleanable_dirty_ratio = config.min_cleanable_dirty_ratio;
   log.delete_retention_ms = config.delete_retention_ms;
-  log.has_delivery_times = config.delivery_delay_ms >= 0;
-  // A topic cannot be set so, but inherits a new default of its broker.
-  if (log.has_delivery_times) log.is_compacted = false;
   return log;
 }
 

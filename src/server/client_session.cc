@@ -268,10 +268,7 @@ task<void> ClientSession::read_requests() {
 }
 
 static size_t memory_of(const broker::Reply& reply) {
-  size_t bytes = reply.frame.capacity() + reply.ranges.size() * sizeof(broker::Reply::FileRange);
-  for (const broker::Reply::FileRange& range : reply.ranges)
-    if (range.bytes != nullptr) bytes += range.bytes->capacity();
-  return bytes;
+  return reply.frame.capacity() + reply.ranges.size() * sizeof(broker::Reply::FileRange);
 }
 
 task<void> ClientSession::serve(Frame frame, Slot& slot) {
@@ -305,10 +302,7 @@ static size_t append_parts(const broker::Reply& reply, std::vector<runtime::Outp
     parts.push_back({.bytes = rest.first(range.after_bytes - done)});
     rest = rest.subspan(range.after_bytes - done);
     done = range.after_bytes;
-    if (range.bytes != nullptr)
-      parts.push_back({.bytes = *range.bytes});
-    else
-      parts.push_back({.file = range.file, .file_position = range.position, .file_size_bytes = range.size_bytes});
+    parts.push_back({.file = range.file, .file_position = range.position, .file_size_bytes = range.size_bytes});
     range_bytes += range.size_bytes;
   }
   if (!rest.empty()) parts.push_back({.bytes = rest});

@@ -63,7 +63,6 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
                .request_timeout_ms = config_.node.network.request_timeout_ms,
                .security = security_.to_brokers()}),
       share_readers_(replicas_, shares_),
-      delivery_queues_(replicas_),
       groups_(replicas_, transactions_, shares_),
       broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_),
       listeners_(environment, config_, security_, replicas_.first_shard().metrics, sessions_of_listeners()) {
@@ -77,7 +76,7 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
   // those who use a new leader's log, groups before those who work on the files of their partition.
   for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
            this, &cordoned_directories_, &fetchers_, &broker_, &groups_, &transactions_, &shares_, &share_readers_,
-           &delivery_queues_, &assignments_, &mover_, &cleaner_, &scrubber_})
+           &assignments_, &mover_, &cleaner_, &scrubber_})
     replicas_.subscribe(*subscriber);
 }
 
@@ -439,7 +438,6 @@ task<void> Node::measure_and_tell(Tell tell) {
   add(co_await scrubber_.describe());
   add(co_await mover_.describe());
   add(co_await share_readers_.describe());
-  add(co_await delivery_queues_.describe());
   add({security_.describe()});
   tell(std::move(measured));
 }
@@ -474,7 +472,6 @@ task<void> Node::stop() {
   // Whoever stores the state of share groups must not wait for a coordinator that is gone.
   co_await shares_.stop();
   co_await share_readers_.stop();
-  co_await delivery_queues_.stop();
   // Groups first: requests that wait for a rebalance end with them.
   co_await groups_.stop();
   co_await transactions_.stop();

@@ -14,7 +14,6 @@
 #include "base/metrics.h"
 #include "broker/broker.h"
 #include "broker/broker_facts.h"
-#include "coordinators/delivery_queues.h"
 #include "coordinators/group_coordinators.h"
 #include "coordinators/remote_verifier.h"
 #include "coordinators/share_coordinators.h"
@@ -132,7 +131,6 @@ class Node final : private replicas::Subscriber {
   coordinators::TransactionCoordinators transactions_;
   coordinators::ShareCoordinators shares_;
   coordinators::ShareReaders share_readers_;
-  coordinators::DeliveryQueues delivery_queues_;
   coordinators::GroupCoordinators groups_;
   broker::Broker broker_;
   std::vector<std::unique_ptr<ShardSessions>> sessions_;

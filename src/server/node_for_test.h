@@ -57,10 +57,6 @@ class TestBroker {
     };
     for (const broker::Reply::FileRange& range : reply.ranges) {
       copy_until(range.after_bytes);
-      if (range.bytes != nullptr) {
-        answer.insert(answer.end(), range.bytes->begin(), range.bytes->end());
-        continue;
-      }
       const size_t begin = answer.size();
       answer.resize(begin + range.size_bytes);
       const auto read = co_await range.file->read_at(range.position, MutableByteView(answer).subspan(begin));

@@ -5,8 +5,6 @@
 #include <charconv>
 #include <optional>
 
-#include "base/checksummed_text.h"
-
 namespace moldau::storage {
 namespace {
 
@@ -103,28 +101,6 @@ result<LeaderEpochs, Malformed> decode_leader_epochs(ByteView text) {
     return true;
   }));
   return epochs;
-}
-
-Bytes encode_delivery_progress(const DeliveryProgress& progress) {
-  return to_bytes(with_checksum(fmt::format("0\n1\n{} {} {}\n", progress.waiting_from.value(), progress.seen_to.value(),
-                                            progress.epoch.value())));
-}
-
-result<DeliveryProgress, Malformed> decode_delivery_progress(ByteView text) {
-  const std::optional<std::string_view> checked = without_checksum(as_text(text));
-  if (!checked) return fail(Malformed("its checksum is wrong"));
-  std::optional<DeliveryProgress> progress;
-  MOLDAU_CHECK(decode_entries(as_bytes(*checked), [&progress](const std::vector<std::string_view>& parts) {
-    if (parts.size() != 3) return false;
-    const auto waiting_from = parse_number<int64_t>(parts[0]);
-    const auto seen_to = parse_number<int64_t>(parts[1]);
-    const auto epoch = parse_number<int32_t>(parts[2]);
-    if (!waiting_from || !seen_to || !epoch || *waiting_from < 0 || *seen_to < *waiting_from) return false;
-    progress = {Offset(*waiting_from), Offset(*seen_to), LeaderEpoch(*epoch)};
-    return true;
-  }));
-  if (!progress) return fail(Malformed("it has no entry"));
-  return *progress;
 }
 
 Bytes encode_partition_metadata(Uuid topic_id) { return to_bytes(fmt::format("version: 0\ntopic_id: {}", topic_id)); }

@@ -21,7 +21,6 @@ inline constexpr std::string_view log_start_file = "log-start-offset-checkpoint"
 inline constexpr std::string_view high_watermark_file = "replication-offset-checkpoint";
 inline constexpr std::string_view cleaner_file = "cleaner-offset-checkpoint";
 inline constexpr std::string_view leader_epoch_file = "leader-epoch-checkpoint";
-inline constexpr std::string_view delivery_file = "delivery-checkpoint";  // no file of Kafka's
 inline constexpr std::string_view partition_metadata_file = "partition.metadata";
 
 struct PartitionOffset {
@@ -29,19 +28,6 @@ struct PartitionOffset {
   int32_t partition = 0;
   Offset offset;
   friend bool operator==(const PartitionOffset&, const PartitionOffset&) = default;
-};
-
-// How far the records of a partition with delivery times have been delivered: none before `waiting_from` waits, as the
-// records before `seen_to` show.
-struct DeliveryProgress {
-  Offset waiting_from;
-  Offset seen_to;
-  LeaderEpoch epoch;  // of the record before `seen_to`
-  // Whether this log has these records: one with the same epoch at the same offset has the same records up to there.
-  [[nodiscard]] bool holds_in(const LeaderEpochs& epochs, Offset log_end) const {
-    return seen_to <= log_end && epochs.epoch_of(seen_to - 1) == epoch;
-  }
-  friend bool operator==(const DeliveryProgress&, const DeliveryProgress&) = default;
 };
 
 using Malformed = std::string;
@@ -52,9 +38,6 @@ using Malformed = std::string;
 [[nodiscard]] Bytes encode_leader_epochs(const LeaderEpochs& epochs);
 // An empty file is an empty history.
 [[nodiscard]] result<LeaderEpochs, Malformed> decode_leader_epochs(ByteView text);
-
-[[nodiscard]] Bytes encode_delivery_progress(const DeliveryProgress& progress);
-[[nodiscard]] result<DeliveryProgress, Malformed> decode_delivery_progress(ByteView text);
 
 [[nodiscard]] Bytes encode_partition_metadata(Uuid topic_id);
 [[nodiscard]] result<Uuid, Malformed> decode_partition_metadata(ByteView text);

@@ -15,19 +15,6 @@ TEST(Checkpoints, are_written_as_kafka_writes_them) {
   EXPECT_EQ(as_text(encode_leader_epochs(epochs)), "0\n2\n0 0\n3 8\n");
 }
 
-TEST(Checkpoints, of_deliveries_hold_only_in_a_log_with_the_same_records) {
-  const DeliveryProgress progress{Offset(5), Offset(9), LeaderEpoch(2)};
-  EXPECT_EQ(decode_delivery_progress(encode_delivery_progress(progress)), progress);
-  EXPECT_FALSE(decode_delivery_progress({}));
-  EXPECT_FALSE(decode_delivery_progress(as_bytes("0\n1\n9 5 2\n")));
-  LeaderEpochs epochs;
-  epochs.assign(LeaderEpoch(2), Offset(0));
-  EXPECT_TRUE(progress.holds_in(epochs, Offset(9)));
-  EXPECT_FALSE(progress.holds_in(epochs, Offset(8)));
-  epochs.assign(LeaderEpoch(3), Offset(8));  // offset 8 was lost, and written again
-  EXPECT_FALSE(progress.holds_in(epochs, Offset(20)));
-}
-
 TEST(Checkpoints, are_read_back) {
   const auto offsets = decode_partition_offsets(as_bytes("0\n2\nx 1 5\ny 0 -1\n"));
   ASSERT_TRUE(offsets);

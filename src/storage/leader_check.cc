@@ -1,7 +1,6 @@
 #include "storage/leader_check.h"
 
 #include "base/assert.h"
-#include "protocol/delivery_marks.h"
 
 namespace moldau::storage {
 
@@ -29,15 +28,8 @@ LeaderCheck::LeaderCheck(MutableByteView batch, const LeaderAppend& append, cons
       settings_(settings_of(config)),
       first_offset_(first_offset),
       epoch_(append.leader_epoch),
-      clock_ms_(clock_ms),
-      delivery_marks_(
-          config.has_delivery_times && batch.size() >= protocol::record_batch_header_bytes
-              ? static_cast<int16_t>(protocol::read_batch_header(batch).attributes & protocol::delivery_marks)
-              : int16_t{0}) {
+      clock_ms_(clock_ms) {
   settings_.batch_memory_bytes = batch_memory_bytes;
-  // The copy of a record that has waited is a little larger than the record.
-  if (origin_ == AppendOrigin::coordinator && (delivery_marks_ & protocol::delivered_bit) != 0)
-    settings_.max_decompressed_message_bytes = INT32_MAX;
 }
 
 bool LeaderCheck::uses_codec() const {
@@ -59,7 +51,6 @@ void LeaderCheck::take(protocol::ValidatedBatch valid, PreparedAppend& prepared)
     prepared.rewritten = std::move(*valid.rewritten);
     bytes = prepared.rewritten;
   }
-  if (delivery_marks_ != 0) protocol::patch_delivery_marks(bytes, delivery_marks_);
   prepared.bytes = bytes;
   prepared.single = protocol::read_batch_header(bytes);
   prepared.batches = std::span(&prepared.single, 1);

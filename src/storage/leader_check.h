@@ -35,7 +35,6 @@ class LeaderCheck {
   Offset first_offset_;
   LeaderEpoch epoch_;
   int64_t clock_ms_;
-  int16_t delivery_marks_;  // which the check may clear, because to Kafka they are reserved attributes
 };
 
 }  // namespace moldau::storage

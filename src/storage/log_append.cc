@@ -2,7 +2,6 @@
 // it.
 #include "base/assert.h"
 #include "base/mutant.h"
-#include "protocol/delivery_marks.h"
 #include "protocol/legacy_batch.h"
 #include "storage/leader_check.h"
 #include "storage/log.h"
@@ -198,9 +197,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
       co_return fail(noted(std::move(noted_epochs.error())));
   }
   const auto size_bytes = static_cast<uint32_t>(prepared.bytes.size());
-  // A record that has waited was accepted once; its copy may be a little larger.
-  const bool is_copy = (prepared.batches.front().attributes & protocol::delivered_bit) != 0;
-  if (size_bytes > config().segment_bytes && !is_copy)
+  if (size_bytes > config().segment_bytes)
     co_return fail(Error(ErrorCode::record_list_too_large,
                          fmt::format("the batch has {} bytes, a segment of {}-{} at most {} (segment.bytes)",
                                      size_bytes, topic(), partition(), config().segment_bytes)));

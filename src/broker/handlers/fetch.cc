@@ -78,7 +78,6 @@ Reply make_fetch_reply(const RequestContext& context, const FetchResponse& respo
     MOLDAU_ASSERT(reply.ranges[i].size_bytes == with_records[i]->size_bytes);
     reply.ranges[i].file = std::move(with_records[i]->file);
     reply.ranges[i].position = with_records[i]->position;
-    reply.ranges[i].bytes = std::move(with_records[i]->bytes);
   }
   return reply;
 }
@@ -149,9 +148,8 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   if (is_follower && !gate.may_on_cluster<Operation::cluster_action>()) co_return refuse_follower(context, fetch);
   FetchTerms terms{.version = context.version,
                    .read_committed = request.isolation_level == 1,
-                   .reads_waiting = request.replica_id == replicas::debugging_consumer_id ||
-                                    request.replica_state.replica_id == replicas::debugging_consumer_id,
-                   .is_observer = request.is_observer,
+                   .is_debugging = request.replica_id == replicas::debugging_consumer_id ||
+                                   request.replica_state.replica_id == replicas::debugging_consumer_id,
                    .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes)};
   if (is_follower) {
     terms.follower = {replica_id, request.replica_state.replica_epoch};

@@ -67,11 +67,6 @@ std::vector<std::string> entries(std::string_view list) {
   return out;
 }
 
-bool has_delivery_times(const ConfigMap& topic) {
-  const auto* delay = find_given(topic, "moldau.delivery.delay.ms");
-  return delay != nullptr && !delay->starts_with('-');
-}
-
 // What APPEND or SUBTRACT makes of a list; a setting that is not there yet starts from the default.
 result<std::string, ApiError> changed_list(ResourceType type, const Change& change, const std::string* current) {
   const auto* key = find_key(type, change.name);
@@ -219,10 +214,6 @@ class Alteration {
         if (auto problem = protocol::invalid_topic_name(resource.name))
           return {ErrorCode::invalid_topic_exception, std::move(*problem)};
         if (auto error = check_topic_configs(next, layers_.effective); !error.is_none()) return error;
-        if (has_delivery_times(image_.find_configs(resource)) && !has_delivery_times(next))
-          return invalid_config(
-              "moldau.delivery.delay.ms cannot be removed, because records may be waiting. Set it to 0 to end the "
-              "delay");
         if (!image_.find_topic(resource.name))
           return {ErrorCode::unknown_topic_or_partition, fmt::format("The topic '{}' does not exist.", resource.name)};
         return {};

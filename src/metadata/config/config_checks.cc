@@ -127,14 +127,6 @@ ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker
     return invalid_config(
         fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
                     config.min_compaction_lag_ms, config.max_compaction_lag_ms));
-  if (config.delivery_delay_ms >= 0 && config.cleanup_compact)
-    return invalid_config(
-        "moldau.delivery.delay.ms needs cleanup.policy=delete: compaction would remove records that still wait");
-  if (config.delivery_delay_ms > 0 && config.retention_ms >= 0 && config.delivery_delay_ms > config.retention_ms)
-    return invalid_config(fmt::format("moldau.delivery.delay.ms ({}) must not be longer than retention.ms ({})",
-                                      config.delivery_delay_ms, config.retention_ms));
-  if (config.priorities > 1 && config.delivery_delay_ms < 0)
-    return invalid_config("moldau.delivery.priorities needs moldau.delivery.delay.ms: set that to 0 for no delay");
   if (config.remote_storage_enable)
     return invalid_config("Tiered storage is not built: a topic cannot have remote.storage.enable=true");
   return {};

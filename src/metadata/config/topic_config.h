@@ -52,9 +52,7 @@ struct TopicConfig {
   int64_t segment_jitter_ms = 0;
   int64_t segment_ms = 604800000;
   bool unclean_leader_election_enable = false;
-  bool durable_acks = false;       // moldau.durable.acks
-  int64_t delivery_delay_ms = -1;  // moldau.delivery.delay.ms; -1: records have no delivery times
-  int32_t priorities = 1;          // moldau.delivery.priorities
+  bool durable_acks = false;  // moldau.durable.acks
   std::vector<std::string> leader_replication_throttled_replicas;
   std::vector<std::string> follower_replication_throttled_replicas;
 

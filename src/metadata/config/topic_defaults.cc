@@ -83,8 +83,6 @@ constexpr Field fields[] = {
      [](TopicConfig& c, const ConfigValue& v) { c.min_cleanable_dirty_ratio = std::get<double>(v); }},
     {"min.compaction.lag.ms", [](TopicConfig& c, const ConfigValue& v) { c.min_compaction_lag_ms = long_of(v); }},
     {"min.insync.replicas", [](TopicConfig& c, const ConfigValue& v) { c.min_insync_replicas = int_of(v); }},
-    {"moldau.delivery.delay.ms", [](TopicConfig& c, const ConfigValue& v) { c.delivery_delay_ms = long_of(v); }},
-    {"moldau.delivery.priorities", [](TopicConfig& c, const ConfigValue& v) { c.priorities = int_of(v); }},
     {"moldau.durable.acks", [](TopicConfig& c, const ConfigValue& v) { c.durable_acks = bool_of(v); }},
     {"preallocate", [](TopicConfig& c, const ConfigValue& v) { c.preallocate = bool_of(v); }},
     {"remote.copy.lag.bytes", ignore},

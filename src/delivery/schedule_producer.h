@@ -1,0 +1,61 @@
+// The idempotent producer (KIP-98) as which the leaders of a schedule partition write. docs/internals/schedules.md
+//
+// Id and epoch follow from the partition and its leader epoch, so they survive the loss of all state. Logs on disk
+// depend on this arithmetic: it must never change.
+#pragma once
+
+#include <cstdint>
+
+#include "base/ids.h"
+#include "base/uuid.h"
+
+namespace moldau::delivery {
+
+// Where a producer stands in a log: the epoch and sequence of its next batch.
+struct ProducerPosition {
+  int32_t leader_epoch = -1;
+  int32_t sequence = 0;
+  friend bool operator==(const ProducerPosition&, const ProducerPosition&) = default;
+
+  // Sequences wrap from 2^31 - 1 to 0, so the shorter distance decides.
+  [[nodiscard]] bool is_before(const ProducerPosition& other) const {
+    if (leader_epoch != other.leader_epoch) return leader_epoch < other.leader_epoch;
+    const int32_t distance = (other.sequence - sequence) & INT32_MAX;
+    return distance != 0 && distance < INT32_MAX / 2;
+  }
+};
+
+class ScheduleProducer {
+ public:
+  // The highest epoch is left for fencing an id.
+  static constexpr int32_t epochs_per_id = INT16_MAX;
+
+  ScheduleProducer(const Uuid& topic_id, int32_t partition)
+      : hash_((static_cast<uint64_t>(topic_id.most_significant ^ topic_id.least_significant) +
+               static_cast<uint64_t>(partition)) &
+              ((uint64_t{1} << (62 - era_bits)) - 1)) {}
+
+  // Whether this is the id of any schedule partition. Controllers allocate ids from 0 upwards.
+  [[nodiscard]] static bool is_any(ProducerId id) { return id.value() >= first_id; }
+
+  [[nodiscard]] uint64_t hash() const { return hash_; }
+  [[nodiscard]] ProducerId id(int32_t leader_epoch) const {
+    return ProducerId(first_id + static_cast<int64_t>(hash_ << era_bits) + leader_epoch / epochs_per_id);
+  }
+  [[nodiscard]] static ProducerEpoch epoch(int32_t leader_epoch) {
+    return ProducerEpoch(static_cast<int16_t>(leader_epoch % epochs_per_id));
+  }
+  // The inverse of id() and epoch(); -1 for another producer.
+  [[nodiscard]] int32_t leader_epoch(ProducerId of, ProducerEpoch in) const {
+    if (of < id(0) || of >= id(INT32_MAX) || in.value() < 0 || in.value() == epochs_per_id) return -1;
+    return static_cast<int32_t>(of.value() - id(0).value()) * epochs_per_id + in.value();
+  }
+
+ private:
+  static constexpr int64_t first_id = int64_t{1} << 62;
+  static constexpr int era_bits = 17;  // for leader_epoch / epochs_per_id
+
+  uint64_t hash_;
+};
+
+}  // namespace moldau::delivery
