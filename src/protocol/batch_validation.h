@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
@@ -33,6 +34,9 @@ struct BatchRejection {
   std::string message;  // names the limit and the setting that defines it
   std::vector<RecordError> record_errors;
 };
+
+// A further check of a batch that validate_batch() has accepted and prepared. It may run on any thread.
+using RecordsCheck = std::function<result<void, BatchRejection>(ByteView batch)>;
 
 // The writer of a batch, which determines the rules for it.
 enum class AppendOrigin : uint8_t {

@@ -66,6 +66,11 @@ class RecordHeaders {
 class HeadersBuilder {
  public:
   void add(const RecordHeader& header);
+  // Keeps the memory.
+  void clear() {
+    encoded_.clear();
+    count_ = 0;
+  }
   // Valid until the next add().
   [[nodiscard]] RecordHeaders headers() const { return {encoded_.view(), count_}; }
 

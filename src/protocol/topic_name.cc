@@ -49,7 +49,8 @@ bool do_topic_names_collide(std::string_view a, std::string_view b) {
 }
 
 bool is_internal_topic(std::string_view name) {
-  return name == offsets_topic || name == transaction_state_topic || name == share_group_state_topic;
+  return name == offsets_topic || name == transaction_state_topic || name == share_group_state_topic ||
+         name == schedule_state_topic;
 }
 
 }  // namespace moldau::protocol

@@ -13,6 +13,7 @@ inline constexpr std::string_view cluster_metadata_topic = "__cluster_metadata";
 inline constexpr std::string_view offsets_topic = "__consumer_offsets";
 inline constexpr std::string_view transaction_state_topic = "__transaction_state";
 inline constexpr std::string_view share_group_state_topic = "__share_group_state";
+inline constexpr std::string_view schedule_state_topic = "__moldau_schedule_state";
 
 // Returns Kafka's message for INVALID_TOPIC_EXCEPTION, or null if the name is valid.
 [[nodiscard]] std::optional<std::string> invalid_topic_name(std::string_view name);
@@ -21,7 +22,8 @@ inline constexpr std::string_view share_group_state_topic = "__share_group_state
 [[nodiscard]] bool has_collision_characters(std::string_view name);
 [[nodiscard]] bool do_topic_names_collide(std::string_view a, std::string_view b);
 
-// Topics of the group, transaction and share coordinators, which only brokers may write.
+// Topics of the group, transaction and share coordinators and the journal of schedule topics, which only brokers may
+// write.
 [[nodiscard]] bool is_internal_topic(std::string_view name);
 
 }  // namespace moldau::protocol

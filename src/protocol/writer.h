@@ -66,6 +66,8 @@ class Writer {
 
   void raw(ByteView data);
 
+  // Drops the written bytes and keeps their memory. Not for a writer with deferred records.
+  void clear() { size_ = 0; }
   // Allocates room for `count` more bytes at once. A buffer that doubles takes up to three times as much meanwhile.
   void reserve(size_t count) {
     if (buffer_.size() - size_ < count) enlarge(count);

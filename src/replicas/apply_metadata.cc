@@ -166,6 +166,8 @@ task<void> apply_config(ReplicaShard& shard, Partition& partition, const metadat
   set_replication(shard, partition, config);
   const bool has_changed = set_durability(shard, partition, config);
   partition.check_isr();
+  if (partition.is_leader())
+    for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->reconfigured(shard, partition);
   if (has_changed && !partition.is_leader())
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_follower(shard, partition);
 }

@@ -293,7 +293,8 @@ task<AppendAnswer> Partition::append(MutableByteView records, AppendTerms terms)
   auto appended_info = co_await append_to_log({.records = records.first(batch->size()),
                                                .leader_epoch = LeaderEpoch(leader_epoch_),
                                                .verification_guard = terms.verification_guard,
-                                               .needs_known_producer = terms.needs_known_producer});
+                                               .needs_known_producer = terms.needs_known_producer,
+                                               .records_check = terms.records_check});
   if (!appended_info) {
     answer.error = appended_info.error().code;
     answer.message = std::move(appended_info.error().message);

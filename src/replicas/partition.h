@@ -33,6 +33,7 @@ struct AppendTerms {
   int64_t deadline_us = INT64_MAX;    // for acks = -1, on the shard's clock
   uint64_t verification_guard = 0;    // for a batch in a transaction: from storage::Log::start_verification
   bool needs_known_producer = false;  // see storage::LeaderAppend
+  const protocol::RecordsCheck* records_check = nullptr;
 };
 
 // For a batch that this broker has created itself.

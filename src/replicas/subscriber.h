@@ -37,6 +37,9 @@ class Subscriber {
   // has stopped using the log.
   virtual runtime::task<void> removed(ReplicaShard&, PartitionKey) { return runtime::ready(); }
 
+  // This node leads the partition, and its topic's settings may have changed.
+  virtual runtime::task<void> reconfigured(ReplicaShard&, Partition&) { return runtime::ready(); }
+
   // Topics were deleted, and their partitions on this shard removed. Called on every shard.
   virtual void topics_deleted(ReplicaShard&, std::span<const metadata::TopicPtr>) {}
   // A broker setting, a feature or a quota may have changed. Called on shard 0, also for the first image.

@@ -28,7 +28,8 @@ LeaderCheck::LeaderCheck(MutableByteView batch, const LeaderAppend& append, cons
       settings_(settings_of(config)),
       first_offset_(first_offset),
       epoch_(append.leader_epoch),
-      clock_ms_(clock_ms) {
+      clock_ms_(clock_ms),
+      records_check_(append.records_check) {
   settings_.batch_memory_bytes = batch_memory_bytes;
 }
 
@@ -38,11 +39,19 @@ bool LeaderCheck::uses_codec() const {
 }
 
 std::optional<LeaderCheck::Verdict> LeaderCheck::check_if_small() const {
-  return protocol::validate_small_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_);
+  auto verdict = protocol::validate_small_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_);
+  if (verdict && records_check_ != nullptr) verdict = with_records_check(std::move(*verdict));
+  return verdict;
 }
 
 LeaderCheck::Verdict LeaderCheck::check() const {
-  return protocol::validate_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_);
+  return with_records_check(protocol::validate_batch(batch_, origin_, settings_, first_offset_, epoch_, clock_ms_));
+}
+
+LeaderCheck::Verdict LeaderCheck::with_records_check(Verdict verdict) const {
+  if (verdict && records_check_ != nullptr)
+    MOLDAU_CHECK((*records_check_)(verdict->rewritten ? ByteView(*verdict->rewritten) : ByteView(batch_)));
+  return verdict;
 }
 
 void LeaderCheck::take(protocol::ValidatedBatch valid, PreparedAppend& prepared) const {

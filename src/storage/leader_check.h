@@ -29,12 +29,15 @@ class LeaderCheck {
   void take(protocol::ValidatedBatch valid, PreparedAppend& prepared) const;
 
  private:
+  [[nodiscard]] Verdict with_records_check(Verdict verdict) const;
+
   MutableByteView batch_;
   AppendOrigin origin_;
   protocol::ValidationSettings settings_;
   Offset first_offset_;
   LeaderEpoch epoch_;
   int64_t clock_ms_;
+  const protocol::RecordsCheck* records_check_;
 };
 
 }  // namespace moldau::storage

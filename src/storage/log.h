@@ -116,7 +116,7 @@ class Log {
   runtime::task<log_result<bool>> delete_records_before(Offset offset);
   // Deletes old segments by log start, size and time; gives how many. Their files go after file.delete.delay.ms.
   runtime::task<log_result<int>> delete_old_segments();
-  // With delivery times, retention deletes only records below `offset`: no older one waits for its time. Before the
+  // In a schedule topic, retention deletes only records below `offset`: no older one waits for its time. Before the
   // first call, it deletes none.
   void release_before(Offset offset) { released_before_ = offset; }
   // Removes the files whose delay is over. To be called now and then, and before close().

@@ -39,7 +39,7 @@ struct LogConfig {
   int64_t max_compaction_lag_ms = INT64_MAX;  // max.compaction.lag.ms
   double min_cleanable_dirty_ratio = 0.5;     // min.cleanable.dirty.ratio
   int64_t delete_retention_ms = 86'400'000;   // delete.retention.ms
-  bool has_delivery_times = false;            // moldau.delivery.delay.ms >= 0: see Log::release_before
+  bool is_schedule = false;                   // of a schedule topic: see Log::release_before
 
   // The level to compress with; null for a codec that has none.
   [[nodiscard]] std::optional<int> level_of(protocol::Codec of) const {

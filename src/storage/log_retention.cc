@@ -118,8 +118,7 @@ bool Log::may_expire(SegmentMap::const_iterator at) const {
   if (!may_be_deleted(at)) return false;
   if (MOLDAU_MUTANT("retention-deletes-waiting-records")) return true;
   const auto next = std::next(at);
-  return !config().has_delivery_times ||
-         (next == state_.segments.end() ? end_.offset : next->first) <= released_before_;
+  return !config().is_schedule || (next == state_.segments.end() ? end_.offset : next->first) <= released_before_;
 }
 
 task<log_result<int>> Log::delete_below_log_start(const Held& held) {

@@ -241,7 +241,7 @@ TEST(Log, retention_leaves_records_that_wait_for_their_time) {
   LogWorld world;
   world.config.segment_bytes = 100;
   world.config.retention_bytes = 0;
-  world.config.has_delivery_times = true;
+  world.config.is_schedule = true;
   world.open();
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(append(world, batch_of(1, 1'750'000'000'000)));
   world.log->update_high_watermark(world.log->log_end_offset());

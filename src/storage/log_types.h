@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/uuid.h"
+#include "protocol/batch_validation.h"
 #include "runtime/environment.h"
 #include "runtime/trusted_clock.h"
 #include "storage/directory_health.h"
@@ -74,6 +75,7 @@ struct LeaderAppend {
   int transaction_version = -1;  // at which a coordinator writes markers; -1 for clients
   // An earlier batch of this producer may have been rejected. Then this one must not become its first in the log.
   bool needs_known_producer = false;
+  const protocol::RecordsCheck* records_check = nullptr;
 };
 
 struct AppendInfo {

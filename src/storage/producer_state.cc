@@ -92,6 +92,14 @@ void ProducerState::forget_replicated(Offset below) {
   });
 }
 
+std::optional<Offset> ProducerState::first_unstable_offset(ProducerId id) const {
+  for (const auto& [first_offset, transaction] : unreplicated_)
+    if (transaction.producer_id == id) return first_offset;
+  const ProducerEntry* entry = find(id);
+  if (entry == nullptr || entry->transaction_first_offset == no_offset) return std::nullopt;
+  return entry->transaction_first_offset;
+}
+
 void ProducerState::log_start_moved(Offset to) {
   forget_replicated(to);
   end_offset_ = std::max(end_offset_, to);

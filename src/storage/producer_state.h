@@ -37,6 +37,8 @@ class ProducerState {
 
   // The first offset that readers of committed data must not pass; null if nothing is open or unreplicated.
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const;
+  // The same for the transactions of one producer.
+  [[nodiscard]] std::optional<Offset> first_unstable_offset(ProducerId id) const;
   void high_watermark_moved(Offset to);
   void log_start_moved(Offset to);
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const;

@@ -15,6 +15,21 @@
 
 namespace moldau::metadata {
 
+// moldau.schedule.*: docs/delivery-times.md.
+struct ScheduleConfig {
+  std::string target;  // empty: none
+  int64_t delay_ms = 0;
+  int32_t priorities = 1;
+  std::string group;  // empty: none
+  int32_t max_ahead_records = 500;
+  int64_t retention_ms = 604800000;  // -1: no limit
+  friend bool operator==(const ScheduleConfig&, const ScheduleConfig&) = default;
+};
+
+// With LogAppendTime, this max.compaction.lag.ms marks a schedule topic in settings that Apache Kafka keeps.
+// docs/internals/schedules.md
+inline constexpr int64_t schedule_topic_mark = INT64_MAX - 1;
+
 using protocol::TimestampType;
 
 struct TopicConfig {
@@ -53,9 +68,15 @@ struct TopicConfig {
   int64_t segment_ms = 604800000;
   bool unclean_leader_election_enable = false;
   bool durable_acks = false;  // moldau.durable.acks
+  ScheduleConfig schedule;
   std::vector<std::string> leader_replication_throttled_replicas;
   std::vector<std::string> follower_replication_throttled_replicas;
 
+  // Also if it has lost its target.
+  [[nodiscard]] bool is_schedule() const {
+    return !schedule.target.empty() || (max_compaction_lag_ms == schedule_topic_mark &&
+                                        message_timestamp_type == protocol::TimestampType::log_append_time);
+  }
   // internal.segment.bytes, or segment.bytes.
   [[nodiscard]] int32_t effective_segment_bytes() const { return internal_segment_bytes.value_or(segment_bytes); }
 
