@@ -1,0 +1,101 @@
+// From the batches of a schedule partition to those for its target. These functions decompress and compress, and touch
+// nothing but their arguments, so they may run on any thread.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "delivery/waiting_records.h"
+#include "protocol/batch_validation.h"
+#include "protocol/record_batch.h"
+
+namespace moldau::delivery {
+
+struct DeliveryOptions {
+  // Of the schedule topic:
+  int64_t delay_ms = 0;
+  int32_t priorities = 1;
+  size_t batch_memory_bytes = 16 << 20;  // see protocol::max_decompressed_bytes
+  // Of the target:
+  size_t max_batch_bytes = SIZE_MAX;
+  bool needs_keys = false;
+  std::optional<protocol::Codec> codec;  // null: the producer's
+  friend bool operator==(const DeliveryOptions&, const DeliveryOptions&) = default;
+};
+
+// Whether all records of a producer's batch, which has its append time, can be delivered as far as can be told now.
+// INVALID_RECORD or MESSAGE_TOO_LARGE if not.
+[[nodiscard]] result<void, protocol::BatchRejection> check_deliverable(ByteView batch, const DeliveryOptions& options);
+
+// Some offsets of one batch, of any magic. Slices are passed in the order of their offsets.
+struct BatchSlice {
+  OffsetRange offsets;
+  ByteView batch;
+};
+
+// Records that are kept, although they cannot be delivered now.
+struct Undeliverable {
+  OffsetSet offsets;
+  std::string first_reason;  // for operators
+
+  void add(OffsetRange range, std::string_view reason);
+  void add(const Undeliverable& other);
+};
+
+// Each offset of the slices is in one of these.
+struct ScheduledRecords {
+  std::vector<WaitingRun> waiting;
+  OffsetSet absent;  // the log was compacted once
+  Undeliverable undeliverable;
+};
+[[nodiscard]] ScheduledRecords read_schedule(std::span<const BatchSlice> slices, const DeliveryOptions& options);
+
+struct DueBatch {
+  Bytes bytes;        // without a producer
+  OffsetSet offsets;  // of its records in the schedule partition
+};
+
+// Collects due records, and builds batches of them in the order of WaitingRecords::take_due().
+class DueRecords {
+ public:
+  static constexpr size_t max_bytes = 4 << 20;  // unless there is only one record
+
+  // `repeats_batch`: they were one batch before, and must be so again, even if some have expired.
+  DueRecords(DeliveryOptions options, int64_t now_ms, bool repeats_batch)
+      : options_(options), now_ms_(now_ms), repeats_batch_(repeats_batch) {}
+
+  // Leaves out what cannot be read. Stops when is_over_budget().
+  void add(std::span<const BatchSlice> slices);
+  [[nodiscard]] bool is_over_budget() const { return is_over_budget_; }
+  [[nodiscard]] size_t count() const { return copies_.size(); }
+  [[nodiscard]] size_t size_bytes() const { return contents_.size(); }
+  [[nodiscard]] const OffsetSet& expired() const { return expired_; }
+  // Whether build() is better run off the shard.
+  [[nodiscard]] bool takes_long() const { return size_bytes() > (compresses_ ? 32 << 10 : 1 << 20); }
+  [[nodiscard]] std::vector<DueBatch> build();
+
+ private:
+  struct Copy {
+    int64_t due_ms;
+    int64_t offset;
+    uint32_t position;  // in contents_
+    uint32_t size_bytes;
+    int32_t priority;
+    protocol::Codec codec;
+  };
+
+  DeliveryOptions options_;
+  int64_t now_ms_;
+  bool repeats_batch_;
+  std::vector<Copy> copies_;
+  protocol::Writer contents_;  // the records as they will be delivered
+  OffsetSet expired_;
+  bool compresses_ = false;
+  bool is_over_budget_ = false;
+};
+
+// The offsets in the schedule partition of the records in a delivered batch.
+[[nodiscard]] OffsetSet source_offsets(ByteView batch, size_t max_record_bytes);
+
+}  // namespace moldau::delivery
