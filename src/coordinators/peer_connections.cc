@@ -16,11 +16,11 @@ PeerConnections::PeerConnections(const replicas::Replicas& replicas, client::Con
                    [](const runtime::Shard&) { return std::make_unique<Connections>(); }) {}
 
 task<result<std::shared_ptr<client::BrokerConnection>, std::string>> PeerConnections::connect(int32_t broker) {
-  if (is_stopped_) co_return fail(std::string("the node is stopping"));
   const std::optional<runtime::Address> address = inter_broker_address(replicas_, broker);
   if (!address) co_return fail(fmt::format("broker {} has no address", broker));
   Connections& here = connections_.of(runtime::Shard::current());
-  const runtime::Mutex::Held turn = co_await here.connecting.lock();
+  const auto turn = co_await here.connecting.lock(broker);  // a broker that is down must not hold up the others
+  if (is_stopped_) co_return fail(std::string("the node is stopping"));
   const auto known = here.by_address.find(address->to_string());
   if (known != here.by_address.end() && known->second.connection->is_open()) co_return known->second.connection;
   auto opened = co_await client::BrokerConnection::open(replicas_.environment, here.tasks, *address, options_);

@@ -13,6 +13,7 @@
 #include "client/wrong_peer_watch.h"
 #include "protocol/error_code.h"
 #include "replicas/replicas.h"
+#include "runtime/keyed_mutex.h"
 #include "runtime/per_shard.h"
 
 namespace moldau::coordinators {
@@ -31,6 +32,8 @@ class PeerConnections {
     if (!reply) co_return fail(reply.error().message);
     co_return std::move(reply->message);
   }
+  // For a caller that must know whether its request was sent, or needs the records of a response.
+  [[nodiscard]] runtime::task<result<std::shared_ptr<client::BrokerConnection>, std::string>> connect(int32_t broker);
   // Takes the result for a partition or key from a response of this broker. If it keeps saying that it is not the
   // leader or coordinator, the next request opens a new connection.
   void note_result(int32_t broker, protocol::ErrorCode error);
@@ -44,11 +47,9 @@ class PeerConnections {
   };
   struct Connections {
     std::map<std::string, Peer> by_address;
-    runtime::Mutex connecting;
+    runtime::KeyedMutex<int32_t> connecting;
     runtime::Scope tasks;
   };
-
-  [[nodiscard]] runtime::task<result<std::shared_ptr<client::BrokerConnection>, std::string>> connect(int32_t broker);
 
   const replicas::Replicas& replicas_;
   client::ConnectionOptions options_;
