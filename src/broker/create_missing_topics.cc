@@ -1,6 +1,7 @@
 #include "broker/create_missing_topics.h"
 
 #include "base/log.h"
+#include "delivery/journal_entry.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::broker {
@@ -46,6 +47,20 @@ static CreateTopicsRequest::CreatableTopic describe_topic(const Broker& broker, 
     set("min.insync.replicas", std::to_string(share.state_topic_min_isr));
     set("retention.ms", "-1");
     set("segment.bytes", std::to_string(share.state_topic_segment_bytes));
+  } else if (name == protocol::schedule_state_topic) {
+    topic.num_partitions = delivery::journal_partitions;
+    topic.replication_factor = config.groups.offsets_topic_replication_factor;
+    set("cleanup.policy", "compact");
+    set("compression.type", "producer");
+    set("max.message.bytes", "1048576");
+    set("message.timestamp.type", "LogAppendTime");
+    set("unclean.leader.election.enable", "false");
+    // Each new leader of a schedule partition reads a whole partition, so it must be small. The entries of the last
+    // minute say what to deliver again if a power cut has truncated a target.
+    set("segment.bytes", "1048576");
+    set("delete.retention.ms", "600000");
+    set("min.compaction.lag.ms", "60000");
+    set("max.compaction.lag.ms", std::to_string(INT64_MAX));
   } else if (is_for_coordinators) {
     set("errors.deadletterqueue.group.enable", "true");
     set("message.timestamp.type", "CreateTime");
@@ -54,7 +69,8 @@ static CreateTopicsRequest::CreatableTopic describe_topic(const Broker& broker, 
 }
 
 static std::string_view factor_setting(std::string_view topic) {
-  if (topic == protocol::offsets_topic) return "offsets.topic.replication.factor";
+  if (topic == protocol::offsets_topic || topic == protocol::schedule_state_topic)
+    return "offsets.topic.replication.factor";
   if (topic == protocol::transaction_state_topic) return "transaction.state.log.replication.factor";
   if (topic == protocol::share_group_state_topic) return "share.coordinator.state.topic.replication.factor";
   return "default.replication.factor";

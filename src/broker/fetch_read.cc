@@ -88,14 +88,6 @@ int32_t preferred_replica(const Partition& partition, const metadata::MetadataIm
   return best == nullptr ? -1 : best->broker;
 }
 
-// CORRUPT_MESSAGE ends most applications, or makes them seek past the records. If a sound replica may have them, the
-// consumer had better retry: within seconds they are repaired, or that replica leads.
-ErrorCode error_for_consumer(const Partition& partition, ErrorCode error) {
-  const bool has_other_replica = !partition.is_leader() || partition.leading()->isr_size() > 1;
-  const bool will_pass = error == ErrorCode::corrupt_message && has_other_replica && !partition.is_beyond_repair();
-  return will_pass ? ErrorCode::not_leader_or_follower : error;
-}
-
 // Checks the leader epoch (KIP-320) before the offset, as Kafka does. The caller has checked the topic and the
 // partition.
 task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
@@ -121,7 +113,7 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   if (read.error != ErrorCode::none) {
     call.result->answer.aborted_transactions.reset();
     const bool is_from_broker = call.terms->follower || call.terms->is_debugging;
-    co_return call.refuse(is_from_broker ? read.error : error_for_consumer(partition, read.error));
+    co_return call.refuse(is_from_broker ? read.error : partition.error_for_consumer(read.error));
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
   call.budget->has_data = call.budget->has_data || read.size_bytes > 0;

@@ -437,6 +437,12 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   co_return answer;
 }
 
+ErrorCode Partition::error_for_consumer(ErrorCode of_read) const {
+  const bool has_other_replica = !leading_ || leading_->isr_size() > 1;
+  const bool will_pass = of_read == ErrorCode::corrupt_message && has_other_replica && !is_beyond_repair_;
+  return will_pass ? ErrorCode::not_leader_or_follower : of_read;
+}
+
 void Partition::add_watch(std::shared_ptr<FetchWatch> watch, bool of_follower) {
   Watches& watches = of_follower ? follower_watches_ : watches_;
   // Fetches that end leave their watches here. Drop these before the list grows.

@@ -228,6 +228,9 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
 
   // --- reading, from a leader or a follower (KIP-392) ---
   runtime::task<ReadAnswer> read(Offset offset, ReadTerms terms);
+  // CORRUPT_MESSAGE ends most applications, or makes them seek past the records. If a sound replica may have them, the
+  // consumer had better retry: within seconds they are repaired, or that replica leads.
+  [[nodiscard]] protocol::ErrorCode error_for_consumer(protocol::ErrorCode of_read) const;
   // Fires `watch` at the next change that may affect a fetch: a new high watermark, for followers a new log end,
   // another leader epoch, or the end of this replica.
   void add_watch(std::shared_ptr<FetchWatch> watch, bool of_follower);

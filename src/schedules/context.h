@@ -1,0 +1,70 @@
+// What the schedules of one shard share, and how their operations fail.
+#pragma once
+
+#include <atomic>
+#include <string>
+
+#include "coordinators/group_coordinators.h"
+#include "coordinators/peer_connections.h"
+#include "coordinators/share_coordinators.h"
+#include "replicas/replicas.h"
+#include "runtime/signal.h"
+
+namespace moldau::schedules {
+
+struct Failure {
+  std::string message;  // for operators
+  protocol::ErrorCode code = protocol::ErrorCode::none;
+  bool is_in_doubt = false;  // of an append: the batch may be in the log, or may still get there
+};
+template <class Value = void>
+using Attempt = runtime::task<result<Value, Failure>>;
+
+// Limits the bytes of requests and responses that are under way.
+class TransferBudget {
+ public:
+  class Charge {
+   public:
+    Charge(TransferBudget& budget, size_t bytes) : budget_(&budget), bytes_(bytes) { budget.used_bytes_ += bytes; }
+    Charge(Charge&& other) noexcept : budget_(other.budget_), bytes_(std::exchange(other.bytes_, 0)) {}
+    ~Charge() {
+      budget_->used_bytes_ -= bytes_;
+      if (bytes_ > 0) budget_->released_.notify_all();
+    }
+
+   private:
+    TransferBudget* budget_;
+    size_t bytes_;
+  };
+
+  // Do not hold a charge meanwhile.
+  [[nodiscard]] runtime::task<void> wait_for_room() {
+    while (used_bytes_ >= 8 << 20) co_await released_.wait();
+  }
+
+ private:
+  size_t used_bytes_ = 0;
+  runtime::Signal released_;
+};
+
+struct Context {
+  replicas::ReplicaShard& shard;
+  coordinators::PeerConnections& peers;
+  coordinators::GroupCoordinators& groups;
+  coordinators::ShareCoordinators& shares;
+  const coordinators::CreateTopic& create_topic;
+  std::atomic<size_t>& waiting_bytes;  // of all schedules of the node
+  runtime::Mutex reading{};            // held by whoever has decompressed records
+  TransferBudget transfers{};
+  bool is_creating_journal = false;
+
+  // Runs `work` on another thread if it `takes_long`.
+  template <class Work>
+  [[nodiscard]] runtime::task<void> run(bool takes_long, Work work) const {
+    if (takes_long) return shard.replicas.environment.run_off_shard(std::move(work));
+    work();
+    return runtime::ready();
+  }
+};
+
+}  // namespace moldau::schedules

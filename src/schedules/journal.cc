@@ -1,0 +1,248 @@
+#include "schedules/journal.h"
+
+#include <fmt/format.h>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "protocol/batch_builder.h"
+#include "protocol/topic_name.h"
+
+namespace moldau::schedules {
+
+using delivery::JournalKey;
+using delivery::JournalValue;
+using delivery::OffsetSet;
+using delivery::ScheduleProducer;
+using delivery::TargetProgress;
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr int64_t claim_part = 0;  // only ever has tombstones
+constexpr size_t head_bytes = 256;
+constexpr size_t max_part_bytes = 256 << 10;
+constexpr size_t max_part_ranges = max_part_bytes / 18;
+constexpr int32_t max_tombstones = 1'000;  // of one batch
+
+}  // namespace
+
+void Journal::add_done(const OffsetSet& offsets) {
+  done_.add(offsets);
+  head_.done.add(offsets);
+  has_changes_ = has_changes_ || !offsets.empty();
+}
+
+TargetProgress& Journal::change_target() {
+  has_changes_ = true;
+  return head_.target;
+}
+
+// --- writing ---
+
+// Finds the journal's partition, and this leader's sequence in it.
+Attempt<> Journal::connect() {
+  const metadata::Topic* topic = context_.shard.image->find_topic(protocol::schedule_state_topic);
+  if (topic == nullptr || topic->partitions.empty()) {
+    if (!source_.is_stopped() && !std::exchange(context_.is_creating_journal, true)) {
+      co_await context_.create_topic(std::string(protocol::schedule_state_topic));
+      context_.is_creating_journal = false;
+    }
+    co_return fail(
+        Failure{fmt::format("topic {} does not exist yet. It needs as many brokers as "
+                            "offsets.topic.replication.factor says",
+                            protocol::schedule_state_topic)});
+  }
+  if (client_ && client_->topic_id() == topic->id) co_return result<void, Failure>();
+  const ScheduleProducer producer = source_.producer();
+  const int32_t epoch = source_.leader_epoch();
+  const size_t partitions = std::min<size_t>(topic->partitions.size(), delivery::journal_partitions);
+  const PartitionClient client(context_, producer, *topic, static_cast<int32_t>(producer.hash() % partitions));
+  MOLDAU_CO_TRY(const auto position, co_await client.position());
+  if (epoch >= ScheduleProducer::epochs_per_id) {  // a former leader may have had another id
+    protocol::BatchBuilder fence({});
+    fence.append(source_.now_ms(), encode(JournalKey{source_.topic_id(), source_.index(), claim_part}), std::nullopt);
+    MOLDAU_CO_CHECK(co_await client.append(fence.finish(), producer.id(epoch - ScheduleProducer::epochs_per_id),
+                                           ProducerEpoch(INT16_MAX), 0));
+  }
+  client_ = client;
+  sequence_ = position && position->leader_epoch == epoch ? position->sequence : 0;
+  unconfirmed_.clear();
+  needs_snapshot_ = true;
+  co_return result<void, Failure>();
+}
+
+// Tombstones of obsolete parts travel with it.
+Bytes Journal::make_batch(int64_t part, std::optional<ByteView> value) {
+  protocol::BatchBuilder batch({});
+  const int64_t now_ms = context_.shard.replicas.wall_clock_ms();
+  batch.append(now_ms, encode(JournalKey{source_.topic_id(), source_.index(), part}), value);
+  if (value) written_parts_.insert(part);
+  while (!obsolete_.empty() && batch.count() <= max_tombstones)
+    batch.append(now_ms, encode(obsolete_.extract(obsolete_.begin()).value()), std::nullopt);
+  return batch.finish();
+}
+
+// A batch that has failed may still arrive, and another one with its sequence would be taken for a duplicate. So it is
+// sent again first.
+Attempt<int64_t> Journal::append(Bytes batch) {
+  while (true) {
+    // The journal forgets a silent producer, and with it the fence.
+    if (!source_.may_lead()) co_return fail(Failure{"this broker cannot tell whether it is still the leader"});
+    const bool is_repeated = !unconfirmed_.empty();
+    if (!is_repeated) unconfirmed_.swap(batch);
+    auto offset = co_await client_->append(unconfirmed_, {source_.leader_epoch(), sequence_});
+    if (!offset) {
+      if (offset.error().code == ErrorCode::out_of_order_sequence_number) client_.reset();  // it has lost entries
+      co_return offset;
+    }
+    sequence_ = protocol::advance_sequence(sequence_, protocol::read_batch_header(unconfirmed_).count);
+    unconfirmed_ = Bytes();
+    if (!is_repeated) co_return offset;
+  }
+}
+
+Attempt<> Journal::write_head() {
+  head_.metadata_offset = context_.shard.image->offset.value();
+  MOLDAU_CO_CHECK(co_await append(make_batch(head_part_, encode(head_))));
+  co_return result<void, Failure>();
+}
+
+void Journal::begin_part() {
+  parts_bytes_ += head_.done.encoded().size();
+  head_.done = {};
+  ++head_part_;
+}
+
+// Writes all that is done to new parts. They count once the last one names the first; until then a reader ignores them.
+Attempt<> Journal::write_snapshot() {
+  const int64_t first_part = head_part_ + 1;
+  int64_t part = first_part;
+  JournalValue value{.metadata_offset = context_.shard.image->offset.value(), .first_part = INT64_MAX};
+  for (OffsetSet::Cursor range = done_.ranges();; ++part) {
+    value.done = {};
+    for (size_t count = 0; range && count < max_part_ranges; ++count, range.next()) value.done.add(*range);
+    if (!range) break;
+    MOLDAU_CO_CHECK(co_await append(make_batch(part, encode(value))));
+  }
+  value.first_part = first_part;
+  value.target = head_.target;
+  value.metadata_offset = context_.shard.image->offset.value();
+  head_part_ = part;  // even after a failure these parts may count, so the next attempt must not overwrite them
+  MOLDAU_CO_CHECK(co_await append(make_batch(part, encode(value))));
+  for (auto old = written_parts_.begin(); *old < first_part; old = written_parts_.erase(old))
+    obsolete_.insert({source_.topic_id(), source_.index(), *old});
+  head_ = std::move(value);
+  snapshot_bytes_ = done_.encoded().size();
+  parts_bytes_ = 0;
+  needs_snapshot_ = false;
+  co_return result<void, Failure>();
+}
+
+Attempt<> Journal::commit() {
+  if (!has_changes_) co_return result<void, Failure>();
+  MOLDAU_CO_CHECK(co_await connect());
+  if (parts_bytes_ > 2 * snapshot_bytes_ + 16 * head_bytes || head_.done.encoded().size() > max_part_bytes)
+    needs_snapshot_ = true;
+  MOLDAU_CO_CHECK(co_await (needs_snapshot_ ? write_snapshot() : write_head()));
+  if (head_.done.encoded().size() > head_bytes) begin_part();
+  has_changes_ = !obsolete_.empty();
+  co_return result<void, Failure>();
+}
+
+// --- reading ---
+
+// Nobody else would delete the entries of a deleted topic.
+void Journal::note_foreign_entry(const JournalKey& key, const protocol::Record& record) {
+  const metadata::MetadataImage& image = *context_.shard.image;
+  if (image.find_topic(key.topic_id) != nullptr) return;
+  const auto value = record.value ? delivery::decode_journal_value(*record.value) : std::nullopt;
+  if (!value)
+    obsolete_.erase(key);
+  else if (value->metadata_offset <= image.offset.value() && obsolete_.size() < max_tombstones)
+    obsolete_.insert(key);
+}
+
+// Appends a claim, and reads up to it.
+Attempt<> Journal::read(TakeEntry take) {
+  MOLDAU_CO_CHECK(co_await connect());
+  MOLDAU_CO_TRY(const int64_t end, co_await (MOLDAU_MUTANT("former-schedule-leader-not-fenced")
+                                                 ? client_->high_watermark()
+                                                 : append(make_batch(claim_part, std::nullopt))));
+  bool is_understood = true;
+  const auto take_batch = [&](ByteView batch, int32_t leader_epoch) {
+    protocol::RecordIterator records(batch, 4 * max_part_bytes);
+    for (auto record = records.next(); record && *record != nullptr; record = records.next()) {
+      const auto key = delivery::decode_journal_key((*record)->key.value_or(ByteView()));
+      if (key && key->topic_id != source_.topic_id()) {
+        note_foreign_entry(*key, **record);
+      } else if (leader_epoch >= 0) {
+        auto value = (*record)->value ? delivery::decode_journal_value(*(*record)->value) : std::nullopt;
+        is_understood = is_understood && key && value.has_value() == (*record)->value.has_value();
+        if (key) take(key->part, std::move(value), leader_epoch);
+      }
+    }
+    return runtime::ready();
+  };
+  MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.is_stopped(), take_batch));
+  if (!is_understood)
+    co_return fail(Failure{fmt::format("{} has entries of a later release. Upgrade this broker", client_->name())});
+  co_return result<void, Failure>();
+}
+
+Attempt<> Journal::load() {
+  std::map<int64_t, OffsetSet> parts;
+  JournalValue head{.first_part = claim_part + 1};
+  int64_t head_part = claim_part;
+  const auto take = [&](int64_t part, std::optional<JournalValue> value, int32_t leader_epoch) {
+    parts.erase(part);
+    if (!value) return;
+    parts[part] = source_.surviving(value->done, leader_epoch);
+    if (value->first_part > part) return;  // within a snapshot
+    head = std::move(*value);
+    head_part = part;
+  };
+  MOLDAU_CO_CHECK(co_await read(take));
+  const metadata::MetadataImage& image = *context_.shard.image;
+  if (image.find_topic(head.target.topic_id) == nullptr && image.offset.value() < head.metadata_offset)
+    co_return fail(Failure{"the metadata of this broker are older than those of the former leader"});
+  int64_t found = 0;
+  head_part_ = parts.empty() ? claim_part : parts.rbegin()->first;
+  for (const auto& [part, done] : parts) {
+    written_parts_.insert(part);
+    if (part < head.first_part || part > head_part) continue;
+    done_.add(done);
+    ++found;
+  }
+  head_.target = std::move(head.target);
+  if (found <= head_part - head.first_part && !MOLDAU_MUTANT("missing-journal-part-unnoticed")) {
+    log_warning("{}: entries of {} are missing; reading the target to find out which records were delivered",
+                source_.name(), client_->name());
+    head_.target = {.topic_id = head_.target.topic_id};
+  }
+  is_loaded_ = true;
+  co_return result<void, Failure>();
+}
+
+Attempt<int64_t> Journal::take_back(std::function<bool(const TargetProgress&)> is_lost) {
+  MOLDAU_CO_CHECK(co_await commit());
+  OffsetSet lost;
+  TargetProgress before;
+  int64_t known_end = 0;
+  const auto take = [&](int64_t, std::optional<JournalValue> value, int32_t) {
+    if (!value || value->target.topic_id != head_.target.topic_id) return;
+    if (!is_lost(value->target)) {
+      lost = {};
+      known_end = value->target.delivered_end;
+    } else if (before.furthest_position() == value->target.position) {
+      lost.add(source_.surviving(before.intent, before.intent_leader_epoch));
+    }
+    before = std::move(value->target);
+  };
+  MOLDAU_CO_CHECK(co_await read(take));
+  done_ = done_.without(lost);
+  change_target() = {.topic_id = head_.target.topic_id, .known_end = known_end};
+  needs_snapshot_ = true;
+  co_return lost.count();
+}
+
+}  // namespace moldau::schedules

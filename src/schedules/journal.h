@@ -1,0 +1,68 @@
+// Journal: the progress of one schedule partition, and its entries in __moldau_schedule_state.
+// docs/internals/schedules.md
+//
+// Owned by a Schedule, for one leader epoch. One operation runs at a time; each may be called again after a failure.
+#pragma once
+
+#include <set>
+
+#include "delivery/journal_entry.h"
+#include "schedules/partition_client.h"
+#include "schedules/source.h"
+
+namespace moldau::schedules {
+
+class Journal {
+ public:
+  Journal(Context& context, const Source& source) : context_(context), source_(source) {}
+
+  // Fences former leaders, and reads what they have written. If some of it is missing, so is target().
+  [[nodiscard]] Attempt<> load();
+  [[nodiscard]] bool is_loaded() const { return is_loaded_; }
+
+  // The offsets that need no delivery any more.
+  [[nodiscard]] const delivery::OffsetSet& done() const { return done_; }
+  void add_done(const delivery::OffsetSet& offsets);
+  [[nodiscard]] const delivery::TargetProgress& target() const { return head_.target; }
+  [[nodiscard]] delivery::TargetProgress& change_target();
+
+  [[nodiscard]] bool has_changes() const { return has_changes_; }
+  // Returns once all changes are committed. Then no later leader had begun before the call.
+  [[nodiscard]] Attempt<> commit();
+
+  // Takes back the last deliveries, as far as the progress after them `is_lost` and compaction has left their entries.
+  // Returns the number of their records, which are no longer done.
+  [[nodiscard]] Attempt<int64_t> take_back(std::function<bool(const delivery::TargetProgress&)> is_lost);
+
+ private:
+  // `value` is null for a tombstone.
+  using TakeEntry =
+      std::function<void(int64_t part, std::optional<delivery::JournalValue> value, int32_t leader_epoch)>;
+  [[nodiscard]] Attempt<> read(TakeEntry take);
+  void note_foreign_entry(const delivery::JournalKey& key, const protocol::Record& record);
+  [[nodiscard]] Attempt<> connect();
+  [[nodiscard]] Attempt<> write_snapshot();
+  [[nodiscard]] Attempt<> write_head();
+  void begin_part();
+  [[nodiscard]] Bytes make_batch(int64_t part, std::optional<ByteView> value);
+  [[nodiscard]] Attempt<int64_t> append(Bytes batch);
+
+  Context& context_;
+  const Source& source_;
+  std::optional<PartitionClient> client_;
+  int32_t sequence_ = 0;
+  Bytes unconfirmed_;  // a batch with this sequence whose append has failed
+
+  delivery::OffsetSet done_;
+  delivery::JournalValue head_;  // of the newest part
+  int64_t head_part_ = 0;
+  std::set<int64_t> written_parts_;
+  std::set<delivery::JournalKey> obsolete_;  // they need tombstones
+  size_t snapshot_bytes_ = 0;
+  size_t parts_bytes_ = 0;  // since the last snapshot
+  bool needs_snapshot_ = true;
+  bool has_changes_ = false;
+  bool is_loaded_ = false;
+};
+
+}  // namespace moldau::schedules

@@ -1,0 +1,230 @@
+#include "schedules/partition_client.h"
+
+#include <fmt/format.h>
+
+#include "protocol/legacy_batch.h"
+#include "protocol/messages/describe_producers_request.h"
+#include "protocol/messages/describe_producers_response.h"
+#include "protocol/messages/fetch_request.h"
+#include "protocol/messages/fetch_response.h"
+#include "protocol/messages/list_offsets_request.h"
+#include "protocol/messages/list_offsets_response.h"
+#include "protocol/messages/produce_request.h"
+#include "protocol/messages/produce_response.h"
+#include "replicas/partition.h"
+
+namespace moldau::schedules {
+
+using delivery::ProducerPosition;
+using protocol::ErrorCode;
+using replicas::Partition;
+
+namespace {
+
+constexpr int32_t append_timeout_ms = 3'000;
+constexpr int32_t fetch_bytes = 512 << 10;
+
+// The entry of the only partition of the only topic; null if there is none.
+template <class Topic, class Entry>
+const Entry* only_entry(const std::vector<Topic>& topics, std::vector<Entry> Topic::* partitions) {
+  return topics.size() == 1 && (topics[0].*partitions).size() == 1 ? (topics[0].*partitions).data() : nullptr;
+}
+
+}  // namespace
+
+bool is_rejection_of_records(ErrorCode code) {
+  return code == ErrorCode::message_too_large || code == ErrorCode::record_list_too_large ||
+         code == ErrorCode::invalid_record;
+}
+
+std::string PartitionClient::name() const { return fmt::format("{}-{}", topic_, partition_); }
+
+Failure PartitionClient::failure(ErrorCode code, std::string_view detail) const {
+  const bool is_denied = code == ErrorCode::topic_authorization_failed;
+  if (is_denied) detail = "allow the brokers' principal to read and write this topic";
+  if (detail.empty()) detail = protocol::error_message(code);
+  if (detail.ends_with('.')) detail.remove_suffix(1);
+  return {.message = fmt::format("{}: {} ({})", name(), protocol::error_name(code), detail),
+          .code = code,
+          .is_in_doubt = !is_rejection_of_records(code) && !is_denied && code != ErrorCode::not_enough_replicas &&
+                         code != ErrorCode::invalid_timestamp};
+}
+
+int32_t PartitionClient::leader() const {
+  const metadata::Topic* topic = context_->shard.image->find_topic(topic_id_);
+  const metadata::Partition* partition = topic == nullptr ? nullptr : topic->find(partition_);
+  return partition == nullptr ? metadata::no_leader : partition->leader;
+}
+
+// Runs `work` with the partition, on its home shard.
+template <class Value, class Work>
+Attempt<Value> PartitionClient::at_local_leader(Work work) const {
+  replicas::ReplicaShard& home = context_->shard.replicas.home_of(topic_id_, partition_);
+  co_return co_await runtime::call_on(home.shard, [&]() -> Attempt<Value> {
+    Partition* const partition = home.find(topic_id_, partition_);
+    if (partition != nullptr && partition->may_serve_as_leader() && !partition->log().is_offline())
+      return work(*partition);
+    return runtime::ready(result<Value, Failure>(fail(Failure{name() + " is not online on this broker"})));
+  });
+}
+
+Attempt<int64_t> PartitionClient::append_locally(Partition& partition, MutableByteView batch) const {
+  const int64_t deadline_us = runtime::Shard::current().now_us() + int64_t{append_timeout_ms} * 1000;
+  const auto appended = co_await partition.append(batch, {.produce_version = 12, .deadline_us = deadline_us});
+  if (appended.error != ErrorCode::none) co_return fail(failure(appended.error, appended.message));
+  co_return appended.base_offset;
+}
+
+Attempt<int64_t> PartitionClient::list_offset_locally(Partition& partition, int64_t timestamp) const {
+  if (timestamp == storage::earliest_timestamp) co_return partition.log().log_start_offset().value();
+  if (!partition.knows_high_watermark()) co_return fail(failure(ErrorCode::offset_not_available));
+  co_return partition.log().high_watermark().value();
+}
+
+Attempt<PartitionClient::Fetched> PartitionClient::fetch_locally(Partition& partition, int64_t offset) const {
+  const std::shared_ptr<Partition> held = partition.shared_from_this();
+  const int64_t high_watermark = partition.log().high_watermark().value();
+  const auto read = co_await partition.read(Offset(offset), {.max_bytes = fetch_bytes, .at_least_one = true});
+  if (read.error != ErrorCode::none) co_return fail(failure(partition.error_for_consumer(read.error)));
+  Fetched fetched{Bytes(read.size_bytes), high_watermark};
+  if (read.size_bytes > 0 && (co_await read.file->read_at(read.position, fetched.records)) != read.size_bytes)
+    co_return fail(failure(ErrorCode::kafka_storage_error));
+  co_return fetched;
+}
+
+// Fails unless `select` finds the partition's entry in the response, without an error.
+template <class Response, class Select>
+Attempt<client::Reply<Response>> PartitionClient::request(client::AnyRequest message, Select select) const {
+  const int32_t broker = leader();
+  if (broker == metadata::no_leader) co_return fail(Failure{fmt::format("{} has no leader", name())});
+  const auto connection = co_await context_->peers.connect(broker);
+  if (!connection)
+    co_return fail(Failure{fmt::format("cannot connect to the leader of {}: {}", name(), connection.error())});
+  auto reply = co_await (*connection)->template call<Response>(std::move(message));
+  if (!reply) co_return fail(failure(ErrorCode::network_exception, reply.error().message));
+  const auto* entry = select(reply->message);
+  if (entry == nullptr) co_return fail(failure(ErrorCode::unknown_server_error, "the response lacks the partition"));
+  context_->peers.note_result(broker, entry->error_code);
+  if (entry->error_code == ErrorCode::none) co_return std::move(*reply);
+  if constexpr (requires { entry->error_message; })
+    co_return fail(failure(entry->error_code, entry->error_message.value_or("")));
+  else
+    co_return fail(failure(entry->error_code));
+}
+
+Attempt<int64_t> PartitionClient::append(Bytes batch, ProducerPosition at) const {
+  return append(std::move(batch), producer_.id(at.leader_epoch), delivery::ScheduleProducer::epoch(at.leader_epoch),
+                at.sequence);
+}
+
+Attempt<int64_t> PartitionClient::append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const {
+  protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
+  header.producer_id = id;
+  header.producer_epoch = epoch;
+  header.base_sequence = sequence;
+  protocol::write_batch_header(batch, header);
+  header.crc = protocol::batch_crc(batch);
+  protocol::write_batch_header(batch, header);
+  if (is_local())
+    co_return co_await at_local_leader<int64_t>([&](Partition& partition) { return append_locally(partition, batch); });
+  using Response = protocol::ProduceResponse;
+  protocol::ProduceRequest produce{.acks = -1, .timeout_ms = append_timeout_ms};
+  produce.topic_data.push_back({.name = topic_,
+                                .topic_id = topic_id_,
+                                .partition_data = {{.index = partition_, .records = protocol::Records(batch)}}});
+  const auto select = [](const Response& response) {
+    return only_entry(response.responses, &Response::TopicProduceResponse::partition_responses);
+  };
+  MOLDAU_CO_TRY(const auto reply, co_await request<Response>(std::move(produce), select));
+  co_return select(reply.message)->base_offset;
+}
+
+Attempt<std::optional<ProducerPosition>> PartitionClient::position() const {
+  std::optional<ProducerPosition> latest;
+  const auto take = [&](ProducerId id, ProducerEpoch epoch, int32_t last_sequence) {
+    if (const int32_t leader_epoch = producer_.leader_epoch(id, epoch);
+        leader_epoch > (latest ? latest->leader_epoch : -1))
+      latest = {leader_epoch, last_sequence < 0 ? 0 : protocol::advance_sequence(last_sequence, 1)};
+  };
+  if (is_local()) {
+    const auto describe = [&](Partition& partition) -> Attempt<> {
+      const auto& all = partition.log().producers().producers();
+      for (auto at = all.lower_bound(producer_.id(0)); at != all.end() && at->first < producer_.id(INT32_MAX); ++at)
+        take(at->first, at->second.epoch, at->second.last_sequence());
+      return runtime::ready(result<void, Failure>());
+    };
+    MOLDAU_CO_CHECK(co_await at_local_leader<void>(describe));
+    co_return latest;
+  }
+  using Response = protocol::DescribeProducersResponse;
+  protocol::DescribeProducersRequest describe;
+  describe.topics.push_back({.name = topic_, .partition_indexes = {partition_}});
+  const auto select = [](const Response& response) {
+    return only_entry(response.topics, &Response::TopicResponse::partitions);
+  };
+  MOLDAU_CO_TRY(const auto reply, co_await request<Response>(std::move(describe), select));
+  for (const auto& active : select(reply.message)->active_producers)
+    take(ProducerId(active.producer_id), ProducerEpoch(static_cast<int16_t>(active.producer_epoch)),
+         active.last_sequence);
+  co_return latest;
+}
+
+Attempt<int64_t> PartitionClient::list_offset(int64_t timestamp) const {
+  if (is_local())
+    co_return co_await at_local_leader<int64_t>(
+        [&](Partition& partition) { return list_offset_locally(partition, timestamp); });
+  using Response = protocol::ListOffsetsResponse;
+  protocol::ListOffsetsRequest list{.replica_id = -1};
+  list.topics.push_back({.name = topic_, .partitions = {{.partition_index = partition_, .timestamp = timestamp}}});
+  const auto select = [](const Response& response) {
+    return only_entry(response.topics, &Response::ListOffsetsTopicResponse::partitions);
+  };
+  MOLDAU_CO_TRY(const auto reply, co_await request<Response>(std::move(list), select));
+  co_return select(reply.message)->offset;
+}
+
+Attempt<PartitionClient::Fetched> PartitionClient::fetch(int64_t offset) const {
+  if (is_local())
+    co_return co_await at_local_leader<Fetched>([&](Partition& partition) { return fetch_locally(partition, offset); });
+  using Response = protocol::FetchResponse;
+  protocol::FetchRequest fetch{.max_bytes = fetch_bytes};
+  fetch.topics.push_back(
+      {.topic = topic_,
+       .topic_id = topic_id_,
+       .partitions = {{.partition = partition_, .fetch_offset = offset, .partition_max_bytes = fetch_bytes}}});
+  const auto select = [](const Response& response) {
+    return only_entry(response.responses, &Response::FetchableTopicResponse::partitions);
+  };
+  MOLDAU_CO_TRY(const auto reply, co_await request<Response>(std::move(fetch), select));
+  const ByteView records = select(reply.message)->records.bytes;
+  if (records.empty() && reply.message.throttle_time_ms > 0)
+    co_return fail(failure(ErrorCode::throttling_quota_exceeded));
+  co_return Fetched{Bytes(records.begin(), records.end()), select(reply.message)->high_watermark};
+}
+
+Attempt<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stopped, TakeBatch take) const {
+  MOLDAU_CO_TRY(const int64_t log_start, co_await log_start_offset());
+  for (from = std::max(from, log_start); from < end; co_await runtime::yield()) {
+    co_await context_->transfers.wait_for_room();
+    if (is_stopped) co_return fail(failure(ErrorCode::not_leader_or_follower));
+    const TransferBudget::Charge charge(context_->transfers, fetch_bytes);
+    const auto fetched = co_await fetch(from);
+    if (!fetched && fetched.error().code != ErrorCode::corrupt_message) co_return fail(Failure(fetched.error()));
+    if (fetched && fetched->high_watermark < end) co_return fail(failure(ErrorCode::offset_not_available));
+    ++from;  // if this offset is damaged, or compaction has removed it
+    if (!fetched) continue;
+    protocol::BatchCursor batches(fetched->records);
+    auto batch = batches.next();
+    for (; batch && *batch && protocol::is_crc_right_in_any_magic((*batch)->bytes); batch = batches.next()) {
+      const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+      if (header.magic == 2 && !header.is_control() && header.base_offset.value() < end)
+        co_await take((*batch)->bytes, producer_.leader_epoch(header.producer_id, header.producer_epoch));
+      from = std::max(from, header.next_offset().value());
+    }
+    // The leader has not noticed the damage yet, so it has not tried to repair it.
+    if (!batch || *batch) co_return fail(failure(ErrorCode::corrupt_message));
+  }
+  co_return result<void, Failure>();
+}
+
+}  // namespace moldau::schedules

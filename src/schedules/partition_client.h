@@ -1,0 +1,66 @@
+// PartitionClient: produces to and fetches from the leader of one partition, as the producer of a schedule partition.
+//
+// The leader may be this node, another one, or Apache Kafka. Nothing is retried.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "delivery/schedule_producer.h"
+#include "schedules/context.h"
+
+namespace moldau::schedules {
+
+class PartitionClient {
+ public:
+  PartitionClient(Context& context, delivery::ScheduleProducer producer, const metadata::Topic& topic,
+                  int32_t partition)
+      : context_(&context), producer_(producer), topic_(topic.name), topic_id_(topic.id), partition_(partition) {}
+
+  [[nodiscard]] const Uuid& topic_id() const { return topic_id_; }
+  [[nodiscard]] std::string name() const;
+
+  // Writes the producer into the batch, and appends it with acks=all. Returns its base offset, also for a duplicate.
+  [[nodiscard]] Attempt<int64_t> append(Bytes batch, delivery::ProducerPosition at) const;
+  [[nodiscard]] Attempt<int64_t> append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const;
+  // After the producer's last batch, committed or not. Null if the leader does not know the producer.
+  [[nodiscard]] Attempt<std::optional<delivery::ProducerPosition>> position() const;
+  [[nodiscard]] Attempt<int64_t> log_start_offset() const { return list_offset(storage::earliest_timestamp); }
+  [[nodiscard]] Attempt<int64_t> high_watermark() const { return list_offset(storage::latest_timestamp); }
+
+  // `leader_epoch`: of the leader of the schedule partition that wrote it; -1 for another producer's batch.
+  using TakeBatch = std::function<runtime::task<void>(ByteView batch, int32_t leader_epoch)>;
+  // Reads the batches of magic 2 from `from`, or the log start offset, up to `end`, which must be committed. Skips what
+  // is damaged beyond repair. Fails once `is_stopped`.
+  [[nodiscard]] Attempt<> scan(int64_t from, int64_t end, const bool& is_stopped, TakeBatch take) const;
+
+ private:
+  struct Fetched {
+    Bytes records;
+    int64_t high_watermark = 0;
+  };
+  [[nodiscard]] Attempt<Fetched> fetch(int64_t offset) const;
+  [[nodiscard]] Attempt<int64_t> list_offset(int64_t timestamp) const;
+
+  [[nodiscard]] int32_t leader() const;
+  [[nodiscard]] bool is_local() const { return leader() == context_->shard.replicas.config.node_id.value(); }
+  template <class Value, class Work>
+  [[nodiscard]] Attempt<Value> at_local_leader(Work work) const;
+  [[nodiscard]] Attempt<int64_t> append_locally(replicas::Partition& partition, MutableByteView batch) const;
+  [[nodiscard]] Attempt<int64_t> list_offset_locally(replicas::Partition& partition, int64_t timestamp) const;
+  [[nodiscard]] Attempt<Fetched> fetch_locally(replicas::Partition& partition, int64_t offset) const;
+  template <class Response, class Select>
+  [[nodiscard]] Attempt<client::Reply<Response>> request(client::AnyRequest message, Select select) const;
+  [[nodiscard]] Failure failure(protocol::ErrorCode code, std::string_view detail = "") const;
+
+  Context* context_;
+  delivery::ScheduleProducer producer_;
+  std::string topic_;
+  Uuid topic_id_;
+  int32_t partition_;
+};
+
+// Whether the target will refuse this batch whenever it is sent, because of a record in it.
+[[nodiscard]] bool is_rejection_of_records(protocol::ErrorCode code);
+
+}  // namespace moldau::schedules

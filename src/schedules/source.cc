@@ -1,0 +1,143 @@
+#include "schedules/source.h"
+
+#include <fmt/format.h>
+
+#include "base/mutant.h"
+#include "protocol/legacy_batch.h"
+#include "storage/segment_examination.h"
+
+namespace moldau::schedules {
+
+using delivery::BatchSlice;
+using delivery::OffsetRange;
+using delivery::OffsetSet;
+using protocol::ErrorCode;
+using protocol::RecordBatchHeader;
+
+// Takes the part of the next range that lies below `end`.
+static OffsetRange take_below(OffsetSet::Cursor& wanted, int64_t end) {
+  const OffsetRange taken{wanted->first, std::min(wanted->end, end)};
+  wanted.skip_to(taken.end);
+  return taken;
+}
+
+runtime::task<void> Source::stop() {
+  is_stopped_ = true;
+  log().release_before(Offset(0));  // a follower deletes what its leader has deleted
+  const runtime::Mutex::Held last_read = co_await in_use_.lock();
+}
+
+std::string Source::name() const { return fmt::format("{}-{}", partition_->topic(), index()); }
+
+OffsetSet Source::surviving(const OffsetSet& offsets, int32_t leader_epoch) const {
+  if (MOLDAU_MUTANT("truncated-offsets-stay-done")) return offsets;
+  const auto end = log().end_offset_for_epoch(LeaderEpoch(leader_epoch));
+  return offsets.below((end ? end->end_offset : log().log_end_offset()).value());
+}
+
+int64_t Source::undecided_from(ProducerId producer) const {
+  return log().producers().first_unstable_offset(producer).value_or(Offset(INT64_MAX)).value();
+}
+
+Failure Source::unreadable(int64_t offset, ErrorCode code) const {
+  return {fmt::format("cannot read {} at offset {}: {}", name(), offset, protocol::error_name(code))};
+}
+
+Attempt<Source::Chunk> Source::read(OffsetSet::Cursor& wanted) {
+  const runtime::Mutex::Held held = co_await in_use_.lock();
+  const Offset from(wanted->first);
+  if (is_stopped_) co_return fail(unreadable(from.value(), ErrorCode::not_leader_or_follower));
+  Chunk chunk;
+  if (from < log().log_start_offset()) {
+    chunk.skipped.add(take_below(wanted, log().log_start_offset().value()));
+    co_return chunk;
+  }
+  // Reads ahead only as long as that pays.
+  const bool is_near =
+      from.value() >= last_read_.first && from.value() - last_read_.end <= last_read_.end - last_read_.first;
+  read_bytes_ = std::clamp<uint64_t>(is_near ? 2 * read_bytes_ : 0, 4 << 10, 256 << 10);
+  const Offset high_watermark = log().high_watermark();
+  const replicas::ReadAnswer read = co_await partition_->read(from, {.max_bytes = read_bytes_, .at_least_one = true});
+  if (partition_->error_for_consumer(read.error) == ErrorCode::corrupt_message)
+    for (const storage::QuarantinedRange& range : log().quarantined())
+      if (range.first_offset <= from && from < range.end_offset) {
+        chunk.damaged = take_below(wanted, range.end_offset.value());
+        co_return chunk;
+      }
+  if (read.error != ErrorCode::none) co_return fail(unreadable(from.value(), read.error));
+  if (from >= high_watermark) co_return fail(unreadable(from.value(), ErrorCode::offset_not_available));
+  if (read.size_bytes == 0) {  // the log ends with a gap; the next record will show whether that is damage
+    chunk.damaged = take_below(wanted, high_watermark.value());
+    co_return chunk;
+  }
+  chunk.bytes.resize(read.size_bytes);
+  if ((co_await read.file->read_at(read.position, chunk.bytes)) != read.size_bytes)
+    co_return fail(unreadable(from.value(), ErrorCode::kafka_storage_error));
+  MOLDAU_CO_CHECK(co_await slice(chunk, wanted));
+  MOLDAU_CO_CHECK(co_await keep_committed(chunk));
+  co_return chunk;
+}
+
+// The log does not verify every read, and a copy would give damaged bytes a new checksum. So this stops before a batch
+// with a wrong checksum or offset. If that is the first one, it has the log quarantine it.
+Attempt<> Source::slice(Chunk& chunk, OffsetSet::Cursor& wanted) {
+  const std::shared_ptr<storage::Log> log = partition_->shared_log();
+  const int64_t from = wanted->first;
+  const std::vector<storage::SegmentPtr> segments = log->segments_between(Offset(from), Offset(from + 1));
+  const bool is_dense =
+      !segments.empty() && segments[0]->layout().is_dense && Offset(from) < segments[0]->layout().end_offset;
+  int64_t end = from;
+  protocol::BatchCursor batches(chunk.bytes);
+  for (auto batch = batches.next(); wanted && batch && *batch; batch = batches.next()) {
+    const RecordBatchHeader header = protocol::read_header_of_any_magic((*batch)->bytes);
+    const int64_t base = header.magic < 2 ? end : header.base_offset.value();
+    const int64_t next = header.next_offset().value();
+    if (next <= end || (base < end && end > from) || (base > end && is_dense)) break;
+    if (wanted->first < next && !protocol::is_crc_right_in_any_magic((*batch)->bytes)) break;
+    while (wanted && wanted->first < base) chunk.skipped.add(take_below(wanted, base));
+    while (wanted && wanted->first < next) {
+      chunk.slices.push_back({take_below(wanted, next), (*batch)->bytes});
+      chunk.takes_long = chunk.takes_long || header.codec() != protocol::Codec::none;
+    }
+    end = next;
+  }
+  last_read_ = {from, end};
+  if (end > from) co_return result<void, Failure>();
+  const storage::ExaminationTerms options{.should_stop = [this] { return is_stopped_; }};
+  for (const storage::SegmentPtr& segment : segments) (void)co_await log->examine(segment, options);
+  co_return fail(unreadable(from, ErrorCode::corrupt_message));
+}
+
+// Markers are not read: they may be damaged, or lie among millions of records that are done.
+Attempt<> Source::keep_committed(Chunk& chunk) const {
+  bool has_decided = false;
+  std::erase_if(chunk.slices, [&](const BatchSlice& slice) {
+    const RecordBatchHeader header = protocol::read_header_of_any_magic(slice.batch);
+    if (header.is_control()) {
+      chunk.skipped.add(slice.offsets);
+    } else if (header.is_transactional() && slice.offsets.first >= undecided_from(header.producer_id)) {
+      chunk.undecided.emplace_back(header.producer_id, slice.offsets);
+    } else {
+      has_decided = has_decided || header.is_transactional();
+      return false;
+    }
+    return true;
+  });
+  if (!has_decided || MOLDAU_MUTANT("aborted-records-delivered")) co_return result<void, Failure>();
+  const std::shared_ptr<storage::Log> log = partition_->shared_log();
+  const int64_t from = chunk.slices.front().offsets.first;
+  const auto aborted = co_await log->aborted_between(Offset(from), Offset(chunk.slices.back().offsets.end));
+  if (!aborted) co_return fail(unreadable(from, aborted.error().code));
+  std::erase_if(chunk.slices, [&](const BatchSlice& slice) {
+    const RecordBatchHeader header = protocol::read_header_of_any_magic(slice.batch);
+    const bool is_aborted = std::ranges::any_of(*aborted, [&header](const storage::AbortedTransaction& one) {
+      return one.producer_id == header.producer_id && one.first_offset <= header.base_offset &&
+             header.base_offset <= one.last_offset;
+    });
+    if (is_aborted) chunk.skipped.add(slice.offsets);
+    return is_aborted;
+  });
+  co_return result<void, Failure>();
+}
+
+}  // namespace moldau::schedules
