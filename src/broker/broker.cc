@@ -11,7 +11,8 @@ using runtime::task;
 
 Broker::Broker(replicas::Replicas& held, replicas::ReplicaMover& of_replicas, quorum::ControllerChannel& to_controller,
                coordinators::GroupCoordinators& of_groups, coordinators::TransactionCoordinators& of_transactions,
-               coordinators::ShareCoordinators& of_shares, coordinators::ShareReaders& of_share_readers)
+               coordinators::ShareCoordinators& of_shares, coordinators::ShareReaders& of_share_readers,
+               schedules::Schedules& of_schedules)
     : replicas(held),
       mover(of_replicas),
       controller(to_controller),
@@ -19,6 +20,7 @@ Broker::Broker(replicas::Replicas& held, replicas::ReplicaMover& of_replicas, qu
       transactions(of_transactions),
       shares(of_shares),
       share_readers(of_share_readers),
+      schedules(of_schedules),
       config(held.config),
       quota_buckets{.home = held.first_shard().shard, .table = {}},
       shards(held.environment.shards(),

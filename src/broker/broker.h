@@ -19,6 +19,7 @@
 #include "quorum/controller_channel.h"
 #include "replicas/replica_mover.h"
 #include "replicas/replicas.h"
+#include "schedules/schedules.h"
 #include "telemetry/client_telemetry.h"
 
 namespace moldau::broker {
@@ -28,7 +29,8 @@ class Broker final : public replicas::Subscriber {
   // All arguments must outlive the broker.
   Broker(replicas::Replicas& replicas, replicas::ReplicaMover& mover, quorum::ControllerChannel& controller,
          coordinators::GroupCoordinators& groups, coordinators::TransactionCoordinators& transactions,
-         coordinators::ShareCoordinators& shares, coordinators::ShareReaders& share_readers);
+         coordinators::ShareCoordinators& shares, coordinators::ShareReaders& share_readers,
+         schedules::Schedules& schedules);
 
   replicas::Replicas& replicas;
   replicas::ReplicaMover& mover;
@@ -37,6 +39,7 @@ class Broker final : public replicas::Subscriber {
   coordinators::TransactionCoordinators& transactions;
   coordinators::ShareCoordinators& shares;
   coordinators::ShareReaders& share_readers;
+  schedules::Schedules& schedules;
   const metadata::NodeConfig& config;
   SharedBuckets quota_buckets;
   runtime::PerShard<ApiShard> shards;

@@ -187,6 +187,11 @@ task<Answer> GroupCoordinators::ask(security::Authorized access, groups::Call ca
   return hosts_.ask(access.name(), std::move(call), std::move(request));
 }
 
+task<Answer> GroupCoordinators::fetch_offsets(groups::OffsetFetchGroup request) {
+  const std::string group = request.group.group_id;
+  co_return co_await hosts_.ask(group, {.version = 10}, std::move(request));
+}
+
 task<Answer> GroupCoordinators::verify_and_ask(int32_t partition, groups::Call call,
                                                groups::TransactionalCommit commit) {
   Hosts::Host* const host = hosts_.find(partition);

@@ -34,6 +34,9 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> ask(security::Authorized access,
                                                                                  groups::Call call,
                                                                                  groups::Request request);
+  // The same for this node's own purposes.
+  [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> fetch_offsets(
+      groups::OffsetFetchGroup request);
   // The same for offsets that a producer commits in a transaction. Verifies the transaction first.
   [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> commit_in_transaction(
       security::Authorized access, groups::Call call, protocol::TxnOffsetCommitRequest request);

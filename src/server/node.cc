@@ -64,7 +64,9 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
                .security = security_.to_brokers()}),
       share_readers_(replicas_, shares_),
       groups_(replicas_, transactions_, shares_),
-      broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_),
+      schedules_(replicas_, groups_, shares_,
+                 [this](std::string name) { return broker::create_missing_topics(broker_, {std::move(name)}); }),
+      broker_(replicas_, mover_, controller_, groups_, transactions_, shares_, share_readers_, schedules_),
       listeners_(environment, config_, security_, replicas_.first_shard().metrics, sessions_of_listeners()) {
   broker_.check_config = [this](metadata::ConfigMap effective) {
     return runtime::call_on(replicas_.first_shard().shard, [this, effective = std::move(effective)] {
@@ -76,7 +78,7 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
   // those who use a new leader's log, groups before those who work on the files of their partition.
   for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
            this, &cordoned_directories_, &fetchers_, &broker_, &groups_, &transactions_, &shares_, &share_readers_,
-           &assignments_, &mover_, &cleaner_, &scrubber_})
+           &schedules_, &assignments_, &mover_, &cleaner_, &scrubber_})
     replicas_.subscribe(*subscriber);
 }
 
@@ -438,6 +440,7 @@ task<void> Node::measure_and_tell(Tell tell) {
   add(co_await scrubber_.describe());
   add(co_await mover_.describe());
   add(co_await share_readers_.describe());
+  add(co_await schedules_.describe());
   add({security_.describe()});
   tell(std::move(measured));
 }
@@ -472,6 +475,7 @@ task<void> Node::stop() {
   // Whoever stores the state of share groups must not wait for a coordinator that is gone.
   co_await shares_.stop();
   co_await share_readers_.stop();
+  co_await schedules_.stop();
   // Groups first: requests that wait for a rebalance end with them.
   co_await groups_.stop();
   co_await transactions_.stop();

@@ -132,6 +132,7 @@ class Node final : private replicas::Subscriber {
   coordinators::ShareCoordinators shares_;
   coordinators::ShareReaders share_readers_;
   coordinators::GroupCoordinators groups_;
+  schedules::Schedules schedules_;
   broker::Broker broker_;
   std::vector<std::unique_ptr<ShardSessions>> sessions_;
   NodeListeners listeners_;

@@ -1,4 +1,5 @@
-// DeleteRecords (KIP-107): moves the start of a partition's log up; what lies below is deleted with its segment.
+// DeleteRecords (KIP-107): moves the start of a partition's log up; what lies below is deleted with its segment. In a
+// schedule topic it stops before waiting records, and for the `moldau` command it cancels them.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
@@ -6,6 +7,7 @@
 #include "protocol/messages/delete_records_request.h"
 #include "protocol/messages/delete_records_response.h"
 #include "protocol/topic_name.h"
+#include "schedules/schedule.h"
 
 namespace moldau::broker {
 
@@ -23,20 +25,42 @@ static void refuse(DeleteRecordsResult& answer, ErrorCode error) {
   answer.low_watermark = -1;
 }
 
-static task<void> delete_before(Partition& partition, int64_t offset, int64_t deadline_us,
-                                DeleteRecordsResult& answer) {
+static task<void> cancel_waiting(std::shared_ptr<schedules::Schedule> schedule, delivery::OffsetRange offsets,
+                                 DeleteRecordsResult& result) {
+  if (!schedule) co_return;
+  const auto count = co_await schedule->cancel(offsets);
+  if (!count) co_return refuse(result, ErrorCode::request_timed_out);
+  result.cancelled_count = *count;
+}
+
+// `schedule` is null for an ordinary topic.
+static task<void> delete_before(Partition& partition, const schedules::Schedule* schedule, int64_t offset,
+                                int64_t deadline_us, DeleteRecordsResult& answer) {
   const std::shared_ptr<Partition> held = partition.shared_from_this();
   const storage::Log& log = partition.log();
   if (!log.config().is_deleted)
     co_return refuse(answer, ErrorCode::policy_violation);  // as Kafka: not on compacted topics
-  const Offset to = offset == -1 ? log.high_watermark() : Offset(offset);
+  Offset to = offset == -1 ? log.high_watermark() : Offset(offset);
   if (to.value() < 0) co_return refuse(answer, ErrorCode::offset_out_of_range);
+  if (schedule != nullptr && to <= log.high_watermark()) to = std::min(to, schedule->first_needed_offset());
   const auto deleted = co_await partition.delete_records_before(to);
   if (!deleted) co_return refuse(answer, deleted.error().code);
   partition.fire_watches();
   if (const ErrorCode error = co_await partition.wait_deleted(to, deadline_us); error != ErrorCode::none)
     co_return refuse(answer, error);
   answer.low_watermark = partition.log().log_start_offset().value();
+}
+
+static task<void> delete_or_cancel(const Broker& broker, Partition& partition,
+                                   const DeleteRecordsRequest::DeleteRecordsPartition& request, int64_t deadline_us,
+                                   DeleteRecordsResult& result) {
+  const std::shared_ptr<schedules::Schedule> schedule = broker.schedules.find(partition);
+  if (!schedule && partition.log().config().is_schedule)
+    refuse(result, ErrorCode::not_leader_or_follower);  // its leadership begins or ends just now
+  else if (request.cancel_from < request.cancel_end)
+    co_await cancel_waiting(schedule, {request.cancel_from, request.cancel_end}, result);
+  else
+    co_await delete_before(partition, schedule.get(), request.offset, deadline_us, result);
 }
 
 task<Reply> handle_delete_records(RequestContext& context, Gate<ApiKey::delete_records> gate) {
@@ -64,8 +88,8 @@ task<Reply> handle_delete_records(RequestContext& context, Gate<ApiKey::delete_r
         calls.push_back({.access = topic->access,
                          .key = {topic->topic->id, asked.partition_index},
                          .answer =
-                             [&asked, &answer, deadline_us](Partition& partition) {
-                               return delete_before(partition, asked.offset, deadline_us, answer);
+                             [&context, &asked, &answer, deadline_us](Partition& partition) {
+                               return delete_or_cancel(context.broker, partition, asked, deadline_us, answer);
                              },
                          .refuse = [&answer](ErrorCode error) { refuse(answer, error); }});
       }

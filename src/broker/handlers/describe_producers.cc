@@ -1,5 +1,6 @@
 // DescribeProducers (KIP-664): who writes to a partition with a producer id, and which transactions are open in it. To
-// the `moldau` command, it also names notable writers, and the records that a share group has in flight.
+// the `moldau` command, it also names notable writers, the records that a share group has in flight, and what waits in
+// a schedule topic.
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
 #include "broker/broker.h"
@@ -9,6 +10,7 @@
 #include "protocol/messages/describe_producers_request.h"
 #include "protocol/messages/describe_producers_response.h"
 #include "protocol/topic_name.h"
+#include "schedules/schedule.h"
 #include "share/share_partition.h"
 
 namespace moldau::broker {
@@ -67,6 +69,11 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   const bool describes_group = !group.empty() && gate.may<Operation::describe, security::ResourceType::group>(group);
   protocol::ResponseBudget budget(context.shard.descriptions);
   const auto describe_all = [&](Partition& partition, ProducersResult& answer) {
+    if (request.describes_schedules) {
+      answer.schedule.is_known = partition.log().config().is_schedule;
+      if (const auto schedule = context.broker.schedules.find(partition)) answer.schedule = schedule->status();
+      return runtime::ready();
+    }
     if (describes_group)
       if (const auto* records = context.broker.share_readers.records_of(group, partition))
         describe_in_flight(*records, answer);
@@ -87,7 +94,9 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
     response.topics[i].partitions.resize(request.topics[i].partition_indexes.size());
     const std::optional<std::string> bad_name = protocol::invalid_topic_name(request.topics[i].name);
     result<ResolvedTopic, ErrorCode> topic = fail(ErrorCode::invalid_topic_exception);
-    if (!bad_name) topic = resolve_topic<Operation::read>(gate, *image, request.topics[i].name);
+    if (!bad_name)
+      topic = request.describes_schedules ? resolve_topic<Operation::describe>(gate, *image, request.topics[i].name)
+                                          : resolve_topic<Operation::read>(gate, *image, request.topics[i].name);
     for (size_t j = 0; j < request.topics[i].partition_indexes.size(); ++j) {
       const int32_t index = request.topics[i].partition_indexes[j];
       ProducersResult& answer = response.topics[i].partitions[j];
@@ -106,7 +115,7 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
            .key = {topic->topic->id, index},
            .answer = [&describe_all, &answer](Partition& partition) { return describe_all(partition, answer); },
            .refuse = [&answer](ErrorCode error) { refuse(answer, error); },
-           .takes_any_replica = group.empty()});  // only the leader knows what is in flight
+           .takes_any_replica = group.empty() && !request.describes_schedules});  // only the leader knows these
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -15,6 +15,7 @@
 #include "protocol/messages/produce_response.h"
 #include "protocol/record_batch.h"
 #include "protocol/topic_name.h"
+#include "schedules/schedule.h"
 
 namespace moldau::broker {
 
@@ -35,6 +36,7 @@ struct Terms {
   int16_t acks = 0;
   int16_t version = 0;
   int64_t deadline_us = INT64_MAX;
+  const schedules::Schedules* schedules = nullptr;
   bool internal_allowed = false;  // the admin client may write to internal topics
   // Set if the transaction must be verified before its first batch.
   coordinators::TransactionVerifier* verifier = nullptr;
@@ -146,6 +148,11 @@ task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
     }
     terms.verification_guard = *guard;
   }
+  protocol::RecordsCheck records_check;
+  if (const auto schedule = partition.log().config().is_schedule ? call.terms->schedules->find(partition) : nullptr) {
+    records_check = schedule->records_check();
+    terms.records_check = &records_check;
+  }
   replicas::AppendAnswer appended = co_await partition.append(writable(call.data->records.bytes), terms);
   ProduceResponse::PartitionProduceResponse& result = *call.result;
   result.error_code = appended.error;
@@ -215,6 +222,7 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   Terms terms{.acks = request.acks,
               .version = context.version,
               .deadline_us = context.received_us + int64_t{std::max(request.timeout_ms, 0)} * 1000,
+              .schedules = &context.broker.schedules,
               .internal_allowed = context.client_id == "__admin_client"};
   if (request.transactional_id &&
       coordinators::must_verify(context.shard.replicas, coordinators::support_of_produce(context.version))) {

@@ -1,0 +1,37 @@
+// Pace: how many more records a schedule partition may deliver before its group has committed earlier ones.
+//
+// Only delivered records count, so other producers to the target cannot starve the lanes. Owned by a Schedule.
+#pragma once
+
+#include "delivery/offset_set.h"
+#include "schedules/partition_client.h"
+
+namespace moldau::schedules {
+
+class Pace {
+ public:
+  // `delivered_end`: where the last delivered batch ends in the target. What lies before is taken to be delivered too.
+  Pace(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end);
+
+  // Offsets in the target.
+  void add_delivered(delivery::OffsetRange offsets) { uncommitted_.add(offsets); }
+  // If there is no room, it asks the group's coordinator, but not before next_poll_us().
+  [[nodiscard]] Attempt<int64_t> room(const PartitionClient& target);
+  [[nodiscard]] bool is_full() const { return known_room() == 0; }
+  [[nodiscard]] int64_t next_poll_us() const { return next_poll_us_; }
+
+ private:
+  [[nodiscard]] int64_t known_room() const;
+  [[nodiscard]] Attempt<int64_t> committed_offset(Uuid topic_id) const;
+  [[nodiscard]] Failure failure(std::string_view reason) const;
+
+  Context& context_;
+  const metadata::ScheduleConfig config_;
+  const int32_t partition_;
+  delivery::OffsetSet uncommitted_;
+  int64_t acknowledged_ = 0;  // by a share group, beyond its start offset
+  int64_t poll_interval_ms_ = 0;
+  int64_t next_poll_us_ = 0;
+};
+
+}  // namespace moldau::schedules

@@ -1,0 +1,290 @@
+#include "schedules/schedule.h"
+
+#include <fmt/format.h>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "protocol/topic_name.h"
+#include "replicas/topic_settings.h"
+
+namespace moldau::schedules {
+
+using delivery::OffsetRange;
+using delivery::OffsetSet;
+using protocol::ErrorCode;
+using runtime::task;
+
+namespace {
+
+constexpr int64_t linger_us = 10'000;          // between steps, so that records that trickle in share batches
+constexpr int64_t commit_linger_us = 100'000;  // the next intent would commit the last delivery at no cost
+constexpr int64_t max_sleep_us = 1'000'000;    // the clock or the metadata may change meanwhile
+constexpr int64_t stall_after_us = 3'000'000;  // elections are no news
+constexpr int64_t release_interval_us = 2'000'000;
+constexpr int64_t retry_interval_us = 300'000'000;
+
+}  // namespace
+
+task<void> Schedule::run() {
+  while (!source_.is_stopped()) {
+    watch_ = std::make_shared<replicas::FetchWatch>(context_.shard.shard);
+    source_.partition().add_watch(watch_, false);
+    const int64_t began_us = now_us();
+    const auto outcome = co_await step();
+    if (source_.is_stopped()) break;
+    report(outcome);
+    if (!outcome) {
+      (void)co_await woken_.wait_until(now_us() + std::clamp(now_us() - *failing_since_us_, linger_us, max_sleep_us));
+    } else if (backlog_->has_due() && next_step_us() <= now_us()) {
+      co_await runtime::yield();
+    } else {
+      const int64_t next_us = next_step_us();
+      (void)co_await woken_.wait_until(began_us + linger_us);
+      if (next_us > now_us()) co_await watch_->wait_until(next_us);
+    }
+    watch_->abandon();
+  }
+}
+
+int64_t Schedule::next_step_us() const {
+  int64_t next_us = now_us() + max_sleep_us;
+  if (journal_.has_changes()) next_us = std::min(next_us, next_commit_us_);
+  if (const auto due_ms = backlog_->lanes().next_due_ms()) {
+    const int64_t room_us = pace_ && pace_->is_full() ? pace_->next_poll_us() : 0;
+    next_us = std::min(next_us, std::max(room_us, now_us() + (*due_ms - source_.now_ms()) * 1000));
+  }
+  return next_us;
+}
+
+void Schedule::wake() {
+  woken_.notify_all();
+  if (watch_) watch_->fire();
+}
+
+task<void> Schedule::stop() {
+  wake();
+  return source_.stop();
+}
+
+// --- settings ---
+
+const Schedule::Settings& Schedule::newest_settings() {
+  const metadata::MetadataImage& image = *context_.shard.image;
+  if (std::exchange(newest_settings_offset_, image.offset) == image.offset) return newest_settings_;
+  const std::string& topic = partition().topic();
+  Settings& next = newest_settings_ = {.config = replicas::topic_config(context_.shard, image, topic).schedule};
+  next.options = {.delay_ms = next.config.delay_ms,
+                  .priorities = next.config.priorities,
+                  .batch_memory_bytes = context_.shard.replicas.environment.memory_plan().max_batch_bytes};
+  const metadata::Topic* target = image.find_topic(next.config.target);
+  if (next.config.target.empty() || protocol::is_internal_topic(next.config.target)) {
+    next.obstacle = fmt::format(
+        "the schedule topic has no moldau.schedule.target; Apache Kafka drops moldau.* settings from its snapshots. "
+        "Set it again, in one command with its other moldau.schedule.* settings: moldau topic alter {} --deliver-to "
+        "TARGET",
+        topic);
+  } else if (target == nullptr) {
+    next.obstacle = fmt::format(
+        "the target {} does not exist. Create it, or name another: moldau topic alter {} "
+        "--deliver-to TARGET",
+        next.config.target, topic);
+  } else if (target->find(source_.index()) == nullptr) {
+    next.obstacle =
+        fmt::format("the target {} has no partition {}. Add partitions to it", target->name, source_.index());
+  } else {
+    next.target.emplace(context_, source_.producer(), *target, source_.index());
+    next.target_leader_epoch = target->find(source_.index())->leader_epoch;
+    next.target_config = replicas::topic_config(context_.shard, image, target->name);
+    next.options.max_batch_bytes = static_cast<size_t>(
+        std::min(next.target_config.max_message_bytes, next.target_config.effective_segment_bytes()));
+    next.options.needs_keys = next.target_config.cleanup_compact;
+    next.options.codec = next.target_config.compression_type;
+  }
+  return next;
+}
+
+void Schedule::apply_settings() {
+  const Settings& next = newest_settings();
+  const auto target_id = [](const Settings& of) { return of.target ? of.target->topic_id() : Uuid(); };
+  const bool is_other_target = target_id(next) != target_id(settings_);
+  const auto lanes = [](const delivery::DeliveryOptions& of) {
+    return std::tuple(of.delay_ms, of.priorities, of.needs_keys);
+  };
+  if (lanes(next.options) != lanes(settings_.options) && !MOLDAU_MUTANT("changed-delay-forgotten")) backlog_.reset();
+  if (is_other_target || next.config != settings_.config) pace_.reset();
+  if (is_other_target || next.target_config != settings_.target_config) next_retry_us_ = 0;
+  if (is_other_target || next.target_leader_epoch != settings_.target_leader_epoch) next_recovery_us_ = 0;
+  settings_ = next;
+}
+
+protocol::RecordsCheck Schedule::records_check() {
+  if (context_.waiting_bytes >= context_.shard.replicas.environment.memory_limit_bytes() / 8)
+    return [](ByteView) -> result<void, protocol::BatchRejection> {
+      return fail(protocol::BatchRejection{ErrorCode::not_enough_replicas,  // every producer retries after it
+                                           "waiting records take all memory that this broker has for them"});
+    };
+  delivery::DeliveryOptions options = newest_settings().options;
+  options.batch_memory_bytes = runtime::MemoryPlan::min_batch_bytes;  // every later leader must read the batch too
+  return [options](ByteView batch) { return delivery::check_deliverable(batch, options); };
+}
+
+// --- delivery ---
+
+Attempt<> Schedule::step() {
+  const runtime::Mutex::Held turn = co_await stepping_.lock();
+  MOLDAU_CO_CHECK(co_await load());
+  // What waits is counted even if it cannot be delivered.
+  const auto recovered = co_await recover();
+  MOLDAU_CO_CHECK(co_await catch_up());
+  if (!recovered) co_return recovered;
+  MOLDAU_CO_CHECK(co_await deliver_due());
+  if (now_us() >= next_commit_us_) MOLDAU_CO_CHECK(co_await journal_.commit());
+  if (now_us() >= next_release_us_ && !source_.is_stopped()) {
+    source_.log().release_before(first_needed_offset());
+    next_release_us_ = now_us() + release_interval_us;
+  }
+  co_return result<void, Failure>();
+}
+
+Attempt<> Schedule::load() {
+  if (!journal_.is_loaded()) {
+    // A former leader may have delivered everything up to its high watermark.
+    if (!partition().knows_high_watermark())
+      co_return fail(Failure{"too few replicas are in sync to tell which records are committed"});
+    MOLDAU_CO_CHECK(co_await journal_.load());
+  }
+  apply_settings();
+  co_return result<void, Failure>();
+}
+
+Attempt<> Schedule::catch_up() {
+  if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);
+  const size_t damaged = !source_.is_stopped() && source_.log().has_damage() ? source_.log().quarantined().size() : 0;
+  if (std::exchange(damaged_ranges_, damaged) > damaged || now_us() >= next_retry_us_) {
+    backlog_->retry_undeliverable();
+    next_retry_us_ = now_us() + retry_interval_us;
+  }
+  return backlog_->catch_up();
+}
+
+Attempt<> Schedule::deliver_due() {
+  result<void, Failure> outcome;
+  if (!backlog_->has_due()) co_return outcome;
+  int64_t room = INT64_MAX;
+  if (!settings_.config.group.empty()) {
+    if (!pace_) pace_.emplace(context_, settings_.config, source_.index(), journal_.target().delivered_end);
+    MOLDAU_CO_TRY(room, co_await pace_->room(*settings_.target));
+    if (room == 0) co_return outcome;
+  }
+  MOLDAU_CO_TRY(Backlog::Batches batches, co_await backlog_->take_due(std::min(room, max_round_records_)));
+  expired_count_ += batches.expired;
+  max_round_records_ = std::min<int64_t>(2 * max_round_records_, INT32_MAX);
+  for (const delivery::DueBatch& batch : batches.all) taken_count_ += batch.offsets.count();
+  for (delivery::DueBatch& batch : batches.all) {
+    taken_count_ -= batch.offsets.count();
+    if (outcome)
+      outcome = co_await deliver(batch);
+    else
+      backlog_->put_back(batch.offsets);
+  }
+  if (outcome) co_return outcome;
+  MOLDAU_CO_CHECK(co_await backlog_->catch_up());
+  co_return is_rejection_of_records(outcome.error().code) ? result<void, Failure>() : outcome;
+}
+
+Attempt<> Schedule::deliver(delivery::DueBatch& batch) {
+  MOLDAU_ASSERT(journal_.target().intent.empty() && journal_.target().topic_id == settings_.target->topic_id());
+  journal_.change_target().intent = batch.offsets;
+  journal_.change_target().intent_leader_epoch = source_.leader_epoch();
+  if (!MOLDAU_MUTANT("delivery-not-announced"))
+    if (const auto committed = co_await journal_.commit(); !committed) {
+      drop_intent();
+      co_return fail(Failure{committed.error().message});
+    }
+  next_commit_us_ = now_us() + commit_linger_us;
+  auto offset = co_await settings_.target->append(std::move(batch.bytes), journal_.target().intent_position());
+  if (offset) {
+    complete_intent(*offset);
+  } else if (offset.error().is_in_doubt) {
+    next_recovery_us_ = 0;
+    co_return fail(std::move(offset.error()));
+  } else if (const bool is_rejected = is_rejection_of_records(offset.error().code);
+             is_rejected && batch.offsets.count() == 1) {
+    journal_.change_target().intent = {};
+    backlog_->set_aside(*batch.offsets.ranges(), offset.error().message);
+  } else {
+    if (is_rejected) max_round_records_ = std::max<int64_t>(batch.offsets.count() / 4, 1);
+    drop_intent();
+    co_return fail(std::move(offset.error()));
+  }
+  co_return result<void, Failure>();
+}
+
+// `base_offset`: of its batch in the target; -1: unknown.
+void Schedule::complete_intent(int64_t base_offset) {
+  delivery::TargetProgress& progress = journal_.change_target();
+  const int64_t count = progress.intent.count();
+  delivered_count_ += count;
+  progress.position = progress.furthest_position();
+  journal_.add_done(source_.surviving(std::exchange(progress.intent, {}), progress.intent_leader_epoch));
+  if (base_offset < 0) return;
+  progress.known_end = progress.delivered_end = base_offset + count;
+  if (pace_) pace_->add_delivered({base_offset, base_offset + count});
+}
+
+// Only if its batch is not in the target, and will not get there.
+void Schedule::drop_intent() {
+  delivery::TargetProgress& progress = journal_.change_target();
+  if (backlog_) backlog_->put_back(source_.surviving(progress.intent, progress.intent_leader_epoch));
+  progress.intent = {};
+}
+
+// --- for clients and operators ---
+
+Attempt<int64_t> Schedule::cancel(OffsetRange offsets) {
+  const runtime::Mutex::Held turn = co_await stepping_.lock();
+  MOLDAU_CO_CHECK(co_await load());
+  (void)co_await catch_up();  // what cannot be read can still be cancelled
+  const int64_t count = backlog_->cancel(offsets);
+  if (count > 0) log_info("{}: cancelling {} waiting records", source_.name(), count);
+  wake();
+  MOLDAU_CO_CHECK(co_await journal_.commit());
+  co_return count;
+}
+
+Offset Schedule::first_needed_offset() const {
+  const OffsetSet::Cursor done = journal_.done().ranges();
+  return Offset(done && done->first == 0 ? done->end : 0);
+}
+
+void Schedule::report(const result<void, Failure>& outcome) {
+  if (const std::string reason = backlog_ ? backlog_->undeliverable().first_reason : "";
+      !reason.empty() && std::exchange(logged_undeliverable_, reason) != reason)
+    log_warning("{}: keeping an undeliverable record at {}", source_.name(), reason);
+  if (outcome) {
+    failing_since_us_.reset();
+    if (!std::exchange(stall_, "").empty()) log_info("{}: delivery resumes", source_.name());
+    return;
+  }
+  if (!failing_since_us_) failing_since_us_ = now_us();
+  const std::string& obstacle = newest_settings().obstacle;
+  if (obstacle.empty() && now_us() - *failing_since_us_ < stall_after_us) return;
+  if (std::exchange(stall_, obstacle.empty() ? outcome.error().message : obstacle).empty())
+    log_warning("{}: delivery is stalled, and records wait: {}", source_.name(), stall_);
+}
+
+ScheduleStatus Schedule::status() const {
+  ScheduleStatus status{
+      .delivered_count = delivered_count_, .expired_count = expired_count_, .is_known = true, .stall = stall_};
+  if (!backlog_ || !backlog_->is_loaded()) return status;
+  const int64_t under_way = taken_count_ + journal_.target().intent.count();
+  status.waiting_count = backlog_->count() + under_way;
+  status.due_count = backlog_->count_due() + under_way;
+  status.next_due_timestamp = backlog_->lanes().next_due_ms().value_or(-1);
+  status.awaits_group = status.due_count > 0 && pace_ && pace_->is_full();
+  status.undeliverable_count = backlog_->undeliverable().offsets.count();
+  status.first_undeliverable = backlog_->undeliverable().first_reason;
+  return status;
+}
+
+}  // namespace moldau::schedules

@@ -1,0 +1,101 @@
+// Schedule: delivers the due records of one schedule partition to its target, exactly once.
+// docs/internals/schedules.md
+//
+// It lives on the partition's home shard, for one leader epoch.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "protocol/messages/describe_producers_response.h"
+#include "schedules/backlog.h"
+#include "schedules/pace.h"
+
+namespace moldau::schedules {
+
+using ScheduleStatus = protocol::DescribeProducersResponse::Schedule;
+
+class Schedule {
+ public:
+  Schedule(Context& context, std::shared_ptr<replicas::Partition> partition)
+      : context_(context), source_(std::move(partition)), journal_(context, source_) {}
+
+  // Returns after stop(), once its last request has ended.
+  [[nodiscard]] runtime::task<void> run();
+  // Returns once the partition's log is no longer in use.
+  [[nodiscard]] runtime::task<void> stop();
+  // Makes it look at the metadata now.
+  void wake();
+
+  // Cancels the waiting records in this range, and returns their number once the journal has it.
+  [[nodiscard]] Attempt<int64_t> cancel(delivery::OffsetRange offsets);
+  // Records before this offset may be deleted.
+  [[nodiscard]] Offset first_needed_offset() const;
+  [[nodiscard]] ScheduleStatus status() const;
+  // For batches that producers append now.
+  [[nodiscard]] protocol::RecordsCheck records_check();
+  [[nodiscard]] const replicas::Partition& partition() const { return source_.partition(); }
+
+ private:
+  // What the metadata say.
+  struct Settings {
+    metadata::ScheduleConfig config;
+    delivery::DeliveryOptions options;
+    metadata::TopicConfig target_config;
+    std::optional<PartitionClient> target;
+    int32_t target_leader_epoch = -1;
+    std::string obstacle;  // if there is no target
+  };
+  [[nodiscard]] const Settings& newest_settings();
+  void apply_settings();
+
+  [[nodiscard]] Attempt<> step();
+  [[nodiscard]] Attempt<> load();
+  [[nodiscard]] Attempt<> catch_up();
+  [[nodiscard]] Attempt<> deliver_due();
+  [[nodiscard]] Attempt<> deliver(delivery::DueBatch& batch);
+  void complete_intent(int64_t base_offset);
+  void drop_intent();
+  void report(const result<void, Failure>& outcome);
+  [[nodiscard]] int64_t next_step_us() const;
+  [[nodiscard]] int64_t now_us() const { return context_.shard.shard.now_us(); }
+
+  // schedule_recovery.cc
+  [[nodiscard]] Attempt<> recover();
+  [[nodiscard]] Attempt<> reconcile(const PartitionClient& target);
+  [[nodiscard]] Attempt<> redeliver_lost(const PartitionClient& target,
+                                         std::function<bool(const delivery::TargetProgress&)> is_lost);
+  [[nodiscard]] bool has_inherited_records() const;
+  [[nodiscard]] runtime::task<void> note_delivered(ByteView batch, int32_t leader_epoch);
+  [[nodiscard]] Attempt<> repeat_intent(const PartitionClient& target, bool has_arrived);
+
+  Context& context_;
+  Source source_;
+  Journal journal_;
+  runtime::Mutex stepping_;  // held by whoever changes the journal, the backlog or settings_
+  Settings settings_;
+  Settings newest_settings_;
+  Offset newest_settings_offset_{-1};  // in the metadata log
+  std::optional<Backlog> backlog_;     // null: it must be read anew
+  std::optional<Pace> pace_;
+  int64_t max_round_records_ = INT32_MAX;  // lowered to find a record that the target rejects
+
+  bool has_recovered_ = false;
+  std::optional<int64_t> target_behind_since_us_;
+  int64_t next_recovery_us_ = 0;  // 0: nothing may be delivered before it
+  int64_t next_commit_us_ = 0;
+  int64_t next_release_us_ = 0;
+  int64_t next_retry_us_ = 0;  // of undeliverable records
+  size_t damaged_ranges_ = 0;
+
+  int64_t taken_count_ = 0;  // from the backlog, and not in the intent yet
+  int64_t delivered_count_ = 0;
+  int64_t expired_count_ = 0;
+  std::optional<int64_t> failing_since_us_;
+  std::string stall_;
+  std::string logged_undeliverable_;
+  std::shared_ptr<replicas::FetchWatch> watch_;
+  runtime::Signal woken_;
+};
+
+}  // namespace moldau::schedules

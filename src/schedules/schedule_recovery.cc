@@ -1,0 +1,132 @@
+// Brings the journal and the target into agreement: after an election on either side, after an append with an unknown
+// outcome, and now and then. docs/internals/schedules.md has the cases.
+#include <fmt/format.h>
+
+#include "base/log.h"
+#include "base/mutant.h"
+#include "schedules/schedule.h"
+
+namespace moldau::schedules {
+
+using delivery::OffsetSet;
+using delivery::TargetProgress;
+
+static constexpr int64_t recovery_interval_us = 60'000'000;
+
+// Afterwards there is no intent, and the journal's target is that of the settings.
+Attempt<> Schedule::recover() {
+  if (now_us() < next_recovery_us_) co_return result<void, Failure>();
+  next_recovery_us_ = 0;
+  const TargetProgress& progress = journal_.target();
+  const bool is_same_target = settings_.target && settings_.target->topic_id() == progress.topic_id;
+  if (!is_same_target && !progress.intent.empty()) {
+    if (const metadata::Topic* former = context_.shard.image->find_topic(progress.topic_id))
+      MOLDAU_CO_CHECK(co_await reconcile(PartitionClient(context_, source_.producer(), *former, source_.index())));
+    else
+      drop_intent();
+  }
+  if (!settings_.target) co_return fail(Failure{settings_.obstacle});
+  // Without any entry, this may be a new schedule topic or a lost journal.
+  if (!is_same_target)
+    journal_.change_target() = {.topic_id = settings_.target->topic_id(),
+                                .known_end = progress.topic_id.is_zero() ? 0 : INT64_MAX};
+  MOLDAU_CO_CHECK(co_await reconcile(*settings_.target));
+  has_recovered_ = true;
+  next_recovery_us_ = now_us() + recovery_interval_us;
+  co_return result<void, Failure>();
+}
+
+Attempt<> Schedule::reconcile(const PartitionClient& target) {
+  constexpr int64_t max_unnoted_records = 10'000;  // of other producers; the next leader may have to read them
+  const TargetProgress& progress = journal_.target();
+  MOLDAU_CO_TRY(const auto position, co_await target.position());
+  MOLDAU_CO_TRY(const int64_t end, co_await target.high_watermark());
+  if (position && position->leader_epoch > source_.leader_epoch())
+    co_return fail(Failure{fmt::format("{} has records of a later leader", target.name())});
+
+  const auto is_lost = [&](const TargetProgress& after) {
+    return position ? position->is_before(after.position) : end < after.delivered_end;
+  };
+  if (is_lost(progress)) MOLDAU_CO_CHECK(co_await redeliver_lost(target, is_lost));
+  target_behind_since_us_.reset();
+
+  const bool is_ahead = position && progress.furthest_position().is_before(*position);
+  const bool may_be_ahead = !position && (!progress.intent.empty() || (!has_recovered_ && has_inherited_records()));
+  if ((is_ahead || may_be_ahead) && !MOLDAU_MUTANT("target-not-read-after-loss"))
+    MOLDAU_CO_CHECK(co_await target.scan(progress.known_end, end, source_.is_stopped(),
+                                         std::bind_front(&Schedule::note_delivered, this)));
+  if (is_ahead) {
+    drop_intent();
+    journal_.change_target().position = *position;
+  }
+  if (!progress.intent.empty()) co_return co_await repeat_intent(target, position == progress.furthest_position());
+  if (progress.known_end > end || end - progress.known_end > max_unnoted_records)
+    journal_.change_target().known_end = end;
+  co_return result<void, Failure>();
+}
+
+Attempt<> Schedule::redeliver_lost(const PartitionClient& target, std::function<bool(const TargetProgress&)> is_lost) {
+  constexpr int64_t patience_us = 5'000'000;  // a deposed leader of the target is behind too, until the metadata arrive
+  if (!target_behind_since_us_) target_behind_since_us_ = now_us();
+  if (now_us() - *target_behind_since_us_ < patience_us)
+    co_return fail(Failure{fmt::format("{} lacks records that it has acknowledged", target.name())});
+  if (!source_.is_stopped()) source_.log().release_before(Offset(0));
+  MOLDAU_CO_TRY(const int64_t count, co_await journal_.take_back(std::move(is_lost)));
+  backlog_.reset();
+  pace_.reset();
+  log_error(
+      "{}: {} has lost records that it had acknowledged, by an unclean election, a power cut or damage. "
+      "Delivering the last {} records again; earlier ones may be missing",
+      source_.name(), target.name(), count);
+  co_return result<void, Failure>();
+}
+
+// Whether a former leader may have delivered a record that is not done.
+bool Schedule::has_inherited_records() const {
+  const OffsetSet all({source_.log().log_start_offset().value(), source_.log().log_end_offset().value()});
+  return source_.leader_epoch() > 0 &&
+         !source_.surviving(all, source_.leader_epoch() - 1).without(journal_.done()).empty();
+}
+
+runtime::task<void> Schedule::note_delivered(ByteView batch, int32_t leader_epoch) {
+  if (leader_epoch < 0) co_return;
+  const protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
+  OffsetSet offsets;
+  co_await context_.run(header.codec() != protocol::Codec::none,
+                        [&] { offsets = delivery::source_offsets(batch, settings_.options.batch_memory_bytes); });
+  backlog_.reset();
+  // Compaction may have removed some records of the intent's batch, but not its sequences.
+  const TargetProgress& progress = journal_.target();
+  const delivery::ProducerPosition after{leader_epoch, protocol::advance_sequence(header.last_sequence(), 1)};
+  if (!progress.intent.empty() && after == progress.furthest_position() && offsets.without(progress.intent).empty())
+    complete_intent(-1);
+  else if (progress.intent.without(offsets).count() < progress.intent.count())
+    drop_intent();  // it was rejected, and its records were sent in other batches
+  journal_.add_done(source_.surviving(offsets, leader_epoch).below(source_.log().high_watermark().value()));
+  journal_.change_target().delivered_end = header.next_offset().value();
+}
+
+// Sends the batch again with the same epoch and sequence, even if it `has_arrived`: the response says that it is
+// committed.
+Attempt<> Schedule::repeat_intent(const PartitionClient& target, bool has_arrived) {
+  const TargetProgress& progress = journal_.target();
+  if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);
+  const OffsetSet offsets = source_.surviving(progress.intent, progress.intent_leader_epoch);
+  MOLDAU_CO_TRY(Backlog::Batches batches, co_await backlog_->rebuild(offsets));
+  if (batches.all.size() == 1 && batches.all[0].offsets.count() == progress.intent.count() &&
+      !MOLDAU_MUTANT("intent-not-repeated")) {
+    auto offset = co_await target.append(std::move(batches.all[0].bytes), progress.intent_position());
+    if (offset) {
+      complete_intent(*offset);
+      co_return result<void, Failure>();
+    }
+    if (!is_rejection_of_records(offset.error().code)) co_return fail(std::move(offset.error()));
+  }
+  if (has_arrived && !MOLDAU_MUTANT("intent-not-repeated"))
+    complete_intent(-1);
+  else
+    drop_intent();
+  co_return result<void, Failure>();
+}
+
+}  // namespace moldau::schedules

@@ -1,0 +1,169 @@
+// What arrives in the target, and when.
+#include "protocol/messages/end_txn_request.h"
+#include "protocol/messages/end_txn_response.h"
+#include "protocol/messages/find_coordinator_request.h"
+#include "protocol/messages/find_coordinator_response.h"
+#include "protocol/messages/init_producer_id_request.h"
+#include "protocol/messages/init_producer_id_response.h"
+#include "schedules/schedule_for_test.h"
+
+namespace moldau::schedules {
+namespace {
+
+void on_node(const server::Story& story) { server::with_broker(story, 2, durable_node); }
+
+task<void> start_coordinator(TestBroker& broker, int8_t key_type) {
+  (void)co_await broker.ask<protocol::FindCoordinatorResponse>(
+      protocol::FindCoordinatorRequest{.key_type = key_type, .coordinator_keys = {"any"}});
+  co_await sleep_ms(1'000);
+}
+
+// Begins a transaction with one record.
+task<protocol::EndTxnRequest> write_in_transaction(TestBroker& broker, std::string value) {
+  const auto producer = co_await broker.ask<protocol::InitProducerIdResponse>(
+      protocol::InitProducerIdRequest{.transactional_id = "tx", .transaction_timeout_ms = 60'000}, 5);
+  co_await write(broker, std::move(value), {},
+                 {.producer_id = ProducerId(producer.producer_id),
+                  .producer_epoch = ProducerEpoch(producer.producer_epoch),
+                  .base_sequence = 0,
+                  .is_transactional = true});
+  co_return protocol::EndTxnRequest{"tx", producer.producer_id, producer.producer_epoch};
+}
+
+task<void> end_transaction(TestBroker& broker, protocol::EndTxnRequest request, bool commits) {
+  request.committed = commits;
+  EXPECT_EQ((co_await broker.ask<protocol::EndTxnResponse>(request, 5)).error_code, ErrorCode::none);
+  co_await sleep_ms(500);  // for the marker
+}
+
+task<int64_t> cancel(TestBroker& broker, int64_t from, int64_t end) {
+  protocol::DeleteRecordsRequest request{.topics = {{"s", {{.cancel_from = from, .cancel_end = end}}}}};
+  const auto response = co_await broker.ask<protocol::DeleteRecordsResponse>(request);
+  co_return response.topics.at(0).partitions.at(0).cancelled_count;
+}
+
+TEST(Schedule, delivers_each_record_once_when_it_is_due) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker);
+    (void)co_await write_batch(broker, {{"late", after(1'500)}, {"early", after(1'000)}, {"now", {}}});
+    Consumer consumer{broker};
+    EXPECT_THAT(co_await consumer.read(900), ElementsAre("now"));
+    EXPECT_EQ((co_await status(broker)).waiting_count, 2);
+    EXPECT_THAT(co_await consumer.read(300), ElementsAre("early"));
+    EXPECT_EQ(consumer.last_headers, (Pairs{{"moldau.delayed.offset", "1"}, {"moldau.delayed.timestamp", "77"}}));
+    EXPECT_THAT(co_await consumer.read(70'000), ElementsAre("late"));
+  });
+}
+
+TEST(Schedule, overdue_records_come_in_the_order_of_their_times_and_expired_ones_are_counted) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker, {{"compression.type", "lz4"}});
+    const auto at = [](const char* time) { return Pairs{{"moldau.deliver.at", time}}; };
+    (void)co_await write_batch(broker,
+                               {{"c", at("9")}, {"a", at("5")}, {"x", {{"moldau.expire.at", "1"}}}, {"b", at("5")}});
+    EXPECT_THAT(co_await Consumer{broker}.read(500), ElementsAre("a", "b", "c"));
+    EXPECT_EQ((co_await status(broker)).expired_count, 1);
+  });
+}
+
+TEST(Schedule, a_new_delay_applies_to_the_records_that_wait) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker, {{"moldau.schedule.delay.ms", "60000"}});
+    (void)co_await write_batch(broker, {{"patient", {}}, {"now", after(0)}});
+    Consumer consumer{broker};
+    EXPECT_THAT(co_await consumer.read(2'000), ElementsAre("now"));
+    co_await set(broker, "s", "moldau.schedule.delay.ms", "100");
+    EXPECT_THAT(co_await consumer.read(500), ElementsAre("patient"));
+  });
+}
+
+TEST(Schedule, a_transaction_waits_for_its_commit_and_holds_up_nobody) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker);
+    co_await start_coordinator(broker, 1);
+    co_await end_transaction(broker, co_await write_in_transaction(broker, "aborted"), false);
+    const auto open = co_await write_in_transaction(broker, "committed");
+    co_await write(broker, "plain");
+    Consumer consumer{broker};
+    EXPECT_THAT(co_await consumer.read(1'000), ElementsAre("plain"));
+    co_await end_transaction(broker, open, true);
+    EXPECT_THAT(co_await consumer.read(0), ElementsAre("committed"));
+    EXPECT_EQ((co_await status(broker)).waiting_count, 0);
+  });
+}
+
+TEST(Schedule, lanes_drain_at_the_pace_of_the_group) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker, {{"moldau.schedule.priorities", "3"},
+                                    {"moldau.schedule.group", "g"},
+                                    {"moldau.schedule.max.ahead.records", "2"}});
+    co_await start_coordinator(broker, 0);
+    (void)co_await write_batch(broker, {{"a", {}}, {"b", {}}, {"c", {}}, {"d", {}}});
+    Consumer consumer{broker};
+    EXPECT_THAT(co_await consumer.read(1'000), ElementsAre("a", "b"));
+    co_await write(broker, "urgent", {{"moldau.priority", "99"}});
+    (void)co_await replicas::produce(broker, "t", 0, "of another producer");
+    EXPECT_THAT(co_await consumer.read(1'000), ElementsAre("of another producer"));
+    EXPECT_EQ((co_await status(broker)).due_count, 3);
+    protocol::OffsetCommitRequest commit{.group_id = "g"};
+    commit.topics.push_back({.name = "t", .partitions = {{.committed_offset = 2}}});
+    (void)co_await broker.ask<protocol::OffsetCommitResponse>(commit, 8);
+    EXPECT_THAT(co_await consumer.read(1'000), ElementsAre("urgent", "c"));
+  });
+}
+
+TEST(Schedule, only_cancelling_removes_a_waiting_record) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker, {{"retention.ms", "1000"}});
+    (void)co_await write_batch(broker, {{"done", {}}, {"cancelled", after(60'000)}, {"kept", after(60'000)}});
+    co_await sleep_ms(40'000);
+    co_await replicas::delete_records(broker, "s", 0, -1);
+    EXPECT_EQ(log_of(broker, "s").log_start_offset(), Offset(1));
+    EXPECT_EQ(co_await cancel(broker, 0, 2), 1);
+    EXPECT_THAT(co_await Consumer{broker}.read(30'000), ElementsAre("done", "kept"));
+    EXPECT_EQ(log_of(broker, "s").log_start_offset(), Offset(3));
+  });
+}
+
+TEST(Schedule, a_producer_learns_that_its_record_cannot_be_delivered) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker, {}, {{"max.message.bytes", "1000"}});
+    EXPECT_EQ(co_await write_batch(broker, {{"x", after(-1)}}), ErrorCode::invalid_record);
+    size_t size = 1'000;
+    while (co_await write_batch(broker, {{std::string(size, 'x'), {}}}) == ErrorCode::message_too_large) --size;
+    EXPECT_THAT(co_await Consumer{broker}.read(500), ElementsAre(std::string(size, 'x')));
+    EXPECT_EQ(log_of(broker, "t").size_bytes(), 1'000);
+    co_await set(broker, "t", "cleanup.policy", "compact");
+    EXPECT_EQ(co_await write_batch(broker, {{"without a key", {}}}), ErrorCode::invalid_record);
+  });
+}
+
+TEST(Schedule, a_record_that_the_target_rejects_is_kept_and_blocks_no_other) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker, {}, {{"max.decompressed.message.bytes", "1000"}});
+    const std::string large(2'000, 'x');
+    (void)co_await write_batch(broker, {{"a", {}}, {large, {}}, {"b", {}}}, {.codec = protocol::Codec::gzip});
+    Consumer consumer{broker};
+    EXPECT_THAT(co_await consumer.read(1'000), ElementsAre("a", "b"));
+    EXPECT_THAT((co_await status(broker)).first_undeliverable, HasSubstr("offset 1: t-0"));
+    co_await set(broker, "t", "max.decompressed.message.bytes", "3000");
+    EXPECT_THAT(co_await consumer.read(2'000), ElementsAre(large));
+  });
+}
+
+TEST(Schedule, records_wait_for_a_target_that_was_deleted) {
+  on_node([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker);
+    (void)co_await write_batch(broker, {{"before", {}}, {"meanwhile", after(2'000)}});
+    co_await sleep_ms(1'000);
+    co_await replicas::delete_topic(broker, "t");
+    co_await sleep_ms(5'000);
+    EXPECT_THAT((co_await status(broker)).stall, HasSubstr("the target t does not exist"));
+    co_await replicas::create(broker, "t", 1);
+    EXPECT_THAT(co_await Consumer{broker}.read(3'000), ElementsAre("meanwhile"));
+    EXPECT_EQ((co_await status(broker)).stall, "");
+  });
+}
+
+}  // namespace
+}  // namespace moldau::schedules

@@ -1,0 +1,113 @@
+#include "schedules/schedules.h"
+
+#include <unordered_map>
+
+#include "schedules/schedule.h"
+
+namespace moldau::schedules {
+
+using replicas::Partition;
+using replicas::ReplicaShard;
+using runtime::task;
+
+struct Schedules::OfShard {
+  Context context;
+  std::unordered_map<replicas::PartitionKey, std::shared_ptr<Schedule>, replicas::PartitionKeyHash> schedules{};
+  // Also has those that were stopped during a request: a change of the metadata must not wait for other brokers.
+  runtime::Scope running{};
+  bool is_stopped = false;
+};
+
+Schedules::Schedules(replicas::Replicas& replicas, coordinators::GroupCoordinators& groups,
+                     coordinators::ShareCoordinators& shares, coordinators::CreateTopic create_topic)
+    : create_topic_(std::move(create_topic)),
+      peers_(replicas, {.client_id = "__admin_client",  // no other may write to an internal topic
+                        .connect_timeout_ms = 3'000,
+                        .request_timeout_ms = 10'000,
+                        .max_in_flight = 100,
+                        .security = replicas.to_brokers}),
+      shards_(replicas.environment.shards(), [&](const runtime::Shard& shard) {
+        return std::unique_ptr<OfShard>(
+            new OfShard{{replicas.shards.of(shard), peers_, groups, shares, create_topic_, waiting_bytes_}});
+      }) {}
+
+Schedules::~Schedules() = default;
+
+static task<void> run_to_its_end(std::shared_ptr<Schedule> schedule) {
+  co_await runtime::yield();
+  co_await schedule->run();
+}
+
+task<void> Schedules::became_leader(ReplicaShard& shard, Partition& partition) {
+  return reconfigured(shard, partition);
+}
+
+task<void> Schedules::reconfigured(ReplicaShard& shard, Partition& partition) {
+  OfShard& here = shards_.of(shard.shard);
+  if (here.is_stopped || !partition.log().config().is_schedule || partition.log().is_offline())
+    return resigned(shard, partition);
+  std::shared_ptr<Schedule>& schedule = here.schedules[{partition.topic_id(), partition.index()}];
+  if (!schedule) {
+    schedule = std::make_shared<Schedule>(here.context, partition.shared_from_this());
+    here.running.spawn(run_to_its_end(schedule));
+  }
+  schedule->wake();
+  return runtime::ready();
+}
+
+task<void> Schedules::resigned(ReplicaShard& shard, Partition& partition) {
+  const auto ended = shards_.of(shard.shard).schedules.extract({partition.topic_id(), partition.index()});
+  if (!ended.empty()) co_await ended.mapped()->stop();
+}
+
+task<void> Schedules::stop() {
+  co_await shards_.on_all([](OfShard& here) -> task<void> {
+    here.is_stopped = true;
+    for (const auto& [key, schedule] : auto(here.schedules)) co_await schedule->stop();
+    here.schedules.clear();
+  });
+  co_await peers_.stop();
+  co_await shards_.on_all([](OfShard& here) { return here.running.join(); });
+}
+
+std::shared_ptr<Schedule> Schedules::find(const Partition& partition) const {
+  const auto& schedules = shards_.of(runtime::Shard::current()).schedules;
+  const auto found = schedules.find({partition.topic_id(), partition.index()});
+  return found == schedules.end() ? nullptr : found->second;
+}
+
+task<std::vector<MetricFamily>> Schedules::describe() {
+  const auto of_shards = co_await shards_.on_all([](const OfShard& here) {
+    std::vector<std::pair<MetricLabels, ScheduleStatus>> found;
+    for (const auto& [key, schedule] : here.schedules)
+      found.emplace_back(replicas::partition_labels(schedule->partition().topic(), key.partition), schedule->status());
+    return found;
+  });
+  std::vector<MetricFamily> families;
+  // A negative value is unknown.
+  const auto add = [&](std::string name, std::string help, std::function<double(const ScheduleStatus&)> value_of) {
+    const MetricKind kind = name.ends_with("_total") ? MetricKind::counter : MetricKind::gauge;
+    families.push_back({std::move(name), std::move(help), kind, {}});
+    for (const auto& of_shard : of_shards)
+      for (const auto& [labels, status] : of_shard)
+        if (const double value = value_of(status); value >= 0)
+          families.back().samples.push_back({.labels = labels, .value = value});
+  };
+  add("moldau_schedule_waiting_records", "Records of a schedule topic that are not delivered yet.",
+      &ScheduleStatus::waiting_count);
+  add("moldau_schedule_due_records", "Waiting records whose time has come, without undeliverable ones.",
+      [](const ScheduleStatus& status) { return std::min(status.due_count, status.waiting_count); });
+  add("moldau_schedule_undeliverable_records", "Waiting records that the target rejects, or that cannot be read.",
+      [](const ScheduleStatus& status) { return std::min(status.undeliverable_count, status.waiting_count); });
+  add("moldau_schedule_next_due_timestamp_seconds", "The earliest due time of a waiting record.",
+      [](const ScheduleStatus& status) { return static_cast<double>(status.next_due_timestamp) / 1000; });
+  add("moldau_schedule_stalled", "1 while a partition of a schedule topic can deliver nothing.",
+      [](const ScheduleStatus& status) { return status.stall.empty() ? 0 : 1; });
+  add("moldau_schedule_delivered_records_total", "Records that this leader has appended to the target.",
+      &ScheduleStatus::delivered_count);
+  add("moldau_schedule_expired_records_total", "Records that had expired when their turn came.",
+      &ScheduleStatus::expired_count);
+  co_return families;
+}
+
+}  // namespace moldau::schedules

@@ -1,0 +1,44 @@
+// Schedules: a Schedule for each partition of a schedule topic that this node leads. docs/delivery-times.md
+//
+// Owned by the node. Call stop() before it is destroyed.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <vector>
+
+#include "base/metrics.h"
+#include "coordinators/group_coordinators.h"
+#include "replicas/subscriber.h"
+
+namespace moldau::schedules {
+
+class Schedule;
+
+class Schedules final : public replicas::Subscriber {
+ public:
+  // All references must outlive the schedules.
+  Schedules(replicas::Replicas& replicas, coordinators::GroupCoordinators& groups,
+            coordinators::ShareCoordinators& shares, coordinators::CreateTopic create_topic);
+  ~Schedules() override;
+
+  runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
+  runtime::task<void> reconfigured(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
+  runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
+  [[nodiscard]] runtime::task<void> stop();
+
+  // On the partition's home shard. Null if it is of no schedule topic, or this node does not lead it.
+  [[nodiscard]] std::shared_ptr<Schedule> find(const replicas::Partition& partition) const;
+  // For a scrape.
+  [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
+
+ private:
+  struct OfShard;
+
+  coordinators::CreateTopic create_topic_;
+  coordinators::PeerConnections peers_;
+  std::atomic<size_t> waiting_bytes_{0};
+  runtime::PerShard<OfShard> shards_;
+};
+
+}  // namespace moldau::schedules
