@@ -1,0 +1,199 @@
+// Exactly once through power cuts, and when one of the three logs has lost records.
+#include "protocol/topic_name.h"
+#include "schedules/schedule_for_test.h"
+
+namespace moldau::schedules {
+namespace {
+
+// With one shard, so that a story may change logs itself.
+struct CrashingMachine : replicas::Machine {
+  explicit CrashingMachine(uint64_t seed = 1) : Machine(seed, 1) {}
+
+  // The power is cut when the story ends.
+  void run_until_crash(const server::Story& story) {
+    bool has_ended = false;
+    run_and_crash([&](TestBroker& broker) { return tell(broker, story, has_ended); }, has_ended, durable_node);
+  }
+  void expect_target(Values expected, int64_t from = 0) {
+    run([&](TestBroker& broker) { return compare(broker, expected, from); }, durable_node);
+  }
+
+ private:
+  static task<void> tell(TestBroker& broker, const server::Story& story, bool& has_ended) {
+    co_await story(broker);
+    has_ended = true;
+    co_await sleep_ms(100'000);
+  }
+  static task<void> compare(TestBroker& broker, const Values& expected, int64_t from) {
+    Consumer consumer{broker, from};
+    EXPECT_EQ(co_await consumer.read(70'000), expected);
+  }
+};
+
+delivery::ScheduleProducer producer_of(TestBroker& broker) { return {*log_of(broker, "s").topic_id(), 0}; }
+
+replicas::Partition& journal_of(TestBroker& broker) {
+  const auto index = static_cast<int32_t>(producer_of(broker).hash() % delivery::journal_partitions);
+  return *replicas::find(broker, std::string(protocol::schedule_state_topic), index);
+}
+
+// Delivers "a", "b" and "c" one by one, and leaves "late" waiting.
+task<void> deliver_three(TestBroker& broker) {
+  co_await create_topics(broker);
+  co_await write(broker, "late", after(60'000));
+  for (const char* value : {"a", "b", "c"}) {
+    co_await write(broker, value);
+    co_await sleep_ms(500);
+  }
+}
+
+// The even ones are due within ten seconds, in `steps` batches; the odd ones in a minute.
+task<void> write_alternating(TestBroker& broker, int count, int steps) {
+  co_await create_topics(broker);
+  std::vector<std::pair<std::string, Pairs>> records;
+  for (int i = 0; i < count; ++i)
+    records.emplace_back(std::to_string(i), after(i % 2 == 0 ? i * steps / count * (10'000 / steps) : 60'000));
+  EXPECT_EQ(co_await write_batch(broker, std::move(records), {.codec = protocol::Codec::lz4}), ErrorCode::none);
+  co_await sleep_ms(11'000);
+}
+
+Values even_then_odd(int count) {
+  Values values;
+  for (const int first : {0, 1})
+    for (int i = first; i < count; i += 2) values.push_back(std::to_string(i));
+  return values;
+}
+
+task<void> deliver_for(TestBroker& broker, int64_t duration_ms) {
+  co_await create_topics(broker, {}, {{"max.message.bytes", "200"}});
+  (void)co_await write_batch(broker, {{"c", after(15)}, {"a", {}}, {"b", {}}, {"d", after(15)}});
+  co_await sleep_ms(duration_ms);
+}
+
+TEST(ScheduleRecovery, a_power_cut_at_any_moment_loses_no_record_and_repeats_none) {
+  for (int64_t cut_ms = 0; cut_ms < 40; cut_ms += 2) {
+    CrashingMachine machine(static_cast<uint64_t>(cut_ms));
+    machine.run_until_crash([cut_ms](TestBroker& broker) { return deliver_for(broker, cut_ms); });
+    machine.expect_target({"a", "b", "c", "d"});
+  }
+}
+
+TEST(ScheduleRecovery, the_last_batch_is_not_repeated_although_the_target_has_deleted_it) {
+  CrashingMachine machine;
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker);
+    (void)co_await write_batch(broker, {{"deleted", {}}, {"late", after(60'000)}});
+    storage::Log& target = log_of(broker, "t");
+    while (target.high_watermark() == Offset(0)) co_await sleep_ms(1);
+    const Offset announced = journal_of(broker).log().log_end_offset();
+    EXPECT_TRUE(co_await target.roll());
+    co_await replicas::delete_records(broker, "t", 0, 1);
+    co_await sleep_ms(40'000);
+    EXPECT_TRUE(co_await broker.broker().replicas.environment.files().sync_directory(target.directory()));
+    EXPECT_TRUE(co_await journal_of(broker).log().truncate_to(announced));
+  });
+  machine.expect_target({"late"}, 1);
+}
+
+TEST(ScheduleRecovery, a_new_leader_fences_the_former_one_before_it_reads_the_journal) {
+  CrashingMachine machine;
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await deliver_three(broker);
+    co_await replicas::delete_topic(broker, "t");  // so the next leader has nothing else to write
+  });
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await sleep_ms(3'000);
+    Bytes entry = replicas::batch_of_one(
+        as_bytes("key"), std::nullopt,
+        {.producer_id = producer_of(broker).id(0), .producer_epoch = ProducerEpoch(0), .base_sequence = 99});
+    const auto appended = co_await journal_of(broker).append(entry, {.produce_version = 12});
+    EXPECT_EQ(appended.error, ErrorCode::invalid_producer_epoch);
+  });
+}
+
+TEST(ScheduleRecovery, scattered_progress_survives_snapshots_of_several_parts) {
+  CrashingMachine machine;
+  machine.run_until_crash([](TestBroker& broker) { return write_alternating(broker, 32'000, 10); });
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await write(broker, "expired", {{"moldau.expire.at", "1"}});
+    co_await sleep_ms(3'000);
+    EXPECT_EQ((co_await status(broker)).waiting_count, 16'000);
+  });
+  machine.expect_target(even_then_odd(32'000));
+}
+
+TEST(ScheduleRecovery, the_target_tells_what_a_truncated_journal_has_lost) {
+  CrashingMachine machine;
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await deliver_three(broker);
+    EXPECT_TRUE(co_await journal_of(broker).log().truncate_to(Offset(3)));
+  });
+  machine.expect_target({"a", "b", "c", "late"});
+}
+
+TEST(ScheduleRecovery, the_target_tells_what_a_damaged_part_of_the_journal_had) {
+  CrashingMachine machine;
+  std::string path;
+  uint64_t size_bytes = 0;
+  const server::Story story = [&](TestBroker& broker) -> task<void> {
+    co_await write_alternating(broker, 3'000, 2);
+    co_await write(broker, "expired", {{"moldau.expire.at", "1"}});
+    co_await sleep_ms(1'000);
+    path = journal_of(broker).log().directory() + "/00000000000000000000.log";
+    size_bytes = journal_of(broker).log().size_bytes();
+  };
+  machine.run(story, durable_node);
+  machine.node.disk.flip_bit(path, size_bytes - 1'000, 0);
+  machine.expect_target(even_then_odd(3'000));
+}
+
+TEST(ScheduleRecovery, a_deleted_journal_is_written_anew) {
+  CrashingMachine machine;
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await deliver_three(broker);
+    co_await replicas::delete_topic(broker, std::string(protocol::schedule_state_topic));
+    co_await write(broker, "d");
+    co_await sleep_ms(3'000);
+    co_await replicas::delete_topic(broker, std::string(protocol::schedule_state_topic));
+  });
+  machine.expect_target({"a", "b", "c", "d", "late"});
+}
+
+task<void> lose_end_of_target(TestBroker& broker, int64_t kept) {
+  co_await deliver_three(broker);
+  EXPECT_TRUE(co_await log_of(broker, "t").truncate_to(Offset(kept)));
+}
+
+TEST(ScheduleRecovery, what_the_target_has_lost_is_delivered_again) {
+  for (const int64_t kept : {0, 1}) {
+    CrashingMachine machine;
+    machine.run_until_crash([kept](TestBroker& broker) { return lose_end_of_target(broker, kept); });
+    machine.expect_target({"a", "b", "c", "late"});
+  }
+}
+
+TEST(ScheduleRecovery, new_records_at_truncated_offsets_are_delivered) {
+  CrashingMachine machine;
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await deliver_three(broker);
+    EXPECT_TRUE(co_await log_of(broker, "s").truncate_to(Offset(2)));
+  });
+  machine.run_until_crash([](TestBroker& broker) { return write(broker, "new", after(30'000)); });
+  machine.expect_target({"a", "b", "c", "new", "late"});
+}
+
+TEST(ScheduleRecovery, a_damaged_record_is_neither_copied_nor_in_the_way) {
+  CrashingMachine machine;
+  machine.run_until_crash([&machine](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker);
+    co_await write(broker, std::string(100, 'x'), after(500));
+    co_await write(broker, "sound", after(500));
+    co_await sleep_ms(100);
+    machine.node.disk.flip_bit("/a/s-0/00000000000000000000.log", 100, 0);
+    EXPECT_THAT(co_await Consumer{broker}.read(3'000), ElementsAre("sound"));
+    EXPECT_THAT((co_await status(broker)).first_undeliverable, HasSubstr("offset 0: the log is damaged"));
+  });
+}
+
+}  // namespace
+}  // namespace moldau::schedules
