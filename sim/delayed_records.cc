@@ -1,4 +1,4 @@
-// Records with delivery times, in a topic of their own: each must come once, and none before its time.
+// Records of a schedule topic: each must arrive in the target once, in the order of due times, and none early.
 #include "client/fetcher.h"
 #include "client/offsets.h"
 #include "client/producer.h"
@@ -16,7 +16,7 @@ namespace {
 
 constexpr int64_t longest_delay_ms = 3'000;
 
-client::TopicPartition the_partition() { return {delayed_topic_name, 0}; }
+client::TopicPartition the_partition() { return {target_topic_name, 0}; }
 
 // Until the workload stops or the outcome of a record is unknown.
 task<void> write_session(Cluster& cluster, Workload& workload, Random& random) {
@@ -28,8 +28,8 @@ task<void> write_session(Cluster& cluster, Workload& workload, Random& random) {
     const int64_t now_ms = cluster.environment().wall_clock_ms();
     DelayedRecord& record = workload.delayed[value];
     record.due_ms = now_ms + (random.chance(0.2) ? 0 : random.between(0, longest_delay_ms));
-    const auto on_delivery = [&record, &is_broken](const client::client_result<client::Delivery>& delivery) {
-      record.is_acknowledged = delivery.has_value();
+    const auto on_delivery = [&cluster, &record, &is_broken](const client::client_result<client::Delivery>& delivery) {
+      if (delivery) record.acknowledged_ms = cluster.environment().wall_clock_ms();
       is_broken = is_broken || !delivery;
     };
     const auto queued =
@@ -46,6 +46,12 @@ task<void> write_session(Cluster& cluster, Workload& workload, Random& random) {
   co_await producer.close();
 }
 
+int64_t source_offset(const client::FetchedRecord& fetched) {
+  for (const auto& [key, value] : fetched.headers)
+    if (key == "moldau.delayed.offset") return std::stoll(std::string(as_text(*value)));
+  return -1;
+}
+
 void take(const client::FetchedRecord& fetched, int64_t now_ms, Workload& workload) {
   const Value value = value_of(fetched.value);
   const auto found = workload.delayed.find(value);
@@ -54,10 +60,19 @@ void take(const client::FetchedRecord& fetched, int64_t now_ms, Workload& worklo
     return;
   }
   DelayedRecord& record = found->second;
+  now_ms = std::min(now_ms, fetched.timestamp_ms);
   if (now_ms < record.due_ms)
     workload.surprises.push_back(fmt::format("delayed record {} came {} ms early", value, record.due_ms - now_ms));
   if (std::exchange(record.has_come, true))
     workload.surprises.push_back(fmt::format("delayed record {} came again, at offset {}", value, fetched.offset));
+  // A later record may have come first only if it was due before this one was committed.
+  const int64_t offset = source_offset(fetched);
+  const auto own = workload.delivered.emplace(record.due_ms, offset).first;
+  for (const auto& [due_ms, other] : std::ranges::subrange(std::next(own), workload.delivered.end()))
+    if (other > offset || due_ms > record.acknowledged_ms.value_or(INT64_MAX))
+      return workload.surprises.push_back(
+          fmt::format("the delayed record at offset {} came after that at offset {}, which was due {} ms later", offset,
+                      other, due_ms - record.due_ms));
 }
 
 }  // namespace
@@ -96,7 +111,7 @@ task<void> read_delayed(Environment& environment, Workload& workload) {
 
 std::string find_late(const Workload& workload) {
   for (const auto& [value, record] : workload.delayed)
-    if (record.is_acknowledged && !record.has_come) return fmt::format("delayed record {} has not come", value);
+    if (record.acknowledged_ms && !record.has_come) return fmt::format("delayed record {} has not come", value);
   return "";
 }
 

@@ -108,15 +108,18 @@ std::optional<Bytes> key_for(Workload& workload, Value value) {
 task<void> prepare_cluster(runtime::Environment& environment, Workload& workload) {
   while (!workload.topic_exists) {
     Cluster cluster(environment, cluster_options(workload));
-    workload.topic_exists = (!workload.has_old_transactions || co_await use_old_transactions(cluster)) &&
-                            (!workload.has_derived_topic ||
-                             co_await make_topic(cluster, workload, derived_topic_name,
-                                                 {{"message.timestamp.after.max.ms", "9223372036854775807"}})) &&
-                            (!workload.has_delayed_topic ||
-                             co_await make_topic(cluster, workload, delayed_topic_name,
-                                                 {{"moldau.delivery.delay.ms", "0"}, {"segment.ms", "1000"}})) &&
-                            co_await make_topic(cluster, workload, topic_name, workload.topic_configs) &&
-                            (!workload.history.has_share_group || co_await prepare_share_group(cluster, workload));
+    workload.topic_exists =
+        (!workload.has_old_transactions || co_await use_old_transactions(cluster)) &&
+        (!workload.has_derived_topic ||
+         co_await make_topic(cluster, workload, derived_topic_name,
+                             {{"message.timestamp.after.max.ms", "9223372036854775807"}})) &&
+        (!workload.has_delayed_topic ||
+         (co_await make_topic(cluster, workload, target_topic_name, {{"segment.ms", "1000"}}) &&
+          co_await make_topic(
+              cluster, workload, delayed_topic_name,
+              {{"moldau.schedule.target", target_topic_name}, {"segment.ms", "1000"}, {"retention.ms", "2000"}}))) &&
+        co_await make_topic(cluster, workload, topic_name, workload.topic_configs) &&
+        (!workload.history.has_share_group || co_await prepare_share_group(cluster, workload));
     co_await cluster.close();
     co_await runtime::sleep_ms(200);
   }

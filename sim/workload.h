@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "checker/history.h"
@@ -27,11 +28,12 @@ namespace moldau::sim {
 inline constexpr const char* topic_name = "t";
 inline constexpr const char* derived_topic_name = "derived";  // of the processors; without retention
 
-inline constexpr const char* delayed_topic_name = "delayed";
+inline constexpr const char* delayed_topic_name = "delayed";  // a schedule topic
+inline constexpr const char* target_topic_name = "due";
 
 struct DelayedRecord {
   int64_t due_ms = 0;
-  bool is_acknowledged = false;
+  std::optional<int64_t> acknowledged_ms;
   bool has_come = false;
 };
 
@@ -62,7 +64,8 @@ struct Workload {
   size_t moves = 0;                                                           // started
   std::map<std::pair<std::string, Partition>, int64_t> acknowledged_commits;  // the highest, by group and partition
   std::map<Value, DelayedRecord> delayed;
-  int64_t next_delayed_offset = 0;  // of their reader
+  std::set<std::pair<int64_t, int64_t>> delivered;  // due times, and offsets in the schedule topic
+  int64_t next_delayed_offset = 0;                  // of their reader
   // Errors that a correct client must never get, such as a refused sequence number. Each one is a fault.
   std::vector<std::string> surprises;
 
@@ -113,7 +116,7 @@ runtime::task<void> work(runtime::Environment& environment, Workload& workload, 
 // Waits until the group is done with all records. `problem`: see compare_replicas().
 runtime::task<void> await_share_group(runtime::Environment& environment, const Workload& workload,
                                       std::string& problem);
-// The writer and the reader of the topic whose records have delivery times.
+// The producer to the schedule topic, and the consumer of its target.
 runtime::task<void> write_delayed(runtime::Environment& environment, Workload& workload, uint64_t seed);
 runtime::task<void> read_delayed(runtime::Environment& environment, Workload& workload);
 // Describes an acknowledged record of this topic that the reader has not got. Returns an empty string if there is none.

@@ -37,7 +37,8 @@ story preparation plain
   CreateTopics topics.name=wide numPartitions=100 replicationFactor=1 configs#=0
   CreateTopics topics.name=compacted numPartitions=1 replicationFactor=1 configs.name=cleanup.policy value=compact
   CreateTopics topics.name=recompressed numPartitions=1 replicationFactor=1 configs.name=compression.type value=lz4
-  CreateTopics topics.name=delayed numPartitions=1 replicationFactor=1 configs.name=moldau.delivery.delay.ms value=0
+  CreateTopics topics.name=due numPartitions=1 replicationFactor=1 configs#=0
+  CreateTopics topics.name=delayed numPartitions=1 replicationFactor=1 configs.name=moldau.schedule.target value=due
   CreateTopics topics.name=dlq.letters numPartitions=1 replicationFactor=1
     configs.name=errors.deadletterqueue.group.enable value=true
   IncrementalAlterConfigs resourceType=2 resourceName=compacted configs.name=max.compaction.lag.ms value=1000
@@ -80,7 +81,7 @@ story records plain compacted recompressed delayed
   DescribeProducers
   DeleteRecords offset=1
 
-story ordered-queue plain delayed
+story ordered-queue plain
   (ShareGroupHeartbeat groupId=ordered memberId=member memberEpoch=0)
   Produce transactionalId=null
   (ShareFetch groupId=ordered memberId=member acknowledgementBatches#=0 maxWaitMs=1000)
