@@ -6,6 +6,7 @@
 
 #include "controller/controller.h"
 #include "controller/partition_assignment.h"
+#include "metadata/config/schedule_rules.h"
 #include "metadata/snapshot_records.h"
 #include "protocol/topic_name.h"
 
@@ -20,14 +21,31 @@ using protocol::ErrorCode;
 namespace {
 
 using PartitionsTopic = CreatePartitionsRequest::CreatePartitionsTopic;
+using GrownTopics = std::map<std::string_view, int32_t>;  // the counts that a request has been granted so far
+
+const metadata::Topic* find_target(const MetadataImage& image, std::string_view topic) {
+  return image.find_topic(metadata::schedule_target(image.find_configs(metadata::ResourceType::topic, topic)));
+}
+
+std::optional<ApiError> check_room_in_target(const MetadataImage& image, const PartitionsTopic& request,
+                                             const GrownTopics& grown) {
+  const metadata::Topic* target = find_target(image, request.name);
+  if (target == nullptr) return std::nullopt;
+  const auto found = grown.find(target->name);
+  const int32_t available = found != grown.end() ? found->second : static_cast<int32_t>(target->partitions.size());
+  if (request.count <= available) return std::nullopt;
+  return ApiError{
+      ErrorCode::invalid_partitions,
+      fmt::format("The target '{}' has only {} partition(s). Add partitions to it first.", target->name, available)};
+}
 
 result<std::vector<metadata::Partition>, ApiError> assigned_partitions(const MetadataImage& image,
                                                                        const PartitionsTopic& request, int32_t first,
-                                                                       size_t replication_factor) {
+                                                                       size_t replication_factor, bool is_schedule) {
   std::vector<metadata::Partition> partitions;
   for (const auto& assignment : *request.assignments) {
     const int32_t index = first + static_cast<int32_t>(partitions.size());
-    if (auto error = check_manual_assignment(image, assignment.broker_ids, replication_factor))
+    if (auto error = check_manual_assignment(image, assignment.broker_ids, replication_factor, is_schedule))
       return fail(std::move(*error));
     auto partition = new_partition(image, index, assignment.broker_ids);
     if (!partition)
@@ -42,7 +60,7 @@ result<std::vector<metadata::Partition>, ApiError> assigned_partitions(const Met
 
 result<std::vector<metadata::Partition>, ApiError> new_partitions(const MetadataImage& image,
                                                                   const PartitionsTopic& request, size_t room,
-                                                                  MutationQuota& quota,
+                                                                  const GrownTopics& grown, MutationQuota& quota,
                                                                   const std::function<uint64_t()>& random) {
   const metadata::Topic* topic = image.find_topic(request.name);
   if (topic == nullptr) return fail(metadata::plain_error(ErrorCode::unknown_topic_or_partition));
@@ -58,6 +76,7 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
                          fmt::format("The number of partitions of {} cannot change: "
                                      "groups and transactions would move to coordinators that do not have their state.",
                                      request.name)});
+  if (auto error = check_room_in_target(image, request, grown)) return fail(std::move(*error));
   const int32_t additional = request.count - present;
   if (request.assignments && request.assignments->size() != static_cast<size_t>(additional))
     return fail(ApiError{ErrorCode::invalid_replica_assignment,
@@ -72,8 +91,9 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
                              max_records_per_request)});
   if (auto error = quota.charge(static_cast<size_t>(additional))) return fail(std::move(*error));
   const size_t replication_factor = topic->partitions.empty() ? 1 : topic->partitions.front().replicas.size();
-  if (request.assignments) return assigned_partitions(image, request, present, replication_factor);
-  return placed_partitions(image, present, additional, static_cast<int16_t>(replication_factor), random);
+  const bool is_schedule = metadata::is_schedule_topic(image.find_configs(metadata::ResourceType::topic, request.name));
+  if (request.assignments) return assigned_partitions(image, request, present, replication_factor, is_schedule);
+  return placed_partitions(image, present, additional, static_cast<int16_t>(replication_factor), is_schedule, random);
 }
 
 }  // namespace
@@ -96,19 +116,23 @@ Answer<CreatePartitionsResponse> Controller::handle(const CreatePartitionsReques
   for (const auto& [name, times] : times_named)
     if (times > 1) respond(std::string(name), {ErrorCode::invalid_request, "Duplicate topic name."});
 
-  for (const PartitionsTopic& topic : request.topics) {
-    if (times_named[topic.name] > 1) continue;
-    auto partitions =
-        new_partitions(now, topic, max_records_per_request - answer.records.size(), quota, options_.random);
-    if (!partitions) {
-      respond(topic.name, partitions.error());
-      continue;
+  GrownTopics grown;
+  // Schedule topics come last, because their targets may grow in the same request.
+  for (const bool with_target : {false, true})
+    for (const PartitionsTopic& topic : request.topics) {
+      if (times_named[topic.name] > 1 || (find_target(now, topic.name) != nullptr) != with_target) continue;
+      auto partitions =
+          new_partitions(now, topic, max_records_per_request - answer.records.size(), grown, quota, options_.random);
+      if (!partitions) {
+        respond(topic.name, partitions.error());
+        continue;
+      }
+      const Uuid& id = now.find_topic(topic.name)->id;
+      for (const metadata::Partition& partition : *partitions)
+        answer.records.push_back(metadata::partition_record(id, partition, now.metadata_version()));
+      grown[topic.name] = topic.count;
+      respond(topic.name, {});
     }
-    const Uuid& id = now.find_topic(topic.name)->id;
-    for (const metadata::Partition& partition : *partitions)
-      answer.records.push_back(metadata::partition_record(id, partition, now.metadata_version()));
-    respond(topic.name, {});
-  }
   answer.response.throttle_time_ms = quota.throttle_time_ms();
   if (request.validate_only) answer.records.clear();
   return answer;

@@ -8,6 +8,8 @@
 #include "controller/controller.h"
 #include "controller/min_insync_rules.h"
 #include "controller/partition_assignment.h"
+#include "metadata/config/broker_layers.h"
+#include "metadata/config/schedule_rules.h"
 #include "metadata/snapshot_records.h"
 #include "metadata/topic_collision.h"
 #include "protocol/topic_name.h"
@@ -61,7 +63,7 @@ result<metadata::ConfigMap, ApiError> wanted_configs(const CreatableTopic& topic
 }
 
 result<std::vector<metadata::Partition>, ApiError> manual_partitions(const MetadataImage& image,
-                                                                     const CreatableTopic& topic) {
+                                                                     const CreatableTopic& topic, bool is_schedule) {
   if (topic.replication_factor != -1)
     return fail(ApiError{ErrorCode::invalid_request,
                          "A manual partition assignment was specified, but replication factor was not set to -1."});
@@ -75,7 +77,7 @@ result<std::vector<metadata::Partition>, ApiError> manual_partitions(const Metad
       return fail(ApiError{
           ErrorCode::invalid_replica_assignment,
           fmt::format("Found multiple manual partition assignments for partition {}", assignment.partition_index)});
-    if (auto error = check_manual_assignment(image, assignment.broker_ids, replication_factor))
+    if (auto error = check_manual_assignment(image, assignment.broker_ids, replication_factor, is_schedule))
       return fail(std::move(*error));
     replication_factor = assignment.broker_ids.size();
     auto partition = new_partition(image, assignment.partition_index, assignment.broker_ids);
@@ -97,9 +99,9 @@ result<std::vector<metadata::Partition>, ApiError> manual_partitions(const Metad
 }
 
 result<std::vector<metadata::Partition>, ApiError> partitions_of(const MetadataImage& image,
-                                                                 const CreatableTopic& topic,
+                                                                 const CreatableTopic& topic, bool is_schedule,
                                                                  const ControllerOptions& options) {
-  if (!topic.assignments.empty()) return manual_partitions(image, topic);
+  if (!topic.assignments.empty()) return manual_partitions(image, topic, is_schedule);
   if (topic.replication_factor < -1 || topic.replication_factor == 0)
     return fail(ApiError{ErrorCode::invalid_replication_factor,
                          "Replication factor must be larger than 0, or -1 to use the default value."});
@@ -109,11 +111,16 @@ result<std::vector<metadata::Partition>, ApiError> partitions_of(const MetadataI
   const int32_t count = topic.num_partitions == -1 ? options.default_num_partitions : topic.num_partitions;
   int16_t factor = topic.replication_factor == -1 ? options.default_replication_factor : topic.replication_factor;
   if (factor == -1) factor = default_replication_factor(image, options.default_min_insync_replicas);
-  auto placed = placed_partitions(image, 0, count, factor, options.random);
+  auto placed = placed_partitions(image, 0, count, factor, is_schedule, options.random);
   if (!placed)
     placed.error().message =
         fmt::format("Unable to replicate the partition {} time(s): {}", factor, placed.error().message);
   return placed;
+}
+
+bool names_target(const CreatableTopic& topic) {
+  return std::ranges::any_of(topic.configs,
+                             [](const auto& config) { return config.name == metadata::schedule_target_key; });
 }
 
 int64_t partitions_asked_for(const CreateTopicsRequest& request, int32_t default_count) {
@@ -168,12 +175,17 @@ Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& reque
   for (const CreatableTopic& topic : request.topics) ++times_named[topic.name];
 
   MutationQuota quota = mutation_quota(context, 6);
+  metadata::ScheduleRules schedules(
+      now, metadata::broker_layers(*options_.config.fixed, now, options_.config.node_id).effective);
   const auto create = [&](const CreatableTopic& topic) -> result<TopicResult, ApiError> {
     if (auto error = check_name(now, topic.name)) return fail(std::move(*error));
-    MOLDAU_TRY(const metadata::ConfigMap configs, wanted_configs(topic));
+    MOLDAU_TRY(metadata::ConfigMap configs, wanted_configs(topic));
     if (auto error = metadata::check_new_topic(configs, options_.config, now)) return fail(std::move(*error));
-    MOLDAU_TRY(const auto partitions, partitions_of(now, topic, options_));
+    MOLDAU_TRY(const auto partitions, partitions_of(now, topic, metadata::is_schedule_topic(configs), options_));
+    if (auto error = schedules.complete(topic.name, partitions.size(), configs); !error.is_none())
+      return fail(std::move(error));
     if (auto error = quota.charge(partitions.size())) return fail(std::move(*error));
+    schedules.accept(topic.name, partitions.size(), configs);
 
     TopicResult created;
     created.name = topic.name;
@@ -188,11 +200,14 @@ Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& reque
     return created;
   };
 
-  for (const CreatableTopic& topic : request.topics) {
-    if (times_named[topic.name] > 1 || topic.name == protocol::cluster_metadata_topic) continue;
-    auto outcome = create(topic);
-    results.push_back(outcome ? std::move(*outcome) : failed(topic.name, outcome.error()));
-  }
+  // Schedule topics come last, because their targets may be in the same request.
+  for (const bool with_target : {false, true})
+    for (const CreatableTopic& topic : request.topics) {
+      if (names_target(topic) != with_target) continue;
+      if (times_named[topic.name] > 1 || topic.name == protocol::cluster_metadata_topic) continue;
+      auto outcome = create(topic);
+      results.push_back(outcome ? std::move(*outcome) : failed(topic.name, outcome.error()));
+    }
   for (const auto& [name, times] : times_named) {
     if (times > 1) {
       results.push_back(failed(std::string(name), {ErrorCode::invalid_request, "Duplicate topic name."}));

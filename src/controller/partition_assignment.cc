@@ -7,6 +7,7 @@
 
 #include "controller/broker_lists.h"
 #include "controller/replica_placement.h"
+#include "metadata/config/schedule_rules.h"
 
 namespace moldau::controller {
 
@@ -53,7 +54,7 @@ std::optional<metadata::Partition> new_partition(const MetadataImage& image, int
 }
 
 std::optional<ApiError> check_manual_assignment(const MetadataImage& image, const std::vector<int32_t>& replicas,
-                                                std::optional<size_t> replication_factor,
+                                                std::optional<size_t> replication_factor, bool is_schedule,
                                                 const std::vector<int32_t>& current) {
   const auto wrong = [](std::string message) {
     return ApiError{ErrorCode::invalid_replica_assignment, std::move(message)};
@@ -71,6 +72,9 @@ std::optional<ApiError> check_manual_assignment(const MetadataImage& image, cons
     if (i > 0 && sorted[i] == sorted[i - 1])
       return wrong(fmt::format("The manual partition assignment includes the broker {} more than once.", sorted[i]));
   }
+  if (is_schedule)
+    if (const auto obstacle = metadata::obstacle_to_schedule(image, without(replicas, current)))
+      return wrong(*obstacle + " Choose another broker.");
   if (replication_factor && *replication_factor != sorted.size())
     return wrong(
         fmt::format("The manual partition assignment includes a partition with {} replica(s), but this is not "
@@ -81,6 +85,7 @@ std::optional<ApiError> check_manual_assignment(const MetadataImage& image, cons
 
 result<std::vector<metadata::Partition>, ApiError> placed_partitions(const MetadataImage& image, int32_t first_index,
                                                                      int32_t count, int16_t replication_factor,
+                                                                     bool is_schedule,
                                                                      const std::function<uint64_t()>& random) {
   const auto cannot = [](std::string why) {
     return fail(ApiError{ErrorCode::invalid_replication_factor, std::move(why)});
@@ -90,6 +95,14 @@ result<std::vector<metadata::Partition>, ApiError> placed_partitions(const Metad
   // topics that need every broker.
   for (const auto& [id, broker] : image.brokers)
     if (is_usable(*broker)) brokers.push_back({id, broker->rack, !image.is_active(id)});
+  const size_t unfit = std::erase_if(brokers, [&](const UsableBroker& broker) {
+    return is_schedule && !metadata::serves_schedules(*image.find_broker(broker.id));
+  });
+  if (unfit > 0 && std::cmp_less(brokers.size(), replication_factor))
+    return cannot(
+        fmt::format("Only {} broker(s) can hold a schedule topic; {} run Apache Kafka or an earlier Moldau. Lower the "
+                    "replication factor, or add Moldau brokers.",
+                    brokers.size(), unfit));
   auto placed = place_replicas(brokers, count, replication_factor, random);
   if (!placed) return cannot(placed.error());
 

@@ -23,14 +23,17 @@ namespace moldau::controller {
 
 // Checks a client's list of replicas: not empty, only registered brokers, no duplicates, the same length as the others.
 // A broker whose directories are all cordoned may be named only if it is among the partition's `current` replicas.
+// So may a broker of Apache Kafka for a schedule topic.
 [[nodiscard]] std::optional<metadata::ApiError> check_manual_assignment(const metadata::MetadataImage& image,
                                                                         const std::vector<int32_t>& replicas,
                                                                         std::optional<size_t> replication_factor,
+                                                                        bool is_schedule,
                                                                         const std::vector<int32_t>& current = {});
 
-// Places `count` partitions, starting at `first_index`, with the striped placer.
+// Places `count` partitions, starting at `first_index`, with the striped placer; those of a schedule topic only on
+// Moldau's brokers.
 [[nodiscard]] result<std::vector<metadata::Partition>, metadata::ApiError> placed_partitions(
     const metadata::MetadataImage& image, int32_t first_index, int32_t count, int16_t replication_factor,
-    const std::function<uint64_t()>& random);
+    bool is_schedule, const std::function<uint64_t()>& random);
 
 }  // namespace moldau::controller

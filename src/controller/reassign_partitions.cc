@@ -10,6 +10,7 @@
 #include "controller/broker_lists.h"
 #include "controller/controller.h"
 #include "controller/partition_sweep.h"
+#include "metadata/config/schedule_rules.h"
 
 namespace moldau::controller {
 
@@ -40,8 +41,8 @@ result<PartitionEvent, ApiError> cancellation(const std::string& topic, const Pa
 }
 
 result<PartitionEvent, ApiError> move_to(const MetadataImage& image, const Partition& partition, const Brokers& target,
-                                         bool may_change_factor) {
-  if (auto error = check_manual_assignment(image, target, std::nullopt, partition.replicas))
+                                         bool may_change_factor, bool is_schedule) {
+  if (auto error = check_manual_assignment(image, target, std::nullopt, is_schedule, partition.replicas))
     return fail(std::move(*error));
   const size_t factor = without(partition.replicas, partition.removing_replicas).size();
   if (!may_change_factor && target.size() != factor)
@@ -81,8 +82,9 @@ Answer<AlterPartitionReassignmentsResponse> Controller::handle(const AlterPartit
       return fail(ApiError{ErrorCode::policy_violation, "Unable to perform excessively large batch operation."});
     const bool may_elect_uncleanly =
         effective_unclean_leader_election(now, name, options_.default_unclean_leader_election_enable);
+    const bool is_schedule = metadata::is_schedule_topic(now.find_configs(metadata::ResourceType::topic, name));
     MOLDAU_TRY(const PartitionEvent event,
-               target ? move_to(now, *partition, *target, request.allow_replication_factor_change)
+               target ? move_to(now, *partition, *target, request.allow_replication_factor_change, is_schedule)
                       : cancellation(name, *partition, may_elect_uncleanly));
     if (auto record = sweep.change(*topic, *partition, event)) answer.records.push_back(std::move(*record));
     return {};

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "metadata/config/config_checks.h"
 #include "metadata/config/config_tables.h"
+#include "metadata/config/schedule_rules.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::metadata {
@@ -99,17 +100,21 @@ MetadataRecord config_record(const ConfigResource& resource, std::string name, s
 class Alteration {
  public:
   Alteration(const ConfigContext& context, const MetadataImage& image)
-      : context_(context), image_(image), layers_(broker_layers(*context.fixed, image, context.node_id)) {
+      : context_(context),
+        image_(image),
+        layers_(broker_layers(*context.fixed, image, context.node_id)),
+        schedules_(image, layers_.effective) {
     MOLDAU_ASSERT(context.fixed);
   }
 
   // Applies the changes to what the resource has; the records are added only if everything is in order. With
   // `replace_all` what is not among the changes goes.
   ApiError change(const ConfigResource& resource, const std::vector<Change>& changes, bool replace_all,
-                  MetadataRecords& records) const {
+                  MetadataRecords& records) {
     if (auto error = check_resource(resource); !error.is_none()) return error;
     const auto& current = image_.find_configs(resource);
     ConfigMap next = replace_all ? ConfigMap{} : current;
+    if (replace_all && resource.type == ResourceType::topic) next = settings_kept_if_omitted(current);
     // A key that an earlier release has stored, and that is gone since, must not prevent every change.
     if (resource.type == ResourceType::topic || resource.type == ResourceType::group)
       std::erase_if(next, [&](const auto& stored) { return find_key(resource.type, stored.first) == nullptr; });
@@ -146,6 +151,8 @@ class Alteration {
       for (const auto& [name, text] : current)
         if (!next.contains(name)) own.push_back(config_record(resource, name, std::nullopt));
     if (auto error = check(resource, next); !error.is_none()) return error;
+    if (resource.type == ResourceType::topic)
+      if (auto error = apply_schedule_rules(resource, next, own); !error.is_none()) return error;
     std::ranges::move(own, std::back_inserter(records));
     return {};
   }
@@ -178,6 +185,22 @@ class Alteration {
   [[nodiscard]] const ConfigMap& effective() const { return layers_.effective; }
 
  private:
+  // An implied setting replaces what `records` say about its key.
+  ApiError apply_schedule_rules(const ConfigResource& topic, const ConfigMap& requested, MetadataRecords& records) {
+    const size_t partitions = image_.find_topic(topic.name)->partitions.size();
+    ConfigMap completed = requested;
+    if (auto error = schedules_.complete(topic.name, partitions, completed); !error.is_none()) return error;
+    schedules_.accept(topic.name, partitions, completed);
+    for (const auto& setting : completed) {
+      if (std::ranges::count(requested, setting) > 0) continue;
+      std::erase_if(records, [&](const MetadataRecord& record) {
+        return std::get<protocol::ConfigRecord>(record.message).name == setting.first;
+      });
+      records.push_back(config_record(topic, setting.first, setting.second));
+    }
+    return {};
+  }
+
   [[nodiscard]] ApiError check_node(const std::string& name) const {
     const auto id = parse_integer(name, INT32_MIN, INT32_MAX);
     if (!id) return invalid_request(fmt::format("Node id must be an integer, but it is: {}", name));
@@ -241,6 +264,7 @@ class Alteration {
   const ConfigContext& context_;
   const MetadataImage& image_;
   BrokerLayers layers_;
+  ScheduleRules schedules_;
 };
 
 // The settings of a resource in a request as changes; for both requests alike.
@@ -274,7 +298,7 @@ template <class Response, class Request>
 AlteredConfigs<Response> alter(const Request& request, bool replace_all, const ConfigContext& context,
                                const MetadataImage& image) {
   AlteredConfigs<Response> altered;
-  const Alteration alteration(context, image);
+  Alteration alteration(context, image);
   std::map<std::pair<int8_t, std::string_view>, int> times;
   for (const auto& resource : request.resources) ++times[{resource.resource_type, resource.resource_name}];
   for (const auto& resource : request.resources) {

@@ -1,0 +1,201 @@
+// The rules of metadata/config/schedule_rules.h, through the controller's requests.
+#include <gmock/gmock.h>
+
+#include "controller/world_for_test.h"
+#include "metadata/config/schedule_rules.h"
+
+namespace moldau::controller {
+namespace {
+
+class ScheduleTopics : public ::testing::Test {
+ protected:
+  using ApiError = metadata::ApiError;
+  using ErrorCode = protocol::ErrorCode;
+  using Settings = std::map<std::string, std::optional<std::string>>;  // null deletes
+  static constexpr const char* target = "moldau.schedule.target";
+  static constexpr const char* delay = "moldau.schedule.delay.ms";
+  static constexpr const char* mark = "max.compaction.lag.ms";
+
+  ScheduleTopics() { world.create("t", 2); }
+
+  static ApiError error_of(const auto& result) { return {result.error_code, result.error_message.value_or("")}; }
+  static void expect_ok(const ApiError& error) { EXPECT_TRUE(error.is_none()) << error.message; }
+  static void expect_refused(const ApiError& error, const char* words, ErrorCode code = ErrorCode::invalid_config) {
+    EXPECT_EQ(error.code, code) << words;
+    EXPECT_THAT(error.message, ::testing::HasSubstr(words));
+  }
+
+  static protocol::CreateTopicsRequest creation(const std::string& name, const Settings& settings,
+                                                int32_t partitions = 1, int16_t factor = 1) {
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({name, partitions, factor, {}, {}, {}});
+    for (const auto& [key, value] : settings) request.topics[0].configs.push_back({key, value, {}});
+    return request;
+  }
+  ApiError create(const std::string& name, const Settings& settings, int32_t partitions = 1, int16_t factor = 1) {
+    return error_of(world.send(creation(name, settings, partitions, factor)).response.topics.at(0));
+  }
+  // Returns the result of the last topic.
+  template <class Request = protocol::IncrementalAlterConfigsRequest>
+  ApiError alter_all(const std::map<std::string, Settings>& topics) {
+    Request request;
+    for (const auto& [name, settings] : topics) {
+      auto& resource = request.resources.emplace_back();
+      resource.resource_type = static_cast<int8_t>(metadata::ResourceType::topic);
+      resource.resource_name = name;
+      for (const auto& [key, value] : settings) {
+        auto& config = resource.configs.emplace_back();
+        config.name = key;
+        config.value = value;
+        if constexpr (requires { config.config_operation; }) config.config_operation = value ? 0 : 1;
+      }
+    }
+    return error_of(world.send(request).response.responses.back());
+  }
+  ApiError alter(const std::string& name, const Settings& settings) { return alter_all({{name, settings}}); }
+  ApiError replace(const std::string& name, const Settings& settings) {
+    return alter_all<protocol::AlterConfigsRequest>({{name, settings}});
+  }
+  ApiError grow(const std::vector<std::string>& names, int32_t count, const std::vector<int32_t>& replicas = {}) {
+    protocol::CreatePartitionsRequest request;
+    for (const std::string& name : names) request.topics.push_back({name, count, std::nullopt, {}});
+    if (!replicas.empty()) request.topics[0].assignments.emplace().emplace_back().broker_ids = replicas;
+    return error_of(world.send(request).response.results.back());
+  }
+  ApiError reassign(const std::string& name, const std::vector<int32_t>& replicas) {
+    protocol::AlterPartitionReassignmentsRequest request;
+    request.topics.emplace_back().name = name;
+    request.topics[0].partitions.emplace_back().replicas = replicas;
+    return error_of(world.send(request).response.responses.at(0).partitions.at(0));
+  }
+  void hand_to_kafka(int32_t id) {
+    metadata::Broker broker = *world.image().find_broker(id);
+    broker.features.erase(std::string(metadata::schedules_feature));
+    world.append({metadata::broker_record(broker, world.image().metadata_version())});
+  }
+  metadata::ConfigMap stored(const std::string& name) {
+    return world.image().find_configs(metadata::ResourceType::topic, name);
+  }
+  static metadata::ConfigMap with_implied(metadata::ConfigMap settings) {
+    settings.insert({{"cleanup.policy", "delete"},
+                     {"message.timestamp.type", "LogAppendTime"},
+                     {mark, "9223372036854775806"},
+                     {"retention.ms", "-1"},
+                     {"retention.bytes", "-1"}});
+    return settings;
+  }
+
+  test::World world{3};
+};
+
+TEST_F(ScheduleTopics, every_request_refuses_wrong_settings) {
+  world.create("small", 1);
+  const std::vector<std::pair<Settings, const char*>> cases = {
+      {{{target, "missing"}}, "does not exist"},
+      {{{target, "t,small"}}, "name of one topic"},
+      {{{target, "__consumer_offsets"}}, "internal"},
+      {{{target, " s "}}, "cycle"},
+      {{{target, "small"}}, "fewer partitions"},
+      {{{target, "t"}, {"moldau.schedule.priorities", "2"}}, "Set moldau.schedule.group"},
+      {{{target, "t"}, {"moldau.schedule.group", std::string(1001, 'g')}}, "1000 bytes"},
+      {{{target, "t"}, {"cleanup.policy", "delete,compact"}}, "compacted"},
+      {{{target, "t"}, {"message.timestamp.type", "CreateTime"}}, "LogAppendTime"},
+      {{{target, "t"}, {"moldau.durable.acks", "true"}}, "durable"},
+      {{{delay, "5"}}, "only for schedule topics"},
+  };
+  for (const auto& [settings, words] : cases) expect_refused(create("s", settings, 2), words);
+  expect_ok(create("s", {}, 2));
+  for (const auto& [settings, words] : cases) {
+    expect_refused(alter("s", settings), words);
+    expect_refused(replace("s", settings), words);
+  }
+  EXPECT_TRUE(stored("s").empty());
+  expect_refused(create("__consumer_offsets", {{target, "t"}}), "cannot be a schedule topic");
+}
+
+TEST_F(ScheduleTopics, form_chains_but_no_cycles) {
+  for (const char* name : {"a", "b"}) world.create(name, 2);
+  expect_refused(alter_all({{"a", Settings{{target, " b"}}}, {"b", Settings{{target, "a"}}}}), "cycle");
+  expect_ok(alter("b", {{target, "t"}}));
+  expect_refused(alter("t", {{target, "a"}}), "cycle");
+  world.create("0");
+  for (int i = 1; i <= 100; ++i) expect_ok(create(std::to_string(i), {{target, std::to_string(i - 1)}}));
+  expect_refused(create("101", {{target, "100"}}), "chain");
+}
+
+TEST_F(ScheduleTopics, are_created_and_grow_together_with_their_targets) {
+  auto request = creation("s", {{target, "new"}});
+  request.topics.push_back(creation("new", {}).topics[0]);
+  world.send(request);
+  EXPECT_EQ(stored("s"), with_implied({{target, "new"}}));
+  expect_refused(grow({"s"}, 2), "Add partitions", ErrorCode::invalid_partitions);
+  expect_ok(grow({"s", "new"}, 2));
+  EXPECT_EQ(world.image().find_topic("s")->partitions.size(), 2U);
+}
+
+TEST_F(ScheduleTopics, become_durable_after_their_targets) {
+  const Settings durable{{"moldau.durable.acks", "true"}};
+  expect_ok(create("s", {{target, "t"}}));
+  expect_refused(alter("s", durable), "durable");
+  expect_ok(alter("t", durable));
+  expect_ok(alter("s", durable));
+}
+
+TEST_F(ScheduleTopics, outlive_their_targets) {
+  expect_ok(create("s", {{target, "t"}}));
+  protocol::DeleteTopicsRequest request;
+  request.topics.emplace_back().name = "t";
+  expect_ok(error_of(world.send(request).response.responses.at(0)));
+  expect_ok(alter("s", {{delay, "5"}}));
+  expect_ok(replace("s", {{target, "t"}}));
+  expect_refused(create("t", {{target, "s"}}), "cycle");
+}
+
+TEST_F(ScheduleTopics, keep_the_implied_settings) {
+  expect_ok(create("s", {{"retention.ms", "7"}, {mark, "8"}}));
+  expect_ok(alter("s", {{target, "t"}, {delay, "5"}}));
+  EXPECT_EQ(stored("s"), with_implied({{target, "t"}, {delay, "5"}, {"retention.ms", "7"}}));
+  expect_ok(alter("s", {{"retention.ms", std::nullopt}, {mark, std::nullopt}, {"cleanup.policy", std::nullopt}}));
+  EXPECT_EQ(stored("s"), with_implied({{target, "t"}, {delay, "5"}}));
+  expect_ok(replace("s", {{"retention.bytes", "9"}}));
+  EXPECT_EQ(stored("s"), with_implied({{target, "t"}, {delay, "5"}, {"retention.bytes", "9"}}));
+}
+
+TEST_F(ScheduleTopics, are_paused_until_the_mark_is_removed_too) {
+  expect_ok(create("s", {{target, "t"}, {delay, "5"}}));
+  expect_ok(alter("s", {{target, std::nullopt}}));
+  expect_ok(replace("s", {}));
+  EXPECT_EQ(stored("s"), with_implied({{delay, "5"}}));
+  expect_refused(alter("s", {{"message.timestamp.type", "CreateTime"}}), "LogAppendTime");
+  expect_ok(alter("s", {{mark, std::nullopt}, {delay, std::nullopt}}));
+  EXPECT_FALSE(metadata::is_schedule_topic(stored("s")));
+}
+
+TEST_F(ScheduleTopics, get_no_replica_on_kafka) {
+  hand_to_kafka(3);
+  expect_ok(create("wide", {}, 9, 3));
+  expect_refused(create("s", {{target, "wide"}}, 4, 3), "Only 2 broker(s)", ErrorCode::invalid_replication_factor);
+  expect_ok(create("s", {{target, "wide"}}, 4, 2));
+  expect_ok(grow({"s"}, 8));
+  for (size_t i = 0; i < 8; ++i) EXPECT_FALSE(world.partition("s", i).has_replica(3));
+
+  auto manual = creation("manual", {{target, "t"}}, -1, -1);
+  manual.topics[0].assignments.emplace_back().broker_ids = {1, 3};
+  for (const ApiError& error :
+       {error_of(world.send(manual).response.topics.at(0)), grow({"s"}, 9, {1, 3}), reassign("s", {1, 3})})
+    expect_refused(error, "broker 3", ErrorCode::invalid_replica_assignment);
+  expect_ok(create("everywhere", {}, 1, 3));
+  expect_refused(alter("everywhere", {{target, "t"}}), "broker 3");
+}
+
+TEST_F(ScheduleTopics, can_be_managed_after_kafka_has_taken_over_a_replica) {
+  expect_ok(create("s", {{target, "t"}}, 1, 3));
+  hand_to_kafka(3);
+  expect_ok(alter("s", {{target, std::nullopt}}));
+  expect_ok(alter("s", {{target, "t"}}));
+  expect_ok(reassign("s", {1, 2, 3}));
+  expect_ok(reassign("s", {1, 2}));
+}
+
+}  // namespace
+}  // namespace moldau::controller
