@@ -189,7 +189,7 @@ SECTIONS = (
     ("moldau", "Moldau's own keys", "Apache Kafka ignores these keys, so both can use the same file."),
     ("broker", "Node", "These keys belong in `server.properties`. The column *update* says whether a key can change while the node runs: never\n(`read-only`), for one broker (`per-broker`), or for one or all brokers (`cluster-wide`). Keys of TLS and SASL, also read-only\nones, change with the prefix of a [listener](security.md#changing-listeners-at-run-time)."),
     ("broker_dynamic", "Dynamic broker keys", "Set these with `moldau cluster config --set KEY=VALUE`, not in a file."),
-    ("topic", "Topic", "Set these with `moldau topic alter TOPIC --set KEY=VALUE`. The column *default from* names the node's keys that set the\ndefault for topics without a value of their own."),
+    ("topic", "Topic", "Set these with `moldau topic alter TOPIC --set KEY=VALUE`. The column *default from* names the node's keys that set the\ndefault for topics without a value of their own.\n\nThe `moldau.*` keys can be changed, but are described as read-only, so that MirrorMaker 2 does not copy them. AlterConfigs keeps those\nthat it omits; IncrementalAlterConfigs deletes them. A [schedule topic](delivery-times.md) always has `cleanup.policy=delete`,\n`message.timestamp.type=LogAppendTime` and `max.compaction.lag.ms=9223372036854775806`. Its `retention.ms` and `retention.bytes` are -1\nunless you set them."),
     ("group", "Group", "The column *default from* names the node's key that sets the default."),
     ("client_metrics", "Client metrics subscriptions", ""),
     ("user_client_quota", "Quotas of users and client ids", ""),

@@ -76,6 +76,15 @@ class ScheduleTopics : public ::testing::Test {
   metadata::ConfigMap stored(const std::string& name) {
     return world.image().find_configs(metadata::ResourceType::topic, name);
   }
+  metadata::ConfigMap described_read_only(const std::string& name) {
+    protocol::DescribeConfigsRequest request;
+    request.resources.push_back({static_cast<int8_t>(metadata::ResourceType::topic), name, std::nullopt, {}});
+    const auto response = metadata::describe_configs(request, world.options_now().config, world.image());
+    metadata::ConfigMap found;
+    for (const auto& config : response.results.at(0).configs)
+      if (config.read_only) found[config.name] = config.value.value_or("");
+    return found;
+  }
   static metadata::ConfigMap with_implied(metadata::ConfigMap settings) {
     settings.insert({{"cleanup.policy", "delete"},
                      {"message.timestamp.type", "LogAppendTime"},
@@ -195,6 +204,14 @@ TEST_F(ScheduleTopics, can_be_managed_after_kafka_has_taken_over_a_replica) {
   expect_ok(alter("s", {{target, "t"}}));
   expect_ok(reassign("s", {1, 2, 3}));
   expect_ok(reassign("s", {1, 2}));
+}
+
+TEST_F(ScheduleTopics, moldaus_settings_are_described_as_read_only) {
+  const auto created =
+      world.send(creation("s", {{target, "t"}, {"moldau.durable.acks", "false"}})).response.topics.at(0);
+  for (const auto& config : created.configs.value())
+    EXPECT_EQ(config.read_only, config.name.starts_with("moldau.")) << config.name;
+  EXPECT_EQ(described_read_only("s"), (metadata::ConfigMap{{target, "t"}, {"moldau.durable.acks", "false"}}));
 }
 
 }  // namespace

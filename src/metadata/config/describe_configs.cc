@@ -75,6 +75,12 @@ std::vector<ConfigSynonymValue> places_of(const BrokerLayers& layers, const Conf
   return places;
 }
 
+// Moldau's topic settings can be altered. But MirrorMaker 2 copies all that are not read-only: Apache Kafka would
+// refuse them, and the mirror of a schedule topic would deliver its records again.
+bool is_shown_read_only(ConfigTable table, const ConfigKey& key) {
+  return table == ConfigTable::topic && key.name.starts_with("moldau.");
+}
+
 // The override if it is good, else what the broker gives.
 ConfigValue own_or_default(const ConfigKey& key, const ConfigMap& overrides, const BrokerLayers& layers) {
   if (const auto* text = find_given(overrides, key.name))
@@ -94,7 +100,7 @@ void describe_overridable(const Asked& asked, ConfigTable table, const ConfigMap
       const auto fallback = text_or_null(topic_default_value(key, asked.layers.effective));
       places.push_back({std::string(key.name), fallback.value_or(""), ConfigSource::default_config});
     }
-    result.configs.push_back(entry(asked, key.name, std::move(value), &key, false, places));
+    result.configs.push_back(entry(asked, key.name, std::move(value), &key, is_shown_read_only(table, key), places));
   }
 }
 
@@ -244,6 +250,7 @@ std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> describe_new_
     protocol::CreateTopicsResponse::CreatableTopicConfigs config;
     config.name = key.name;
     config.value = std::move(value);
+    config.read_only = is_shown_read_only(ConfigTable::topic, key);
     config.config_source = static_cast<int8_t>(places.empty() ? ConfigSource::default_config : places.front().source);
     configs.push_back(std::move(config));
   }
