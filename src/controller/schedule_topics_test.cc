@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "controller/world_for_test.h"
+#include "metadata/config/retired_settings.h"
 #include "metadata/config/schedule_rules.h"
 
 namespace moldau::controller {
@@ -212,6 +213,28 @@ TEST_F(ScheduleTopics, moldaus_settings_are_described_as_read_only) {
   for (const auto& config : created.configs.value())
     EXPECT_EQ(config.read_only, config.name.starts_with("moldau.")) << config.name;
   EXPECT_EQ(described_read_only("s"), (metadata::ConfigMap{{target, "t"}, {"moldau.durable.acks", "false"}}));
+}
+
+TEST_F(ScheduleTopics, retired_settings_are_refused_reported_and_removable) {
+  const std::string key = "moldau.delivery.delay.ms";
+  expect_refused(create("s", {{key, "5"}}), "--deliver-to");
+  expect_refused(alter("t", {{"moldau.delivery.priorities", "5"}}), "--deliver-to");
+  for (int i = 0; i < 23; ++i) {
+    protocol::ConfigRecord record;
+    record.resource_type = static_cast<int8_t>(metadata::ResourceType::topic);
+    record.resource_name = world.create(std::to_string(i)).name;
+    record.name = key;
+    record.value = "5";
+    world.append({{record, 0}});
+  }
+  const auto lines = metadata::retired_settings_errors(world.image());
+  ASSERT_EQ(lines.size(), 21U);
+  EXPECT_THAT(lines.front(), ::testing::ContainsRegex("topic 0 .*" + key + ".*--deliver-to"));
+  EXPECT_THAT(lines.back(), ::testing::StartsWith("3 more"));
+  expect_ok(alter("0", {{"retention.ms", "7"}}));
+  EXPECT_EQ(described_read_only("0"), (metadata::ConfigMap{{key, "5"}}));
+  expect_ok(alter("0", {{key, std::nullopt}}));
+  EXPECT_FALSE(stored("0").contains(key));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "broker/write_markers.h"
 #include "coordinators/coordinator_places.h"
 #include "metadata/cluster_features.h"
+#include "metadata/config/retired_settings.h"
 #include "protocol/topic_name.h"
 #include "raft/format.h"
 #include "replicas/closing.h"
@@ -247,6 +248,8 @@ task<Outcome> Node::start_broker() {
   cordoned_directories_.start();
   link_watch_.start();
   check_min_insync_replicas(config_.given, *replicas_.first_shard().image);
+  for (const std::string& line : metadata::retired_settings_errors(*replicas_.first_shard().image))
+    log_error("{}", line);
   broker_.ready = true;
   co_return Outcome{};
 }

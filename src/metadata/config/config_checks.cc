@@ -10,6 +10,7 @@
 #include "metadata/config/config_tables.h"
 #include "metadata/config/java_classes.h"
 #include "metadata/config/node_config_rules.h"
+#include "metadata/config/retired_settings.h"
 #include "metadata/config/topic_defaults.h"
 
 namespace moldau::metadata {
@@ -121,6 +122,9 @@ bool is_pattern(std::string_view text) { return compile_client_regex(text) != nu
 }  // namespace
 
 ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker) {
+  for (const std::string_view key : retired_topic_keys)
+    if (overrides.contains(key))
+      return invalid_config(fmt::format("{} no longer exists. {}", key, retired_keys_advice));
   if (auto error = check_each(overrides, ConfigTable::topic, "topic"); !error.is_none()) return error;
   const auto config = topic_config(topic_defaults(broker), overrides);
   if (config.min_compaction_lag_ms > config.max_compaction_lag_ms)

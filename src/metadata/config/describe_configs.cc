@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "metadata/api_error.h"
 #include "metadata/config/config_tables.h"
+#include "metadata/config/retired_settings.h"
 #include "metadata/config/topic_defaults.h"
 #include "protocol/topic_name.h"
 
@@ -167,12 +168,26 @@ ApiError check_this_node(const Asked& asked, const std::string& name, std::strin
   return {};
 }
 
+// Whoever is to remove them must be able to see them.
+void describe_retired(const Asked& asked, const ConfigMap& overrides, Result& result) {
+  for (const std::string_view name : retired_topic_keys) {
+    const std::string* text = find_given(overrides, name);
+    if (text == nullptr) continue;
+    ConfigKey key{};
+    key.type = ConfigType::long_;
+    key.standing = Standing::effective;  // or the description would promise an effect for later
+    key.description = retired_keys_advice;
+    result.configs.push_back(entry(asked, name, *text, &key, true, {{std::string(name), *text, ConfigSource::topic}}));
+  }
+}
+
 ApiError describe_topic(const Asked& asked, const std::string& name, Result& result) {
   if (auto problem = protocol::invalid_topic_name(name))
     return {ErrorCode::invalid_topic_exception, std::move(*problem)};
   if (!asked.image.find_topic(name)) return {ErrorCode::unknown_topic_or_partition, ""};
-  describe_overridable(asked, ConfigTable::topic, asked.image.find_configs(ResourceType::topic, name),
-                       ConfigSource::topic, result);
+  const ConfigMap& overrides = asked.image.find_configs(ResourceType::topic, name);
+  describe_overridable(asked, ConfigTable::topic, overrides, ConfigSource::topic, result);
+  describe_retired(asked, overrides, result);
   return {};
 }
 

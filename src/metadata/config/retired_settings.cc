@@ -1,0 +1,28 @@
+#include "metadata/config/retired_settings.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace moldau::metadata {
+
+std::vector<std::string> retired_settings_errors(const MetadataImage& image) {
+  constexpr size_t max_named_topics = 20;
+  std::vector<std::string> lines;
+  size_t topics = 0;
+  for (const auto& [resource, settings] : image.configs) {
+    if (resource.type != ResourceType::topic) continue;
+    std::vector<std::string_view> keys;
+    for (const std::string_view key : retired_topic_keys)
+      if (settings->contains(key)) keys.push_back(key);
+    if (keys.empty() || ++topics > max_named_topics) continue;
+    lines.push_back(fmt::format(
+        "topic {} delays no records any more: consumers see all of them, also those that waited. Remove {} from it. {}",
+        resource.name, fmt::join(keys, " and "), retired_keys_advice));
+  }
+  if (topics > max_named_topics)
+    lines.push_back(
+        fmt::format("{} more topics have moldau.delivery.* settings, which have no effect", topics - max_named_topics));
+  return lines;
+}
+
+}  // namespace moldau::metadata
