@@ -1,6 +1,8 @@
 // Callers with some permissions: they see what they may see, and learn nothing about the rest.
 #include <gmock/gmock.h>
 
+#include "protocol/messages/alter_configs_request.h"
+#include "protocol/messages/alter_configs_response.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
 #include "protocol/messages/delete_topics_request.h"
@@ -29,6 +31,8 @@
 #include "protocol/messages/offset_fetch_response.h"
 #include "protocol/messages/produce_request.h"
 #include "protocol/messages/produce_response.h"
+#include "protocol/messages/streams_group_heartbeat_request.h"
+#include "protocol/messages/streams_group_heartbeat_response.h"
 #include "security/rule_authorizer_for_test.h"
 #include "server/node_for_test.h"
 
@@ -121,6 +125,94 @@ task<void> metadata_story(TestBroker& broker) {
 }
 TEST(PartialAccess, metadata_hides_topics_and_creates_only_those_that_the_caller_may_create) {
   with_broker(metadata_story);
+}
+
+task<void> allow_some_schedules(TestBroker& broker) {
+  co_await make_topics(broker, {"open", "secret", "readable"});
+  allow_only(broker, [](RuleAuthorizer& rules) {
+    rules.allow(create, topic, "new").allow(alter_configs, topic, "*").allow(describe, topic, "*");
+    rules.allow(read, topic, "readable").allow(write, topic, "open").allow(write, topic, " secret");
+    rules.allow(describe, group, "ours").allow(read, group, "ours");
+  });
+}
+
+void add_schedule(auto& configs, const char* target, const char* group_id = "") {
+  configs.emplace_back().name = "moldau.schedule.target";
+  configs.back().value = target;
+  configs.emplace_back().name = "moldau.schedule.group";
+  configs.back().value = group_id;
+}
+
+template <class Request>
+Request scheduling(const char* name, const char* target, const char* group_id = "") {
+  Request request;
+  request.resources.emplace_back().resource_type = 2;
+  request.resources[0].resource_name = name;
+  add_schedule(request.resources[0].configs, target, group_id);
+  return request;
+}
+
+task<void> schedule_story(TestBroker& broker) {
+  co_await allow_some_schedules(broker);
+  const std::vector<std::tuple<const char*, const char*, ErrorCode>> cases = {{"secret", "", denied_topic},
+                                                                              {" secret", "", denied_topic},
+                                                                              {"missing", "", denied_topic},
+                                                                              {"open", "theirs", denied_group},
+                                                                              {"open ", " ours", ErrorCode::none}};
+  for (const auto& [target, group_id, expected] : cases) {
+    CreateTopicsRequest request = creating({"new"});
+    request.validate_only = true;
+    add_schedule(request.topics[0].configs, target, group_id);
+    const auto created = co_await broker.ask<CreateTopicsResponse>(request);
+    EXPECT_EQ(created.topics.at(0).error_code, expected) << target;
+    const auto replaced =
+        co_await broker.ask<AlterConfigsResponse>(scheduling<AlterConfigsRequest>("readable", target, group_id));
+    EXPECT_EQ(replaced.responses.at(0).error_code, expected) << target;
+    const auto altered = co_await broker.ask<IncrementalAlterConfigsResponse>(
+        scheduling<IncrementalAlterConfigsRequest>("readable", target, group_id));
+    EXPECT_EQ(altered.responses.at(0).error_code, expected) << target;
+  }
+  const auto leak = co_await broker.ask<AlterConfigsResponse>(scheduling<AlterConfigsRequest>("secret", "open"));
+  EXPECT_EQ(leak.responses.at(0).error_code, denied_topic);
+
+  // The denial of one entry must not let its unchecked twin through.
+  CreateTopicsRequest twins = creating({"twin", "twin"});
+  add_schedule(twins.topics[0].configs, "secret");
+  const auto refused = co_await broker.ask<CreateTopicsResponse>(twins);
+  EXPECT_EQ(refused.topics.at(0).error_code, ErrorCode::invalid_request);
+}
+TEST(PartialAccess, a_schedule_needs_access_to_its_records_target_and_group) { with_broker(schedule_story); }
+
+task<void> streams_schedule_story(TestBroker& broker) {
+  co_await allow_some_schedules(broker);
+  FindCoordinatorRequest find;
+  find.coordinator_keys = {"ours"};
+  co_await broker.ask<FindCoordinatorResponse>(find);
+  co_await runtime::sleep_ms(1000);  // until the coordinator has loaded
+  StreamsGroupHeartbeatRequest request;
+  request.group_id = "ours";
+  request.member_id = "member";
+  request.process_id = "process";
+  request.rebalance_timeout_ms = 1000;
+  request.active_tasks.emplace();
+  request.standby_tasks.emplace();
+  request.warmup_tasks.emplace();
+  request.topology = StreamsGroupHeartbeatRequest::Topology{};
+  auto& subtopology = request.topology->subtopologies.emplace_back();
+  subtopology.subtopology_id = "0";
+  subtopology.source_topics = {"readable"};
+  auto& changelog = subtopology.state_changelog_topics.emplace_back();
+  changelog.name = "new";
+  changelog.topic_configs.push_back({"moldau.schedule.target", "secret", {}});
+  const auto response = co_await broker.ask<StreamsGroupHeartbeatResponse>(request);
+  EXPECT_EQ(response.error_code, ErrorCode::none) << response.error_message.value_or("");
+  std::string details;
+  for (const auto& status : response.status.value()) details += status.status_detail;
+  EXPECT_THAT(details, ::testing::HasSubstr("Write to the target"));
+  EXPECT_EQ(broker.broker().replicas.first_shard().image->find_topic("new"), nullptr);
+}
+TEST(PartialAccess, a_streams_topology_needs_access_to_the_target_of_a_schedule) {
+  with_broker(streams_schedule_story);
 }
 
 task<void> cluster_story(TestBroker& broker) {

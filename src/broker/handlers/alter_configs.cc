@@ -17,6 +17,7 @@
 #include "broker/named_twice.h"
 #include "broker/refuse_unusable_configs.h"
 #include "broker/reply.h"
+#include "broker/schedule_access.h"
 #include "metadata/config/config_value.h"
 #include "replicas/directory_set.h"
 
@@ -189,6 +190,12 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
     add_result(response, config_key_of(resource), error,
                is_logger ? std::nullopt : std::optional(std::string(protocol::error_message(error))));
   }
+  std::erase_if(request.resources, [&](const auto& resource) {
+    if (forwards || !has_type(resource, metadata::ResourceType::topic)) return false;
+    const auto denial = schedule_denial(gate, resource.configs, resource.resource_name);
+    if (denial) add_result(response, config_key_of(resource), denial->code, denial->message);
+    return denial.has_value();
+  });
 
   reject(ErrorCode::invalid_config,
          "A controller can only remove directories from cordoned.log.dirs. To add some, send the change to the broker.",

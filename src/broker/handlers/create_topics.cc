@@ -4,6 +4,7 @@
 #include "broker/ask_controller.h"
 #include "broker/named_twice.h"
 #include "broker/reply.h"
+#include "broker/schedule_access.h"
 
 namespace moldau::broker {
 
@@ -34,9 +35,10 @@ static void hide_other_topic(protocol::CreateTopicsResponse::CreatableTopicResul
 runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::create_topics> gate) {
   MOLDAU_DECODE(CreateTopicsRequest, request, context);
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
-  std::vector<CreatableTopic> denied;
+  // These all stay in the request, unchecked, so that the controller refuses them.
+  const NamedTwice<std::string> twice(request.topics, [](const CreatableTopic& topic) { return topic.name; });
+  std::vector<std::pair<std::string, metadata::ApiError>> denied;
   if (!access) {
-    const NamedTwice<std::string> twice(request.topics, [](const CreatableTopic& topic) { return topic.name; });
     auto sifted = gate.sift<Operation::create>(request.topics,
                                                [&](const CreatableTopic& topic) -> std::optional<security::Resource> {
                                                  if (twice.contains(topic.name) || topic.name == "__cluster_metadata")
@@ -44,19 +46,26 @@ runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::
                                                  return security::Resource{ResourceType::topic, topic.name};
                                                });
     access = sifted.kept;
-    denied = std::move(sifted.denied);
+    for (const CreatableTopic& topic : sifted.denied)
+      denied.push_back({topic.name, {ErrorCode::topic_authorization_failed, "Authorization failed."}});
   }
+  std::erase_if(request.topics, [&](const CreatableTopic& topic) {
+    if (twice.contains(topic.name)) return false;
+    const auto denial = schedule_denial(gate, topic.configs);
+    if (denial) denied.emplace_back(topic.name, *denial);
+    return denial.has_value();
+  });
   auto response = co_await ask_controller(context, *access, std::move(request));
   for (auto& topic : response.topics) hide_other_topic(topic, gate);
   for (auto& topic : response.topics)
     if (topic.error_code == ErrorCode::none &&
         !gate.may<Operation::describe_configs, ResourceType::topic>(topic.name, false))
       hide_configs(topic);
-  for (const CreatableTopic& topic : denied) {
+  for (const auto& [name, error] : denied) {
     auto& answer = response.topics.emplace_back();
-    answer.name = topic.name;
-    answer.error_code = ErrorCode::topic_authorization_failed;
-    answer.error_message = "Authorization failed.";
+    answer.name = name;
+    answer.error_code = error.code;
+    answer.error_message = error.message;
   }
   co_return make_reply(context, response);
 }

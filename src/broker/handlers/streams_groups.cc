@@ -7,6 +7,7 @@
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 #include "broker/handlers/set_error.h"
+#include "broker/schedule_access.h"
 #include "groups/streams_topology.h"
 #include "protocol/messages/streams_group_topology_description_update_request.h"
 #include "protocol/messages/streams_group_topology_description_update_response.h"
@@ -96,6 +97,11 @@ static task<void> create_topics(RequestContext& context, const HeartbeatGate& ga
     }
     access = sifted.kept;
   }
+  for (const auto& topic : missing)
+    if (const auto denial = schedule_denial(gate, topic.configs)) {
+      add_detail(response, fmt::format("; Unauthorized to create topic {}: {}", topic.name, denial->message));
+      co_return;
+    }
   protocol::CreateTopicsRequest request;
   request.topics = std::move(missing);
   constexpr int16_t version = 7;
