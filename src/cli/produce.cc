@@ -11,6 +11,7 @@
 #include "cli/session.h"
 #include "cli/units.h"
 #include "client/producer.h"
+#include "doctor/schedule_settings.h"
 
 namespace moldau::cli {
 
@@ -76,12 +77,26 @@ void report(const Context& context, const ProduceOptions& options, const Produce
   }
 }
 
+// Says nothing if the user may not see the topic's settings.
+task<void> warn_of_ignored_header(const Context& context, const std::string& topic,
+                                  std::vector<std::pair<std::string, std::string>> headers, client::Cluster& cluster) {
+  std::erase_if(headers, [](const auto& header) { return !doctor::is_delivery_header(header.first); });
+  if (headers.empty()) co_return;
+  const auto configs = co_await client::configs_of_topics(cluster, {topic}, doctor::schedule_config_names());
+  if (!configs || !configs->contains(topic)) co_return;
+  const doctor::ScheduleSettings settings = doctor::schedule_settings(configs->at(topic));
+  for (const auto& [name, value] : headers)
+    if (const auto advice = doctor::advice_if_ignored(name, topic, settings))
+      co_return warn(context, fmt::format("topic {} ignores the header {}. {}", topic, name, *advice));
+}
+
 task<ExitCode> produce(const Context& context, const ProduceOptions& options, client::ProducerOptions producer_options,
                        std::vector<std::pair<std::string, std::string>> headers, client::Cluster& cluster,
                        StopRequest& stop) {
   // Report a missing topic before the user types the first line.
   const auto topic = co_await cluster.topic(options.topic, producer_options.allow_auto_create);
   if (!topic) co_return fail_with(context, topic.error());
+  co_await warn_of_ignored_header(context, options.topic, headers, cluster);
   if (::isatty(STDIN_FILENO) == 1 && is_error_terminal())
     fmt::print(stderr, "Type one record of {} per line. Ctrl-D ends the input.\n", options.topic);
 

@@ -3,11 +3,12 @@
 namespace moldau::cli {
 
 void add_topic(Command app, Context& context) {
-  Command topic = app.add_command("topic", "Create, list, describe, alter and delete topics");
+  Command topic = app.add_command("topic", "Create, list, describe, alter and delete topics; cancel waiting records");
   add_topic_create(topic, context);
   add_topic_list(topic, context);
   add_topic_describe(topic, context);
   add_topic_alter(topic, context);
+  add_topic_cancel(topic, context);
   add_topic_delete(topic, context);
 }
 

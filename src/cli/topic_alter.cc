@@ -7,6 +7,7 @@
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "client/topics.h"
+#include "doctor/schedule_settings.h"
 
 namespace moldau::cli {
 
@@ -15,6 +16,7 @@ namespace {
 struct TopicAlterOptions {
   std::string name;
   int32_t partitions = 0;
+  std::string target;
   std::vector<std::string> set;
   std::vector<std::string> unset;
   bool is_dry_run = false;
@@ -56,14 +58,17 @@ void add_topic_alter(Command topic, Context& context) {
   command.add_option("name", options->name, "The topic").required();
   command.add_option("-p,--partitions", options->partitions, "New number of partitions, higher than the current one")
       .between(1, 1'000'000);
+  command.add_option("--deliver-to", options->target,
+                     "Deliver each record to this topic when it is due, also those written earlier");
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
   command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
   command.runs([options, &context] {
-    const auto changes = config_changes(context, options->set, options->unset);
+    auto changes = config_changes(context, options->set, options->unset);
     if (!changes) return ExitCode::usage;
+    if (!options->target.empty()) changes->push_back({doctor::schedule_target_config, options->target});
     if (changes->empty() && options->partitions == 0) {
-      complain(context, "nothing to change", "Give --set key=value, --unset key or --partitions N");
+      complain(context, "nothing to change", "Give --set key=value, --unset key, --deliver-to TOPIC or --partitions N");
       return ExitCode::usage;
     }
     return run_with_cluster(context,

@@ -7,6 +7,7 @@
 #include "cli/key_value.h"
 #include "cli/session.h"
 #include "client/topics.h"
+#include "doctor/schedule_settings.h"
 
 namespace moldau::cli {
 
@@ -16,14 +17,37 @@ struct TopicCreateOptions {
   std::string name;
   int32_t partitions = -1;
   int16_t replication_factor = -1;
+  std::string target;
   std::vector<std::string> settings;
   bool if_not_exists = false;
   bool is_dry_run = false;
 };
 
+// With as many partitions as the target has, keys keep their partitions.
+task<client::client_result<client::CreatedTopic>> create_like_target(client::Cluster& cluster, client::NewTopic topic,
+                                                                     std::string target_name) {
+  const int64_t deadline_us = cluster.retry_deadline_us();
+  auto target = co_await cluster.topic(target_name, false, false);
+  while (!target && target.error().code == protocol::ErrorCode::unknown_topic_or_partition) {
+    // Only the controller knows whether the target is missing, or too new for this broker.
+    client::NewTopic trial = topic;
+    trial.partitions = 1;
+    trial.validate_only = true;
+    MOLDAU_CO_CHECK(co_await client::create_topic(cluster, std::move(trial)));
+    if (!co_await cluster.back_off(deadline_us)) break;
+    target = co_await cluster.topic(target_name, false, false);
+  }
+  if (!target) co_return fail(std::move(target).error());
+  topic.partitions = static_cast<int32_t>((*target)->partitions.size());
+  co_return co_await client::create_topic(cluster, std::move(topic));
+}
+
 task<ExitCode> create(const Context& context, const TopicCreateOptions& options, client::NewTopic topic,
                       client::Cluster& cluster) {
-  const auto created = co_await client::create_topic(cluster, std::move(topic));
+  auto creation = options.target.empty() || options.partitions > 0
+                      ? client::create_topic(cluster, std::move(topic))
+                      : create_like_target(cluster, std::move(topic), options.target);
+  const auto created = co_await std::move(creation);
   if (!created) {
     const bool is_there = created.error().code == protocol::ErrorCode::topic_already_exists;
     if (!is_there || !options.if_not_exists) co_return fail_with(context, created.error());
@@ -56,12 +80,15 @@ void add_topic_create(Command topic, Context& context) {
   Command command = topic.add_command("create", "Create a topic");
   command.add_option("name", options->name, "The topic's name").required();
   command
-      .add_option("-p,--partitions", options->partitions, "Number of partitions (default: the broker's num.partitions)")
+      .add_option("-p,--partitions", options->partitions,
+                  "Number of partitions (default: that of --deliver-to, or the broker's num.partitions)")
       .between(1, 1'000'000);
   command
       .add_option("-r,--replication-factor", options->replication_factor,
                   "Copies of each partition (default: the controller's default.replication.factor)")
       .between(1, 32767);
+  command.add_option("--deliver-to", options->target,
+                     "Create a schedule topic, which delivers each record to this topic when it is due");
   command.add_option("--set", options->settings, "Setting of the topic, key=value; may be repeated");
   command.add_flag("--if-not-exists", options->if_not_exists, "Succeed if the topic already exists");
   command.add_flag("--dry-run", options->is_dry_run, "Check the request without creating the topic");
@@ -79,6 +106,7 @@ void add_topic_create(Command topic, Context& context) {
       }
       wanted.configs.push_back(std::move(*parsed));
     }
+    if (!options->target.empty()) wanted.configs.emplace_back(doctor::schedule_target_config, options->target);
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return create(context, *options, wanted, cluster); });
   });

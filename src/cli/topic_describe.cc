@@ -10,6 +10,7 @@
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "cli/table.h"
+#include "cli/topic_schedule.h"
 #include "cli/units.h"
 #include "client/offsets.h"
 #include "client/topics.h"
@@ -32,7 +33,7 @@ struct PartitionOffsets {
 using Settings = std::optional<std::vector<client::ConfigEntry>>;
 
 void show_json(const client::TopicMetadata& topic, const Settings& configs,
-               const std::vector<PartitionOffsets>& offsets) {
+               const std::vector<PartitionOffsets>& offsets, const std::optional<TopicSchedule>& schedule) {
   boost::json::array partitions;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const auto& partition = topic.partitions[i];
@@ -45,16 +46,19 @@ void show_json(const client::TopicMetadata& topic, const Settings& configs,
                                              {"start_offset", offsets[i].start},
                                              {"end_offset", offsets[i].end}});
   }
-  print_json(boost::json::object{{"topic", topic.name},
-                                 {"id", topic.id.to_string()},
-                                 {"internal", topic.is_internal},
-                                 {"partitions", std::move(partitions)},
-                                 {"settings", configs ? boost::json::value(settings_json(*configs)) : nullptr}});
+  boost::json::object json{{"topic", topic.name},
+                           {"id", topic.id.to_string()},
+                           {"internal", topic.is_internal},
+                           {"partitions", std::move(partitions)},
+                           {"settings", configs ? boost::json::value(settings_json(*configs)) : nullptr}};
+  if (schedule) json["schedule"] = schedule_json(*schedule);
+  print_json(json);
 }
 
 void show(const client::TopicMetadata& topic, const Settings& configs, const std::vector<PartitionOffsets>& offsets,
-          bool with_all_settings) {
+          const std::optional<TopicSchedule>& schedule, bool with_all_settings) {
   print(fmt::format("Topic {}\n  id        {}\n", topic.name, topic.id.to_string()));
+  if (schedule) print(fmt::format("  target    {}\n", schedule->target.empty() ? "?" : printable(schedule->target)));
   if (!configs) {
     print("  settings  refused: they need the right to DESCRIBE_CONFIGS\n");
   } else if (!with_all_settings) {
@@ -83,6 +87,7 @@ void show(const client::TopicMetadata& topic, const Settings& configs, const std
                at.start < 0 || at.end < 0 ? "?" : count_text(at.end - at.start)});
   }
   print(table.to_string());
+  if (schedule) print("\n" + schedule_text(*schedule));
   if (!with_all_settings || !configs) return;
   print("\n");
   Table settings({{"SETTING"}, {"VALUE"}, {"FROM"}});
@@ -122,11 +127,12 @@ task<ExitCode> describe(const Context& context, const TopicDescribeOptions& opti
       auto& target = offsets[static_cast<size_t>(one.partition.partition)];
       (queries[i].timestamp == client::earliest_offset ? target.start : target.end) = one.offset;
     }
+    const auto schedule = co_await describe_schedule(cluster, topic, configs ? &*configs : nullptr);
     if (context.is_json) {
-      show_json(topic, configs, offsets);
+      show_json(topic, configs, offsets, schedule);
     } else {
       if (!std::exchange(is_first, false)) print("\n");
-      show(topic, configs, offsets, options.with_all_settings);
+      show(topic, configs, offsets, schedule, options.with_all_settings);
     }
   }
   co_return exit_code;

@@ -9,6 +9,7 @@
 
 #include "cli/console/handlers.h"
 #include "cli/settings.h"
+#include "cli/topic_schedule.h"
 #include "client/log_directories.h"
 #include "client/nodes.h"
 #include "client/offsets.h"
@@ -117,6 +118,8 @@ task<Reply> show_topic(client::Cluster& cluster, const Question& question) {
   co_await add_bytes(cluster, topics, sizes);
   boost::json::object json = topic_json(*topic, sizes);
   const auto configs = co_await client::topic_configs(cluster, name);
+  const auto schedule = co_await describe_schedule(cluster, *topic, configs ? &*configs : nullptr);
+  if (schedule) json["schedule"] = schedule_json(*schedule);
   if (!configs) {
     // Who may read a topic may not always see its settings.
     if (configs.error().code != protocol::ErrorCode::topic_authorization_failed)

@@ -5,7 +5,7 @@ list(APPEND sources main.cc)
 foreach(name server_command config_file node_metrics arguments misread service_manager
              # what the console shares with commands:
              context dead_letters doctor_report group_lag group_output partition_list record_format resend_dead_letters seek_plan
-             settings table units)
+             settings table topic_schedule units)
   list(APPEND sources ${cli}/${name}.cc)
 endforeach()
 add_executable(moldau_node EXCLUDE_FROM_ALL ${sources})

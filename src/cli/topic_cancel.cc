@@ -1,0 +1,75 @@
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <boost/json/object.hpp>
+#include <memory>
+
+#include "base/readable.h"
+#include "cli/commands.h"
+#include "cli/session.h"
+#include "client/schedules.h"
+
+namespace moldau::cli {
+
+namespace {
+
+struct TopicCancelOptions {
+  std::string name;
+  bool is_all = false;
+  int32_t partition = -1;
+  int64_t offset = -1;
+  bool is_sure = false;
+
+  [[nodiscard]] std::string subject() const { return partition < 0 ? name : client::name_of({name, partition}); }
+};
+
+task<ExitCode> cancel_records(const Context& context, const TopicCancelOptions& options, client::Cluster& cluster) {
+  const auto topic = co_await cluster.topic(options.name, false, false);
+  if (!topic) co_return fail_with(context, topic.error());
+  const int64_t from = options.is_all ? 0 : options.offset;
+  const int64_t end = options.is_all || from == INT64_MAX ? INT64_MAX : from + 1;
+  const int64_t last = options.partition < 0 ? std::ssize((*topic)->partitions) - 1 : options.partition;
+  int64_t cancelled = 0;
+  ExitCode exit_code = ExitCode::ok;
+  for (int64_t index = std::max(options.partition, 0); index <= last && exit_code == ExitCode::ok; ++index) {
+    const client::TopicPartition partition{options.name, static_cast<int32_t>(index)};
+    const auto count = co_await client::cancel_waiting_records(cluster, partition, from, end);
+    if (count)
+      cancelled += *count;
+    else
+      exit_code = fail_with(context, count.error());
+  }
+  if (exit_code != ExitCode::ok && cancelled == 0) co_return exit_code;
+  if (context.is_json)
+    print_json(boost::json::object{{"topic", options.name}, {"cancelled", cancelled}});
+  else
+    print(fmt::format("Cancelled {} of {}{}.\n", counted(static_cast<size_t>(cancelled), "waiting record"),
+                      options.subject(), exit_code == ExitCode::ok ? "" : " in the partitions before that one"));
+  co_return exit_code;
+}
+
+}  // namespace
+
+void add_topic_cancel(Command topic, Context& context) {
+  auto options = std::make_shared<TopicCancelOptions>();
+  Command command = topic.add_command("cancel", "Cancel records that wait in a schedule topic");
+  command.add_option("name", options->name, "The schedule topic").required();
+  command.add_flag("--all", options->is_all, "Cancel all waiting records of the topic, or of --partition");
+  command.add_option("-p,--partition", options->partition, "The partition").not_negative();
+  command.add_option("-o,--offset", options->offset, "Cancel the record at this offset of --partition").not_negative();
+  command.add_flag("-y,--yes", options->is_sure, "Do not ask for confirmation");
+  command.runs([options, &context] {
+    if (options->is_all ? options->offset >= 0 : options->offset < 0 || options->partition < 0) {
+      complain(context, "it is not clear which records to cancel", "Give either --all, or --partition P --offset N");
+      return ExitCode::usage;
+    }
+    const std::string records =
+        options->is_all ? "all waiting records" : fmt::format("the record at offset {}", options->offset);
+    if (!confirm(options->is_sure, fmt::format("Cancel {} of {} for good?", records, options->subject())))
+      return ExitCode::failed;
+    return run_with_cluster(context,
+                            [&](client::Cluster& cluster) { return cancel_records(context, *options, cluster); });
+  });
+}
+
+}  // namespace moldau::cli
