@@ -10,9 +10,7 @@
 
 namespace moldau::client {
 
-constexpr std::string_view header_prefix = "__dlq.errors.";
-constexpr std::string_view delay_header_prefix = "moldau.delayed.";  // of a delay of the letter itself
-constexpr size_t longest_header_bytes = 300;                         // more than a topic's name may have
+constexpr size_t longest_header_bytes = 300;  // more than a topic's name may have
 
 template <class Number>
 static std::optional<Number> parse_number(std::string_view text) {
@@ -25,10 +23,10 @@ client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, cons
   DeadLetter letter{.topic = partition, .offset = record.offset, .timestamp_ms = record.timestamp_ms};
   std::map<std::string, std::string, std::less<>> said;
   for (const auto& [name, value] : record.headers) {
-    if (name.starts_with(header_prefix))
-      said.emplace(name.substr(header_prefix.size()),
+    if (name.starts_with(dead_letter_header_prefix))
+      said.emplace(name.substr(dead_letter_header_prefix.size()),
                    value ? printable(as_text(*value).substr(0, longest_header_bytes)) : "");
-    else if (!name.starts_with(delay_header_prefix))
+    else
       letter.record.headers.emplace_back(name, value);
   }
   const auto source_partition = parse_number<int32_t>(said["partition"]);

@@ -14,6 +14,8 @@ inline constexpr std::string_view takes_dead_letters_config = "errors.deadletter
 inline constexpr std::string_view dead_letter_topic_config = "errors.deadletterqueue.topic.name";
 // Of the names of such topics, unless the brokers' errors.deadletterqueue.topic.name.prefix says otherwise.
 inline constexpr std::string_view usual_dead_letter_prefix = "dlq.";
+// Of the headers that say where a letter comes from.
+inline constexpr std::string_view dead_letter_header_prefix = "__dlq.errors.";
 // Its committed offsets say which letters have been sent back.
 inline constexpr std::string_view resending_group = "moldau.dead-letters";
 
