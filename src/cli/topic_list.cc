@@ -8,6 +8,7 @@
 #include "cli/commands.h"
 #include "cli/session.h"
 #include "cli/table.h"
+#include "protocol/topic_name.h"
 
 namespace moldau::cli {
 
@@ -17,6 +18,8 @@ task<ExitCode> list(const Context& context, bool with_internal, client::Cluster&
   auto metadata = co_await cluster.metadata(std::nullopt);
   if (!metadata) co_return fail_with(context, metadata.error());
   auto& topics = metadata->topics;
+  // Apache Kafka does not know all internal topics of Moldau.
+  for (auto& topic : topics) topic.is_internal |= protocol::is_internal_topic(topic.name.value_or(""));
   std::erase_if(topics,
                 [with_internal](const auto& topic) { return !topic.name || (topic.is_internal && !with_internal); });
   std::ranges::sort(topics, {}, [](const auto& topic) -> const std::string& { return *topic.name; });

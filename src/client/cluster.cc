@@ -9,6 +9,7 @@
 #include "protocol/messages/find_coordinator_request.h"
 #include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/metadata_request.h"
+#include "protocol/topic_name.h"
 
 namespace moldau::client {
 
@@ -184,7 +185,9 @@ void Cluster::learn(const MetadataResponse& response) {
 }
 
 static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse::MetadataResponseTopic answer) {
-  TopicMetadata topic{.name = std::move(name), .id = answer.topic_id, .is_internal = answer.is_internal};
+  // Apache Kafka does not know all internal topics of Moldau.
+  const bool is_internal = answer.is_internal || protocol::is_internal_topic(name);
+  TopicMetadata topic{.name = std::move(name), .id = answer.topic_id, .is_internal = is_internal};
   topic.partitions.resize(answer.partitions.size());
   for (auto& partition : answer.partitions) {
     if (partition.partition_index < 0 || std::cmp_greater_equal(partition.partition_index, topic.partitions.size())) {
