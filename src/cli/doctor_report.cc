@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 #include <map>
 #include <optional>
@@ -53,6 +54,27 @@ boost::json::object to_json(const Facts& facts, const Finding& finding) {
   return json;
 }
 
+// Of all partitions of a schedule topic whose leaders have told.
+struct WaitingRecords {
+  int64_t count = 0;
+  int64_t due_count = 0;
+  std::optional<int64_t> next_due_ms;
+};
+
+std::map<std::string, WaitingRecords> waiting_by_topic(const Facts& facts) {
+  std::map<std::string, WaitingRecords> topics;
+  for (const auto& [name, topic] : facts.topics)
+    for (const auto& [index, status] : topic.schedules) {
+      if (status.waiting_count < 0) continue;
+      WaitingRecords& waiting = topics[name];
+      waiting.count += status.waiting_count;
+      waiting.due_count += status.due_count;
+      if (status.next_due_timestamp >= 0)
+        waiting.next_due_ms = std::min(waiting.next_due_ms.value_or(INT64_MAX), status.next_due_timestamp);
+    }
+  return topics;
+}
+
 }  // namespace
 
 std::string doctor_report(const Facts& facts, const Findings& findings) {
@@ -69,6 +91,11 @@ std::string doctor_report(const Facts& facts, const Findings& findings) {
     text += fmt::format("Healthy{}: nothing found.\n", scope);
   else if (doctor::is_healthy(findings))
     text += fmt::format("Healthy{}, apart from notices.\n", scope);
+  for (const auto& [name, waiting] : waiting_by_topic(facts))
+    if (waiting.count > 0)
+      text += fmt::format("Waiting in {}: {}, {} due{}.\n", printable(name),
+                          counted(static_cast<size_t>(waiting.count), "record"), count_text(waiting.due_count),
+                          waiting.next_due_ms ? "; the next due time is " + instant_text(*waiting.next_due_ms) : "");
   text += fmt::format("Examined {}, {} and {}; read {} ({}) of the last {}.\n", counted(facts.brokers.size(), "broker"),
                       counted(facts.topics.size(), "topic"), counted(facts.groups.size(), "group"),
                       counted(static_cast<size_t>(facts.sampled_records), "record"),
@@ -85,8 +112,16 @@ boost::json::object doctor_json(const Facts& facts, const Findings& findings) {
   boost::json::array unseen;
   for (const auto& [reason, names] : facts.unseen)
     unseen.push_back(boost::json::object{{"reason", reason}, {"names", to_json({names.begin(), names.end()})}});
+  boost::json::array schedules;
+  for (const auto& [name, waiting] : waiting_by_topic(facts))
+    schedules.push_back(
+        boost::json::object{{"topic", name},
+                            {"waiting", waiting.count},
+                            {"due", waiting.due_count},
+                            {"next_due_ms", waiting.next_due_ms ? boost::json::value(*waiting.next_due_ms) : nullptr}});
   return {{"healthy", doctor::is_healthy(findings)},
           {"findings", std::move(found)},
+          {"schedules", std::move(schedules)},
           {"not_examined", std::move(unseen)},
           {"examined", boost::json::object{{"brokers", facts.brokers.size()},
                                            {"topics", facts.topics.size()},

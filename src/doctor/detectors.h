@@ -15,6 +15,8 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings find_memory_alarms(const Facts& facts);
 [[nodiscard]] Findings find_stuck_replicas(const Facts& facts);
 [[nodiscard]] Findings find_dead_letters(const Facts& facts);
+[[nodiscard]] Findings find_stalled_schedules(const Facts& facts);
+[[nodiscard]] Findings find_ignored_delivery_times(const Facts& facts);
 [[nodiscard]] Findings find_lag(const Facts& facts);
 [[nodiscard]] Findings find_poison_records(const Facts& facts);
 [[nodiscard]] Findings find_rebalance_storms(const Facts& facts);

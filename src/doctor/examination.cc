@@ -60,6 +60,7 @@ task<client::client_result<Facts>> examine(client::Cluster& cluster, Examination
   facts.now_ms = cluster.environment().wall_clock_ms();
   co_await look_at_lagging_replicas_again(examination);
   co_await look_at_writers(examination);
+  co_await look_at_schedules(examination);
   co_await look_at_unread_records(examination);
   co_await sample_records(examination);
   co_await look_for_controller(examination);

@@ -18,6 +18,7 @@
 #include "client/dead_letter.h"
 #include "client/groups.h"
 #include "client/nodes.h"
+#include "client/schedules.h"
 #include "protocol/messages/describe_producers_response.h"
 
 namespace moldau::doctor {
@@ -52,6 +53,9 @@ struct TopicFacts {
   std::vector<PartitionFacts> partitions;      // by index
   std::vector<NotableWriter> notable_writers;  // since the leaders' start; one may be there several times
   bool are_writers_known = false;              // by all leaders: those of Apache Kafka know none
+
+  std::map<int32_t, client::ScheduleStatus> schedules;  // of a schedule topic, by partition, if its leader responded
+  std::map<std::string, size_t> delivery_headers;       // how many sampled records have each: delivery_headers_of()
 };
 
 struct Commit {

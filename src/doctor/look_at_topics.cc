@@ -3,6 +3,7 @@
 
 #include "client/log_directories.h"
 #include "doctor/looks.h"
+#include "doctor/schedule_settings.h"
 #include "protocol/messages/list_offsets_request.h"
 #include "protocol/messages/list_offsets_response.h"
 
@@ -115,17 +116,22 @@ task<void> look_at_offsets(Examination& examination, OffsetKind kind) {
 }
 
 task<void> look_at_settings(Examination& examination) {
+  std::vector<std::string> wanted{"min.insync.replicas",
+                                  "unclean.leader.election.enable",
+                                  "cleanup.policy",
+                                  "retention.ms",
+                                  "retention.bytes",
+                                  "segment.bytes",
+                                  std::string(client::takes_dead_letters_config)};
+  for (const std::string& name : schedule_config_names()) wanted.push_back(name);
+  for (const char* name : retired_delivery_configs) wanted.emplace_back(name);
   std::vector<std::string> refused;
   auto next = examination.facts.topics.begin();
   while (next != examination.facts.topics.end()) {
     std::vector<std::string> names;
     for (; next != examination.facts.topics.end() && names.size() < topics_per_request; ++next)
       names.push_back(next->first);
-    auto configs = co_await client::configs_of_topics(
-        examination.cluster, std::move(names),
-        {"min.insync.replicas", "unclean.leader.election.enable", "cleanup.policy", "retention.ms", "retention.bytes",
-         "segment.bytes", std::string(client::takes_dead_letters_config)},
-        &refused);
+    auto configs = co_await client::configs_of_topics(examination.cluster, std::move(names), wanted, &refused);
     if (!configs) co_return examination.miss(configs.error().message, "the topics' settings");
     for (auto& [name, settings] : *configs) examination.facts.topics[name].settings = std::move(settings);
   }

@@ -38,6 +38,8 @@ task<void> look_at_lagging_replicas(Examination& examination);
 task<void> look_at_lagging_replicas_again(Examination& examination);
 // Who writes with acks=0 or 1, or large batches; only brokers of Moldau know.
 task<void> look_at_writers(Examination& examination);
+// What waits in schedule topics. After the settings and the writers.
+task<void> look_at_schedules(Examination& examination);
 
 // Members and committed offsets of all groups. The second look moves the first one's offsets to `committed_before`.
 task<void> look_at_groups(Examination& examination);

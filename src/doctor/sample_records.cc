@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "doctor/looks.h"
+#include "doctor/schedule_settings.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::doctor {
@@ -72,6 +73,8 @@ task<void> sample_records(Examination& examination) {
       [&facts](const TopicPartition& partition, client::FetchedRecord& record) -> size_t {
         if (record.omitted_key_bytes > 0) return 0;  // its hash is unknown
         ++facts.sampled_records;
+        for (const std::string& name : delivery_headers_of(record))
+          ++facts.topics[partition.topic].delivery_headers[name];
         const int64_t size_bytes = size_of(record);
         const size_t kept_bytes = sampled_record_bytes + key_copies * record.key_bytes();
         facts.topics[partition.topic].partitions[static_cast<size_t>(partition.partition)].sample.push_back(

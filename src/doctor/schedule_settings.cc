@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "client/dead_letter.h"
 #include "delivery/record_times.h"
 #include "metadata/config/topic_config.h"
 
@@ -23,9 +24,10 @@ ScheduleSettings schedule_settings(const client::ConfigEntries& entries) {
     return entries.contains(name) && entries.at(name).value != from;
   };
   const bool has_target = differs(schedule_target_config, "");
-  const bool has_mark = text(timestamp_type_config) == "LogAppendTime" &&
-                        client::number_in(entries, schedule_mark_config) == metadata::schedule_topic_mark;
-  return {.is_schedule = has_target || has_mark,
+  const bool has_mark = client::number_in(entries, schedule_mark_config) == metadata::schedule_topic_mark;
+  const bool is_schedule = has_target || (has_mark && text(timestamp_type_config) == "LogAppendTime");
+  return {.is_schedule = is_schedule,
+          .is_mirror = has_mark && !is_schedule,
           .has_target = has_target,
           .has_priorities = differs(priorities_config, "1"),
           .target = text(schedule_target_config),
@@ -36,6 +38,21 @@ bool is_delivery_header(std::string_view name) {
   return name == delivery::deliver_after_header || name == delivery::deliver_at_header ||
          name == delivery::expire_after_header || name == delivery::expire_at_header ||
          name == delivery::priority_header;
+}
+
+std::set<std::string> delivery_headers_of(const client::FetchedRecord& record) {
+  if (record.omitted_headers > 0) return {};
+  std::set<std::string> names;
+  bool is_delivered = false;
+  for (const auto& [name, value] : record.headers) {
+    if (name.starts_with(client::dead_letter_header_prefix)) return {};
+    if (name == delivery::delayed_offset_header) is_delivered = true;
+    if (is_delivery_header(name)) names.insert(name);
+  }
+  if (is_delivered)
+    for (const std::string_view kept : {delivery::expire_at_header, delivery::priority_header})
+      names.erase(std::string(kept));
+  return names;
 }
 
 std::optional<std::string> advice_if_ignored(std::string_view header, std::string_view topic,

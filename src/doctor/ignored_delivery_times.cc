@@ -1,0 +1,67 @@
+// Headers and settings that ask for delivery times or priorities where they have no effect.
+#include <fmt/core.h>
+
+#include <optional>
+#include <utility>
+
+#include "doctor/detectors.h"
+#include "doctor/schedule_settings.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr std::string_view ignored_delivery_times = "ignored delivery times";
+
+std::optional<Finding> retired_settings_of(const std::string& name, const TopicFacts& topic) {
+  std::vector<std::string> found;
+  std::string removal = "moldau topic alter " + name;
+  for (const char* setting : retired_delivery_configs) {
+    if (!topic.settings.contains(setting)) continue;
+    found.emplace_back(setting);
+    removal += fmt::format(" --unset {}", setting);
+  }
+  if (found.empty()) return std::nullopt;
+  return Finding{
+      .pitfall = ignored_delivery_times,
+      .subject = {.topic = name},
+      .summary = fmt::format(
+          "Topic {} has settings that have no effect any more: consumers get all its records at once", name),
+      .evidence = {list_of(found)},
+      .cure = {
+          removal,
+          fmt::format("Let producers write to a schedule topic: moldau topic create {0}.scheduled --deliver-to {0}",
+                      name)}};
+}
+
+std::optional<Finding> ignored_headers_of(const std::string& name, const TopicFacts& topic) {
+  const ScheduleSettings settings = schedule_settings(topic.settings);
+  if (topic.settings.empty() || settings.is_mirror) return std::nullopt;
+  Finding finding{.pitfall = ignored_delivery_times,
+                  .subject = {.topic = name},
+                  .summary = fmt::format("Topic {} ignores delivery headers of its records, because it {}", name,
+                                         settings.is_schedule ? "has no priorities" : "is not a schedule topic")};
+  for (const auto& [header, count] : topic.delivery_headers) {
+    const auto advice = advice_if_ignored(header, name, settings);
+    if (!advice) continue;
+    finding.evidence.push_back(fmt::format("{} in {}", header, counted(count, "sampled record")));
+    finding.cure = {*advice};  // moldau.priority sorts last, and its advice covers the others
+  }
+  if (finding.evidence.empty()) return std::nullopt;
+  return finding;
+}
+
+}  // namespace
+
+Findings find_ignored_delivery_times(const Facts& facts) {
+  Findings findings;
+  for (const auto& [name, topic] : facts.topics) {
+    std::optional<Finding> finding = retired_settings_of(name, topic);
+    if (!finding) finding = ignored_headers_of(name, topic);
+    if (finding) findings.push_back(std::move(*finding));
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor

@@ -1,0 +1,150 @@
+#include <gmock/gmock.h>
+
+#include "doctor/facts_for_test.h"
+#include "doctor/schedule_settings.h"
+
+namespace moldau::doctor {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+// The schedule topic `later`, in which records wait, and its target `orders`.
+struct Schedules : ::testing::Test {
+  FactsForTest facts;
+  TopicFacts& target = facts.add_topic("orders", 2);
+  TopicFacts& topic = facts.add_topic("later", 2);
+
+  Schedules() {
+    set(schedule_target_config, "orders");
+    set("message.timestamp.type", "LogAppendTime");
+    set("max.compaction.lag.ms", "9223372036854775806");
+    set("retention.ms", "-1");
+    topic.schedules[0] = topic.schedules[1] = {.waiting_count = 9, .due_count = 4, .is_known = true};
+  }
+  void set(const std::string& name, std::optional<std::string> value) { topic.settings[name] = {name, value}; }
+  void await_group() {
+    set("moldau.schedule.group", "workers");
+    topic.schedules[0].awaits_group = true;
+  }
+  Finding only_finding() const {
+    const Findings findings = diagnose(facts);
+    EXPECT_EQ(findings.size(), 1u);
+    return findings.empty() ? Finding{} : findings.front();
+  }
+};
+
+TEST_F(Schedules, waiting_records_are_no_finding) { EXPECT_THAT(diagnose(facts), IsEmpty()); }
+
+TEST_F(Schedules, a_stall_is_found_even_without_the_settings) {
+  topic.settings.clear();
+  topic.schedules[1].stall = "no leader";
+  EXPECT_THAT(only_finding().evidence, ElementsAre("later-1: no leader"));
+}
+
+TEST_F(Schedules, an_unlisted_target_is_missing_only_if_delivery_stalls) {
+  facts.topics.erase("orders");
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+  topic.schedules[0].stall = "no target";
+  EXPECT_THAT(only_finding().cure, Contains("moldau topic create orders --partitions 2"));
+}
+
+TEST_F(Schedules, a_small_target_needs_partitions) {
+  facts.add_topic("orders", 1);
+  topic.schedules[1].stall = "no partition";
+  EXPECT_THAT(only_finding().cure, ElementsAre("moldau topic alter orders --partitions 2"));
+}
+
+TEST_F(Schedules, the_target_is_lost_unless_a_leader_still_has_it) {
+  topic.settings.erase(schedule_target_config);
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+  topic.schedules[0].stall = topic.schedules[1].stall = "no target";
+  EXPECT_THAT(only_finding().cure, Contains(HasSubstr("in ONE command")));
+}
+
+TEST_F(Schedules, a_kafka_leader_is_critical_with_any_retention) {
+  set(schedule_target_config, std::nullopt);  // as Kafka describes it
+  topic.schedules[0] = topic.schedules[1] = {};
+  EXPECT_THAT(only_finding().summary, HasSubstr("Apache Kafka leads 2 partitions"));
+  EXPECT_EQ(only_finding().severity, Severity::warning);
+  for (const char* limit : {"retention.ms", "retention.bytes"}) {
+    set(limit, "1000");
+    EXPECT_EQ(only_finding().severity, Severity::critical) << limit;
+    set(limit, "-1");
+  }
+}
+
+TEST_F(Schedules, undeliverable_records_come_with_their_reason) {
+  topic.schedules[1].undeliverable_count = 3;
+  topic.schedules[1].first_undeliverable = "offset 7 is too large";
+  EXPECT_THAT(only_finding().summary, HasSubstr("3 records"));
+  EXPECT_THAT(only_finding().evidence, ElementsAre("later-1: offset 7 is too large"));
+}
+
+TEST_F(Schedules, an_awaited_group_must_exist) {
+  set("moldau.schedule.group", "workers");
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+  await_group();
+  EXPECT_THAT(only_finding().summary, HasSubstr("workers, which does not exist"));
+  facts.unseen["COORDINATOR_LOAD_IN_PROGRESS"] = {"group workers"};
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+}
+
+TEST_F(Schedules, an_awaited_group_needs_members_or_commits) {
+  await_group();
+  GroupFacts& group = facts.add_group("workers", place, 1'000);
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+  group.description.members.clear();
+  EXPECT_THAT(only_finding().summary, HasSubstr("has no members"));
+  group.positions[place].commits = {{test_now_ms - 10'000, 1'000}};
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+}
+
+TEST_F(Schedules, an_awaited_group_that_reads_another_topic_is_a_notice) {
+  await_group();
+  facts.add_group("workers", {"later", 0}, 1'000);
+  EXPECT_EQ(only_finding().severity, Severity::notice);
+}
+
+TEST_F(Schedules, retired_settings_are_to_be_removed) {
+  target.settings["moldau.delivery.delay.ms"] = {};
+  EXPECT_THAT(only_finding().cure, Contains("moldau topic alter orders --unset moldau.delivery.delay.ms"));
+}
+
+TEST_F(Schedules, an_ordinary_topic_ignores_headers) {
+  topic.delivery_headers = target.delivery_headers = {{"moldau.deliver.at", 2}};
+  EXPECT_THAT(only_finding().cure, ElementsAre(HasSubstr("--deliver-to orders")));
+  target.settings.clear();  // unknown
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+}
+
+TEST_F(Schedules, a_priority_needs_lanes) {
+  topic.delivery_headers = {{"moldau.deliver.at", 2}, {"moldau.priority", 1}};
+  EXPECT_THAT(only_finding().evidence, ElementsAre("moldau.priority in 1 sampled record"));
+  set("moldau.schedule.priorities", "3");
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+}
+
+TEST_F(Schedules, the_mirror_of_a_schedule_topic_is_no_finding) {
+  topic.settings.erase(schedule_target_config);
+  set("message.timestamp.type", "CreateTime");
+  topic.schedules.clear();
+  topic.delivery_headers = {{"moldau.deliver.at", 2}};
+  EXPECT_THAT(diagnose(facts), IsEmpty());
+}
+
+TEST(DeliveryHeaders, those_left_by_a_delivery_or_in_a_dead_letter_ask_for_nothing) {
+  client::FetchedRecord record;
+  for (const char* name : {"trace", "moldau.priority", "moldau.expire.at", "moldau.deliver.after"})
+    record.headers.emplace_back(name, std::nullopt);
+  EXPECT_THAT(delivery_headers_of(record), ElementsAre("moldau.deliver.after", "moldau.expire.at", "moldau.priority"));
+  record.headers.emplace_back("moldau.delayed.offset", std::nullopt);
+  EXPECT_THAT(delivery_headers_of(record), ElementsAre("moldau.deliver.after"));
+  record.headers.emplace_back("__dlq.errors.topic", std::nullopt);
+  EXPECT_THAT(delivery_headers_of(record), IsEmpty());
+}
+
+}  // namespace
+}  // namespace moldau::doctor

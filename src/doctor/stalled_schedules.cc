@@ -1,0 +1,169 @@
+// Schedule topics whose due records are not delivered. Records that only wait for their time are no finding.
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "doctor/detectors.h"
+#include "doctor/schedule_settings.h"
+#include "doctor/wording.h"
+
+namespace moldau::doctor {
+
+namespace {
+
+constexpr std::string_view stalled_delivery = "stalled delivery";
+constexpr size_t shown_reasons = 5;
+constexpr int64_t recent_commit_ms = 60'000;
+
+struct ScheduleTopic {
+  const std::string& name;
+  const TopicFacts& facts;
+  ScheduleSettings settings;
+
+  // What the leaders of the first partitions say in this field.
+  [[nodiscard]] std::vector<std::string> reasons(std::string client::ScheduleStatus::* field) const {
+    std::vector<std::string> lines;
+    for (const auto& [index, status] : facts.schedules)
+      if (!(status.*field).empty() && lines.size() < shown_reasons)
+        lines.push_back(fmt::format("{}: {}", text_of({name, index}), status.*field));
+    return lines;
+  }
+};
+
+// Only leaders prove a stall: the broker that described the settings may have dropped them, and the target may be
+// hidden from the doctor. Settings and metadata then give the better advice.
+std::optional<Finding> stall_of(const Facts& facts, const ScheduleTopic& topic) {
+  Finding finding{.pitfall = stalled_delivery,
+                  .subject = {.topic = topic.name},
+                  .evidence = topic.reasons(&client::ScheduleStatus::stall)};
+  const bool may_deliver = std::ranges::any_of(
+      topic.facts.schedules, [](const auto& one) { return one.second.is_known && one.second.stall.empty(); });
+  if (topic.settings.is_schedule && !topic.settings.has_target && !may_deliver) {
+    finding.summary = fmt::format("Schedule topic {} has no target, so its records wait", topic.name);
+    finding.evidence = {"Apache Kafka has dropped its moldau.schedule.* settings, or somebody has removed the target"};
+    finding.cure = {
+        fmt::format("Set the target and all other moldau.schedule.* settings that it had in ONE command, or records "
+                    "may come early: moldau topic alter {} --deliver-to TARGET --set moldau.schedule.delay.ms=...",
+                    topic.name),
+        fmt::format("Or make it an ordinary topic: unset any moldau.schedule.* settings, then: moldau topic alter {} "
+                    "--unset max.compaction.lag.ms",
+                    topic.name)};
+    return finding;
+  }
+  if (finding.evidence.empty()) return std::nullopt;
+  const std::string& target_name = topic.settings.target;
+  const auto target = facts.topics.find(target_name);
+  const size_t partitions = topic.facts.partitions.size();
+  if (!target_name.empty() && target == facts.topics.end()) {
+    finding.summary = fmt::format("The target {} of schedule topic {} does not exist, or you may not describe it",
+                                  target_name, topic.name);
+    finding.cure = {fmt::format("moldau topic create {} --partitions {}", target_name, partitions),
+                    fmt::format("Or choose another target: moldau topic alter {} --deliver-to TARGET", topic.name)};
+  } else if (target != facts.topics.end() && target->second.partitions.size() < partitions) {
+    finding.summary = fmt::format("Schedule topic {} has {} partitions, but its target {} has only {}", topic.name,
+                                  partitions, target_name, target->second.partitions.size());
+    finding.cure = {fmt::format("moldau topic alter {} --partitions {}", target_name, partitions)};
+  } else {
+    finding.summary = fmt::format("Schedule topic {} cannot deliver its records", topic.name);
+    finding.cure = {"Remove the cause that its leaders name. The records wait, and delivery resumes by itself"};
+  }
+  return finding;
+}
+
+std::optional<Finding> kafka_leaders_of(const Facts&, const ScheduleTopic& topic) {
+  std::vector<std::string> led;
+  for (const auto& [index, status] : topic.facts.schedules)
+    if (!status.is_known)
+      led.push_back(fmt::format("{} on broker {}", text_of({topic.name, index}),
+                                topic.facts.metadata.partitions[static_cast<size_t>(index)].leader_id));
+  if (led.empty()) return std::nullopt;
+  Finding finding{.pitfall = stalled_delivery,
+                  .subject = {.topic = topic.name},
+                  .summary = fmt::format("Apache Kafka leads {} of schedule topic {}, and delivers nothing",
+                                         counted(led.size(), "partition"), topic.name),
+                  .evidence = {list_of(led)},
+                  .cure = {fmt::format("Move it to brokers of Moldau: moldau cluster reassign --topic {} --to BROKERS",
+                                       topic.name)}};
+  for (const char* limit : {"retention.ms", "retention.bytes"}) {
+    const int64_t value = client::number_in(topic.facts.settings, limit).value_or(-1);
+    if (value < 0) continue;
+    finding.severity = Severity::critical;
+    finding.evidence.push_back(fmt::format("With {}={}, Kafka deletes records that still wait", limit, value));
+  }
+  if (finding.severity == Severity::critical)
+    finding.cure.insert(
+        finding.cure.begin(),
+        fmt::format("At once: moldau topic alter {} --set retention.ms=-1 --set retention.bytes=-1", topic.name));
+  return finding;
+}
+
+std::optional<Finding> undeliverable_records_of(const Facts&, const ScheduleTopic& topic) {
+  int64_t count = 0;
+  for (const auto& [index, status] : topic.facts.schedules) count += status.undeliverable_count;
+  if (count <= 0) return std::nullopt;
+  return Finding{.pitfall = "undeliverable records",
+                 .subject = {.topic = topic.name},
+                 .summary = fmt::format("Schedule topic {} keeps {} that it cannot deliver", topic.name,
+                                        counted(static_cast<size_t>(count), "record")),
+                 .evidence = topic.reasons(&client::ScheduleStatus::first_undeliverable),
+                 .cure = {"If the target refuses them, change its settings; then they are tried again",
+                          fmt::format("Or give up each: moldau topic cancel {} --partition P --offset N", topic.name)}};
+}
+
+// Consumers that assign partitions themselves commit without being members.
+bool has_committed_lately(const Facts& facts, const GroupFacts& group) {
+  return std::ranges::any_of(group.positions, [&](const auto& one) {
+    const ReadPosition& position = one.second;
+    return position.committed != position.committed_before ||
+           (!group.is_share_group() && !position.commits.empty() &&
+            position.commits.back().time_ms > facts.now_ms - recent_commit_ms);
+  });
+}
+
+std::optional<Finding> absent_group_of(const Facts& facts, const ScheduleTopic& topic) {
+  const std::string& id = topic.settings.group;
+  int64_t due = 0;
+  for (const auto& [index, status] : topic.facts.schedules)
+    if (status.awaits_group) due += status.due_count;
+  if (due <= 0 || id.empty()) return std::nullopt;
+  Severity severity = Severity::warning;
+  std::string_view state;
+  const auto is_target = [&](const auto& position) { return position.first.topic == topic.settings.target; };
+  if (const auto group = facts.groups.find(id); group == facts.groups.end()) {
+    const auto names_it = [&](const auto& unseen) { return unseen.second.contains("group " + id); };
+    if (!facts.silent_brokers.empty() || std::ranges::any_of(facts.unseen, names_it)) return std::nullopt;
+    state = "does not exist, or which you may not describe";
+  } else if (group->second.description.members.empty() && !has_committed_lately(facts, group->second)) {
+    state = "has no members";
+  } else if (std::ranges::none_of(group->second.positions, is_target)) {
+    severity = Severity::notice;  // it may just have started
+    state = "has committed no offset of the target";
+  } else {
+    return std::nullopt;
+  }
+  return Finding{
+      .severity = severity,
+      .pitfall = stalled_delivery,
+      .subject = {.topic = topic.name, .group = id},
+      .summary = fmt::format("Schedule topic {} waits for commits of group {}, which {}", topic.name, id, state),
+      .evidence = {"Due: " + counted(static_cast<size_t>(due), "record")},
+      .cure = {fmt::format("Let the group read {} from the earliest offset, and commit", topic.settings.target),
+               fmt::format("Or name the group that does: moldau topic alter {} --set moldau.schedule.group=GROUP",
+                           topic.name)}};
+}
+
+}  // namespace
+
+Findings find_stalled_schedules(const Facts& facts) {
+  Findings findings;
+  for (const auto& [name, topic] : facts.topics) {
+    const ScheduleTopic schedule{name, topic, schedule_settings(topic.settings)};
+    for (const auto detector : {kafka_leaders_of, stall_of, undeliverable_records_of, absent_group_of})
+      if (auto finding = detector(facts, schedule)) findings.push_back(std::move(*finding));
+  }
+  return findings;
+}
+
+}  // namespace moldau::doctor
