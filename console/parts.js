@@ -118,7 +118,8 @@ export function Command({ text }) {
 export const Writes = ({ children }) => (session.read_only ? null : children);
 
 const unlisted = {
-  topic: ["moldau.delivery.delay.ms", "moldau.delivery.priorities", "moldau.durable.acks"],
+  topic: ["moldau.durable.acks", "moldau.schedule.target", "moldau.schedule.delay.ms", "moldau.schedule.priorities", "moldau.schedule.group",
+    "moldau.schedule.max.ahead.records", "moldau.schedule.retention.ms"],
   group: ["moldau.share.order", "moldau.share.retry.backoff.ms", "moldau.share.retry.backoff.max.ms"],
 };
 

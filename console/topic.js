@@ -5,6 +5,7 @@ import { DeadLetters, takesLetters } from "./letters.js";
 import { Dialog, Field, Figure, Settings, Spread, Tabs, Trouble, Waiting, Writes, html, to } from "./parts.js";
 import { note, rateOf, ratesOf } from "./rates.js";
 import { Records } from "./records.js";
+import { Schedule } from "./schedule.js";
 import { recordsIn, spreadOf, total } from "./topics.js";
 import { brief, bytes, count, measured } from "./words.js";
 
@@ -53,7 +54,7 @@ export function Topic({ name, tab: chosen, query }) {
   const isGone = error?.status === 404;
   if (!data || isGone) return html`<p><a href=${to("topics")}>Topics</a></p><h1>${name}</h1><${Waiting} error=${error} />`;
   note([data], at);
-  const tabs = takesLetters(data) ? { "dead-letters": "Dead letters", ...commonTabs } : commonTabs;
+  const tabs = { ...(data.schedule && { waiting: "Waiting" }), ...(takesLetters(data) && { "dead-letters": "Dead letters" }), ...commonTabs };
   const tab = chosen ?? Object.keys(tabs)[0];
   const close = () => setDialog();
   const change = async (setting, value) => {
@@ -77,6 +78,7 @@ export function Topic({ name, tab: chosen, query }) {
       <${Figure} name="Spread over partitions"><${Spread} ...${spreadOf(data)} /><//>
     </dl>
     <${Tabs} label="Parts of the topic" path=${["topics", name]} tabs=${tabs} current=${tab} />
+    ${tab === "waiting" && data.schedule && html`<${Schedule} ...${data.schedule} />`}
     ${tab === "dead-letters" && html`<${DeadLetters} topic=${name} />`}
     ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} query=${query} />`}
     ${tab === "partitions" && html`<${Partitions} topic=${data} />`}

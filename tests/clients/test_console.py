@@ -147,6 +147,27 @@ def test_queue(world):
     browser.wait("/moldau.share.order\\s+key\\s+group/.test(document.body.innerText)", "a setting that was not listed is shown")
 
 
+def test_schedule(world):
+    """It shows what waits in a schedule topic and why delivery stalls, and changes settings that are described as read-only."""
+    browser = world.browser
+    world.create("later", moldau_schedule_target="orders")
+    Librdkafka().produce(world.bootstrap, "later", [Record(None, b"waits", [("moldau.deliver.at", b"4118083200000")])] * 3)
+    world.open("topics/later")
+    browser.wait(r"/^0\s+3\s+0\s+0\s+0\s+2100-/.test(document.querySelector('.schedule tbody')?.innerText)", "three records wait")
+    check("delivered to orders" in browser.text(), "the target is not shown")
+    expect_accessible(world, "topics/later")
+    world.open("topics/later/settings")
+    button = "document.querySelector('[aria-label=\"Change moldau.schedule.target\"]')"
+    browser.wait(button, "the target can be changed")
+    browser.run(f"{button}.click()")
+    browser.wait("document.querySelector('dialog [name=reset]')", "the dialog is open")
+    browser.run("document.querySelector('dialog [name=reset]').click()")
+    browser.press("Save")
+    browser.wait(f"!{button}", "the target is removed")
+    world.open("topics/later")
+    browser.wait("document.body.innerText.includes('Partition 0 is stalled')", "the stall is shown")
+
+
 def test_huge(world):
     """It shows a record of 50 MB next to small ones."""
     client, node = Librdkafka(), world.node

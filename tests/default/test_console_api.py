@@ -89,18 +89,6 @@ def test_follow(world):
     equal([record["value"] for record in records], ["new"], "the records")
 
 
-def test_looking_delivers_nothing(world):
-    """A topic with priorities keeps its backlog while the console reads it."""
-    world.create("urgent", moldau_delivery_delay_ms=0, moldau_delivery_priorities=3, errors_deadletterqueue_group_enable="true")
-    for _ in range(3):
-        ok(ask(world, "topics/urgent/records", "POST", {"value": "waits"}))
-    before = ok(ask(world, "topics/urgent"))["partitions"][0]["end_offset"]
-    for path in ("records", "dead-letters"):
-        ok(ask(world, f"topics/urgent/{path}"))
-    time.sleep(1)
-    equal(ok(ask(world, "topics/urgent"))["partitions"][0]["end_offset"], before, "the end offset")
-
-
 def test_read_only(world):
     """Other machines get what moldau.console.remote.access says, here through a proxy that has its own name."""
     world.node = world.start_node(moldau_console_remote_access="read-only", moldau_http_allowed_hosts="console.example")
