@@ -4,6 +4,7 @@ import subprocess
 
 from confluent_kafka import Consumer
 
+from tests.default.test_schedule_commands import JOURNAL, moldau
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.clients import Record
 from tests.harness.node import moldau_binary
@@ -42,3 +43,18 @@ def test_consumer_group(world):
         equal(group("list"), [], "the list at the end")
     finally:
         kafka.kill()
+
+
+def test_schedule_topic(world):
+    """With a schedule topic of which Apache Kafka has kept only the mark, commands say so and delete nothing."""
+    world.node = world.start_node(target="kafka")
+    world.create("later", message_timestamp_type="LogAppendTime", max_compaction_lag_ms=2**63 - 2)
+    world.create(JOURNAL)
+    moldau(world, "produce later", "waits\n")
+    for words, code in (("topic describe later", 0), ("topic cancel later --all", 1)):
+        done = moldau(world, words, codes=(code,))
+        check("Apache Kafka" in done.stdout + done.stderr, done)
+    equal(moldau(world, "consume later --from-beginning -e").stdout, "waits\n", "the records")
+    report = moldau(world, "doctor", codes=(10,)).stdout
+    check("Kafka deletes records that still wait" in report and "later has no target" in report, report)
+    check(JOURNAL not in moldau(world, "topic list").stdout, "the journal is listed like an ordinary topic")
