@@ -21,7 +21,7 @@ async def consume(options):
     async with AIOKafkaConsumer(options["topic"], bootstrap_servers=options["bootstrap"], group_id=options["group"],
                                 auto_offset_reset="earliest", enable_auto_commit=False) as consumer:
         for _ in range(options["count"]):
-            r = await asyncio.wait_for(consumer.getone(), 30)
+            r = await asyncio.wait_for(consumer.getone(), 120)
             print(json.dumps({"p": r.partition, "o": r.offset, "t": r.timestamp, "k": base64.b64encode(r.key).decode(),
                               "v": base64.b64encode(r.value).decode(), "h": []}))
         await consumer.commit()

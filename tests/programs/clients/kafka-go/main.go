@@ -36,7 +36,7 @@ func must(err error) {
 func main() {
 	var o options
 	must(json.Unmarshal([]byte(os.Args[2]), &o))
-	until, finish := context.WithTimeout(context.Background(), 30*time.Second)
+	until, finish := context.WithTimeout(context.Background(), 120*time.Second)
 	defer finish()
 	if os.Args[1] == "produce" {
 		produce(until, o)

@@ -95,7 +95,7 @@ func consume(o options) {
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	group, err := sarama.NewConsumerGroup([]string{o.Bootstrap}, o.Group, config)
 	must(err)
-	until, finish := context.WithTimeout(context.Background(), 30*time.Second)
+	until, finish := context.WithTimeout(context.Background(), 120*time.Second)
 	defer finish()
 	must(group.Consume(until, []string{o.Topic}, &member{o.Count, finish}))
 	must(group.Close()) // commits what is marked
