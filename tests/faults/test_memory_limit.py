@@ -50,7 +50,8 @@ def test_pressed_from_all_sides(world):
     world.shards = None
     node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT, moldau_request_receive_timeout_ms=3_600_000)
     holding = {"compacted": {"cleanup_policy": "compact"}, "recompressed": {"compression_type": "lz4"},
-               "delayed": {"moldau_delivery_delay_ms": 0}}
+               "delayed": {"moldau_schedule_target": "target"}}
+    world.create("target", 8)
     world.create("plain")
     world.create("idle")
     for topic, configs in holding.items():

@@ -27,7 +27,7 @@ def write(node, topic, values):
 
 
 class Input:
-    """Writes the records that `records_of(number)` returns as (topic, key, value) for 0, 1, 2, ..., each exactly once."""
+    """Writes the records that `records_of(number)` returns as (topic, key, value, *headers) for 0, 1, 2, ..., each exactly once."""
 
     def __init__(self, node, records_of, pause_s=0.002):
         self.records_of, self.pause_s = records_of, pause_s
@@ -39,8 +39,8 @@ class Input:
 
     def write(self):
         for number in itertools.count():
-            for topic, key, value in self.records_of(number):
-                self.producer.produce(topic, value, key, on_delivery=self.note)
+            for topic, key, value, *headers in self.records_of(number):
+                self.producer.produce(topic, value, key, headers=headers, on_delivery=self.note)
             self.count = number + 1
             self.producer.poll(self.pause_s)
             if self.stopping.is_set():

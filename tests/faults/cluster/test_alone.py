@@ -1,11 +1,8 @@
 """Nodes of the guests' kind without others: Moldau needs no JVM."""
-import collections
-import random
 import subprocess
 import time
 
 import pytest
-from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually, settle
 from tests.harness.cluster import replicas_on
@@ -76,48 +73,3 @@ def test_throttled_move(world):
     check(took > size / rate - 3, f"the copy took only {took:.1f} s")
     said = cluster.tool("kafka-reassign-partitions", "--reassignment-json-file", plan, "--verify").ok()
     check("is completed" in said and "Clearing topic-level throttles" in said, said)
-
-
-def test_delivery_times(world):
-    """Records with delivery times come once and not too early, whichever leader dies."""
-    cluster = world.new_cluster(controller=None, peers=0, guests=3)
-    cluster.start()
-    cluster.create_topic("timed", [[1, 2, 3]], {"min.insync.replicas": "2", "moldau.delivery.delay.ms": "0"})
-    failed = []
-    producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "enable.idempotence": True})
-    # In no group: a member that loses its session together with its coordinators reads again what it had not committed.
-    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "log_level": 0, "group.id": "none", "enable.auto.commit": False,
-                         "auto.offset.reset": "error"})
-    consumer.assign([TopicPartition("timed", 0, 0)])
-    wanted, early, got = 0, [], collections.defaultdict(list)
-
-    def read(seconds):
-        end = time.time() + seconds
-        while time.time() < end:
-            for message in consumer.consume(1000, 0.1):
-                if message.error():
-                    continue
-                number, due_ms = map(int, message.value().split())
-                got[number].append(message.offset())
-                if time.time() * 1000 < due_ms:
-                    early.append(number)
-
-    for round_number in range(4):
-        for _ in range(1000):
-            now_ms = int(time.time() * 1000)
-            due_ms = now_ms + random.choice((0, 500, 2000, 5000))
-            producer.produce("timed", f"{wanted} {due_ms}".encode(), headers=[("moldau.deliver.at", str(due_ms).encode())],
-                             on_delivery=lambda error, _: error and failed.append(error))
-            wanted += 1
-        if round_number < 3:
-            leader = cluster.broker(cluster.look().topics["timed"][0].leader)
-            leader.kill()
-            read(1)
-            cluster.make_whole()
-        producer.flush(TIMEOUT)
-    eventually(lambda: read(1) or len(got) == wanted, f"{wanted} records have come")
-    read(1)
-    consumer.close()
-    equal((failed, early), ([], []), "records that were refused, and those that came early")
-    equal(len(got), wanted, "records that came")
-    equal({number: offsets for number, offsets in got.items() if len(offsets) > 1}, {}, "the offsets of those that came twice")

@@ -9,6 +9,7 @@ import time
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
+from tests.harness import schedules
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.log_files import faults_in_files, java_hash
 from tests.harness.node import moldau_binary
@@ -118,7 +119,8 @@ def test_delayed(world):
     with world.new_node(moldau_scrub_bytes_per_second="0") as node:
         node.start()
         world.node = node
-        world.create(TOPIC, segment_bytes=1048576, moldau_delivery_delay_ms=3_600_000)
+        world.create(schedules.TARGET)
+        world.create(TOPIC, segment_bytes=1048576, moldau_schedule_target=schedules.TARGET, moldau_schedule_delay_ms=schedules.DAY_MS)
         producer = Producer({"bootstrap.servers": node.bootstrap, "batch.num.messages": 5, "linger.ms": 5})
         for n in range(RECORDS):
             producer.produce(TOPIC, b"%d " % n + b"x" * 3000)
@@ -128,15 +130,10 @@ def test_delayed(world):
         position, _, first, last = batches(file)[7]
         flip_bit(file, position + 61 + 20)
         node.start()
-        world.tool("kafka-configs", "--alter", "--entity-type", "topics", "--entity-name", TOPIC, "--add-config", "moldau.delivery.delay.ms=1").ok()
-        consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "delays", "auto.offset.reset": "latest", "log_level": 0})
-        got = set()
-        end = time.time() + TIMEOUT
-        consumer.assign([TopicPartition(TOPIC, 0, RECORDS)])
-        while len(got) < RECORDS - (last - first + 1) and time.time() < end:
-            got |= {int(message.value().split()[0]) for message in consumer.consume(1000, 0.5) if not message.error()}
-        consumer.close()
-        equal(sorted(set(range(RECORDS)) - got), list(range(first, last + 1)), "records that did not come, and those of the damaged batch")
+        schedules.end_delay(node, TOPIC)
+        sound = [n for n in range(RECORDS) if not first <= n <= last]
+        schedules.await_metrics(node, TOPIC, delivered_records_total=len(sound), undeliverable_records=RECORDS - len(sound))
+        equal([int(record.value.split()[0]) for record in schedules.read(node)], sound, "the records that came")
 
 
 def test_scrubber(world):
