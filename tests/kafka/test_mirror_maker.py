@@ -1,26 +1,22 @@
 """MirrorMaker 2 between Moldau and Apache Kafka. It makes a row of the table of tests/clients/ecosystem."""
+import pytest
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 from tests.clients.ecosystem.catalog import program
+from tests.harness import schedules
 from tests.harness.application import JavaApplication
 from tests.harness.checks import TIMEOUT, equal
 from tests.harness.node import Node
 from tests.harness.records import QUICK, committed, create_topics, write
+from tests.harness.requests import metadata_of
 
 MIRROR = "4.3.2"  # of 4.4.0, Maven Central has no MirrorMaker
-MIRROR_PROPERTIES = """clusters=here,there
+# Only what MirrorMaker needs between two single nodes.
+ONE_WAY = """clusters=here,there
 here.bootstrap.servers={here}
 there.bootstrap.servers={there}
 here->there.enabled=true
-there->here.enabled=true
-topics=orders
-sync.group.offsets.enabled=true
-# Offsets of groups are translated exactly, instead of to at most 100 records before.
-offset.lag.max=0
-emit.checkpoints.interval.seconds=1
-sync.group.offsets.interval.seconds=1
-refresh.groups.interval.seconds=1
 replication.factor=1
 checkpoints.topic.replication.factor=1
 heartbeats.topic.replication.factor=1
@@ -28,6 +24,15 @@ offset-syncs.topic.replication.factor=1
 offset.storage.replication.factor=1
 status.storage.replication.factor=1
 config.storage.replication.factor=1
+"""
+BOTH_WAYS = ONE_WAY + """there->here.enabled=true
+topics=orders
+sync.group.offsets.enabled=true
+# Offsets of groups are translated exactly, instead of to at most 100 records before.
+offset.lag.max=0
+emit.checkpoints.interval.seconds=1
+sync.group.offsets.interval.seconds=1
+refresh.groups.interval.seconds=1
 """
 
 
@@ -70,7 +75,7 @@ def test_mirror_maker(world):
             write(node, "orders", orders(name, 0, 100))
             equal(read_as_member(node, f"group-{name}", "orders", 100), orders(name, 0, 100), f"what group-{name} read")
         properties = mirror.folder / "mirror.properties"
-        properties.write_text(MIRROR_PROPERTIES.format(here=here.bootstrap, there=there.bootstrap))
+        properties.write_text(BOTH_WAYS.format(here=here.bootstrap, there=there.bootstrap))
         mirror.start(properties)
         for name, _, other in clusters:
             mirror.expect(lambda: offset_of(other, f"group-{name}", f"{name}.orders") == 100,
@@ -81,3 +86,25 @@ def test_mirror_maker(world):
                   f"what group-{name} read after it had moved to the other cluster")
             equal([value for _, value in committed(other, f"{name}.orders")], orders(name, 0, 150), "the mirror")
             equal(setting(other, f"{name}.orders", "max.message.bytes"), "123456", "max.message.bytes of the mirror")
+
+
+@pytest.mark.moldau_only("Apache Kafka has no schedule topics")
+def test_schedule_topic_and_its_target(world):
+    """With its defaults, MirrorMaker copies both to Apache Kafka, which would refuse Moldau's settings."""
+    def contents(node, topic):
+        return [(r.partition, r.timestamp, r.content()) for r in schedules.read(node, topic)]
+
+    schedules.deliver_some(world, 100)
+    there = world.start_node(target="kafka", auto_create_topics_enable="false")
+    with JavaApplication(world.folder / "mirror", "org.apache.kafka.connect.mirror.MirrorMaker",
+                         f"org.apache.kafka:connect-mirror:{MIRROR}") as mirror:
+        properties = mirror.folder / "mirror.properties"
+        properties.write_text(ONE_WAY.format(here=world.bootstrap, there=there.bootstrap))
+        mirror.start(properties)
+        for topic in (schedules.TARGET, schedules.SCHEDULE):
+            wanted = contents(world, topic)
+            mirror.expect(lambda: len(contents(there, f"here.{topic}")) >= len(wanted), f"{topic} is mirrored")
+            equal(contents(there, f"here.{topic}"), wanted, f"the mirror of {topic}")
+    kept = [setting(there, f"here.{schedules.SCHEDULE}", name) for name in ("retention.ms", "message.timestamp.type")]
+    equal(kept, ["-1", "CreateTime"], "the settings of an ordinary topic without retention")
+    equal([topic for topic in metadata_of(there.port).topics if schedules.JOURNAL in topic], [], "mirrors of the journal")
