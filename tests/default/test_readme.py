@@ -1,6 +1,7 @@
-"""Runs the terminal session of README.md against a fresh node and compares each command's output with the one shown. Also
-checks that the links between the Markdown pages lead somewhere.
+"""Runs the terminal sessions of README.md and delivery-times.md against a fresh node and compares each command's output with
+the one shown. Also checks that the links between the Markdown pages lead somewhere.
 """
+import os
 import re
 import shlex
 import subprocess
@@ -23,6 +24,18 @@ def test_session(world):
         ended = subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
         equal((ended.returncode, ended.stdout), (0, shown), f"exit code and output of {command}")
+
+
+def test_sessions_of_delivery_times(world):
+    """Each command succeeds, and prints what the page shows, if it shows anything."""
+    (world.folder / "moldau").symlink_to(moldau_binary().resolve())
+    environment = {**os.environ, "PATH": f"{world.folder}:{os.environ['PATH']}", "MOLDAU_BOOTSTRAP_SERVER": world.bootstrap}
+    session = list(commands((ROOT / "docs" / "delivery-times.md").read_text()))
+    check(session, "the page shows no console session")
+    for command, shown in session:
+        ended = subprocess.run(["bash", "-o", "pipefail", "-c", command], env=environment, stdin=subprocess.DEVNULL, capture_output=True,
+                               text=True, timeout=TIMEOUT)
+        equal((ended.returncode, shown and ended.stdout), (0, shown), f"exit code and output of {command}\n{ended.stderr}")
 
 
 def test_links_lead_somewhere():
