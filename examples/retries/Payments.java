@@ -15,7 +15,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 /**
  * Makes the payments of a topic. One that fails goes to TOPIC.retry or TOPIC.dead, and those behind it do not wait.
  *
- * <p>usage: Payments KAFKA TOPIC for the topic, and Payments KAFKA TOPIC.retry for what failed there
+ * <p>usage: Payments KAFKA TOPIC
  */
 class Payments {
   static final int ATTEMPTS = 3;
@@ -29,18 +29,17 @@ class Payments {
   }
 
   public static void main(String[] args) throws Exception {
-    var source = args[1];
-    var topic = source.replaceFirst("\\.retry$", "");
+    var topic = args[1];
     var producer = new KafkaProducer<>(Map.of("bootstrap.servers", args[0]),
         new ByteArraySerializer(), new ByteArraySerializer());
     var consumer = new KafkaConsumer<>(Map.of(
         "bootstrap.servers", args[0],
-        "group.id", source,
+        "group.id", topic,
         "auto.offset.reset", "earliest",
         "enable.auto.commit", false, // a record is done when it is paid or moved
         "max.poll.records", 1), // so that many slow payments do not add up to max.poll.interval.ms
         new ByteArrayDeserializer(), new ByteArrayDeserializer());
-    consumer.subscribe(List.of(source));
+    consumer.subscribe(List.of(topic));
     var stopping = stopOnSigterm();
     while (stopping.getCount() > 0) {
       for (var record : consumer.poll(Duration.ofMillis(500))) {

@@ -1,8 +1,6 @@
 // Makes the payments of a topic. One that fails goes to TOPIC.retry or TOPIC.dead, and those behind it do not wait.
 //
-// usage: payments KAFKA TOPIC          for the topic
-//
-//	payments KAFKA TOPIC.retry    for what failed there
+// usage: payments KAFKA TOPIC
 package main
 
 import (
@@ -38,13 +36,12 @@ func pay(customer, value []byte, attempt int) error {
 }
 
 func main() {
-	kafka, source := os.Args[1], os.Args[2]
-	topic := strings.TrimSuffix(source, ".retry")
+	kafka, topic := os.Args[1], os.Args[2]
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(strings.Split(kafka, ",")...),
-		kgo.ConsumerGroup(source),
-		kgo.ConsumeTopics(source),
+		kgo.ConsumerGroup(topic),
+		kgo.ConsumeTopics(topic),
 		kgo.DisableAutoCommit(),    // a record is done when it is paid or moved
 		kgo.BlockRebalanceOnPoll(), // no partition moves to another process while one of its payments is made
 	)

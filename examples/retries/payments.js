@@ -1,7 +1,6 @@
 // Makes the payments of a topic. One that fails goes to TOPIC.retry or TOPIC.dead, and those behind it do not wait.
 //
-// usage: node payments.js KAFKA TOPIC          for the topic
-//        node payments.js KAFKA TOPIC.retry    for what failed there
+// usage: node payments.js KAFKA TOPIC
 import { Consumer, Producer, compatibilityPartitioner } from '@platformatic/kafka'
 
 const attempts = 3
@@ -15,8 +14,7 @@ async function pay (customer, value, attempt) {
 
 const isOurs = header => `${header}`.startsWith('failed-')
 
-const [kafka, source] = process.argv.slice(2)
-const topic = source.replace(/\.retry$/, '')
+const [kafka, topic] = process.argv.slice(2)
 const client = { clientId: 'payments', bootstrapBrokers: kafka.split(',') }
 const producer = new Producer({
   ...client,
@@ -25,11 +23,11 @@ const producer = new Producer({
 })
 const consumer = new Consumer({
   ...client,
-  groupId: source,
+  groupId: topic,
   sessionTimeout: 10_000, // a new process waits so long for a dead one to expire; after 30 seconds it would give up
   autocommit: false // a record is done when it is paid or moved
 })
-const records = await consumer.consume({ topics: [source], mode: 'committed', fallbackMode: 'earliest' })
+const records = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' })
 let stopping = false
 process.once('SIGTERM', () => {
   stopping = true

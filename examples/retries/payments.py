@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """Makes the payments of a topic. One that fails goes to TOPIC.retry or TOPIC.dead, and those behind it do not wait.
 
-usage: payments.py KAFKA TOPIC          for the topic
-       payments.py KAFKA TOPIC.retry    for what failed there
+usage: payments.py KAFKA TOPIC
 """
 import json
 import signal
@@ -33,15 +32,14 @@ def move(producer, message, topic, headers):
 
 
 def main():
-    kafka, source = sys.argv[1:]
-    topic = source.removesuffix(".retry")
+    kafka, topic = sys.argv[1:]
     stopping = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stopping.set())
     producer = Producer({"bootstrap.servers": kafka, "linger.ms": 0,
                          "enable.idempotence": True})  # when an answer is lost, it does not write the record twice
-    consumer = Consumer({"bootstrap.servers": kafka, "group.id": source, "auto.offset.reset": "earliest",
+    consumer = Consumer({"bootstrap.servers": kafka, "group.id": topic, "auto.offset.reset": "earliest",
                          "enable.auto.commit": False})  # a record is done when it is paid or moved
-    consumer.subscribe([source])
+    consumer.subscribe([topic])
     while not stopping.is_set():
         message = consumer.poll(0.5)
         if message is None:
