@@ -36,6 +36,7 @@ Bytes encode(const JournalValue& value) {
   out.int16(journal_version);
   out.varlong(value.metadata_offset);
   out.varlong(value.first_part);
+  out.unsigned_varlong(value.earlier_count);
   out.bytes(value.done.encoded(), true);
   out.uuid(value.target.topic_id);
   out.varint(value.target.position.leader_epoch);
@@ -57,6 +58,7 @@ std::optional<JournalValue> decode_journal_value(ByteView bytes) {
   if (in.int16() != journal_version) return std::nullopt;
   JournalValue value{.metadata_offset = in.varlong(),
                      .first_part = in.varlong(),
+                     .earlier_count = in.unsigned_varlong(),
                      .done = read_set(),
                      .target = {.topic_id = in.uuid(),
                                 .position = {in.varint(), in.varint()},

@@ -109,7 +109,7 @@ Attempt<> Journal::write_head() {
 
 void Journal::begin_part() {
   parts_bytes_ += head_.done.encoded().size();
-  head_.done = {};
+  head_.earlier_count += static_cast<uint64_t>(std::exchange(head_.done, {}).count());
   ++head_part_;
 }
 
@@ -119,7 +119,7 @@ Attempt<> Journal::write_snapshot() {
   int64_t part = first_part;
   JournalValue value{.metadata_offset = context_.shard.image->offset.value(), .first_part = INT64_MAX};
   for (OffsetSet::Cursor range = done_.ranges();; ++part) {
-    value.done = {};
+    value.earlier_count += static_cast<uint64_t>(std::exchange(value.done, {}).count());
     for (size_t count = 0; range && count < max_part_ranges; ++count, range.next()) value.done.add(*range);
     if (!range) break;
     MOLDAU_CO_CHECK(co_await append(make_batch(part, encode(value))));
@@ -190,13 +190,17 @@ Attempt<> Journal::read(TakeEntry take) {
 }
 
 Attempt<> Journal::load() {
-  std::map<int64_t, OffsetSet> parts;
+  struct Part {
+    OffsetSet done;
+    int32_t leader_epoch;
+  };
+  std::map<int64_t, Part> parts;
   JournalValue head{.first_part = claim_part + 1};
   int64_t head_part = claim_part;
   const auto take = [&](int64_t part, std::optional<JournalValue> value, int32_t leader_epoch) {
     parts.erase(part);
     if (!value) return;
-    parts[part] = source_.surviving(value->done, leader_epoch);
+    parts[part] = {std::exchange(value->done, {}), leader_epoch};
     if (value->first_part > part) return;  // within a snapshot
     head = std::move(*value);
     head_part = part;
@@ -205,16 +209,19 @@ Attempt<> Journal::load() {
   const metadata::MetadataImage& image = *context_.shard.image;
   if (image.find_topic(head.target.topic_id) == nullptr && image.offset.value() < head.metadata_offset)
     co_return fail(Failure{"the metadata of this broker are older than those of the former leader"});
-  int64_t found = 0;
+  uint64_t earlier_count = 0;
   head_part_ = parts.empty() ? claim_part : parts.rbegin()->first;
-  for (const auto& [part, done] : parts) {
+  for (const auto& [part, entry] : parts) {
     written_parts_.insert(part);
     if (part < head.first_part || part > head_part) continue;
-    done_.add(done);
-    ++found;
+    done_.add(source_.surviving(entry.done, entry.leader_epoch));
+    if (part < head_part) earlier_count += static_cast<uint64_t>(entry.done.count());
   }
   head_.target = std::move(head.target);
-  if (found <= head_part - head.first_part && !MOLDAU_MUTANT("missing-journal-part-unnoticed")) {
+  // If the newest entry of a part is damaged, an older one takes its place.
+  const bool is_complete =
+      earlier_count == head.earlier_count && (head_part == claim_part || parts.contains(head_part));
+  if (!is_complete && !MOLDAU_MUTANT("missing-journal-part-unnoticed")) {
     log_warning("{}: entries of {} are missing; reading the target to find out which records were delivered",
                 source_.name(), client_->name());
     head_.target = {.topic_id = head_.target.topic_id};

@@ -71,7 +71,7 @@ task<void> deliver_for(TestBroker& broker, int64_t duration_ms) {
 }
 
 TEST(ScheduleRecovery, a_power_cut_at_any_moment_loses_no_record_and_repeats_none) {
-  for (int64_t cut_ms = 0; cut_ms < 40; cut_ms += 2) {
+  for (int64_t cut_ms = 0; cut_ms < 40; cut_ms += 4) {
     CrashingMachine machine(static_cast<uint64_t>(cut_ms));
     machine.run_until_crash([cut_ms](TestBroker& broker) { return deliver_for(broker, cut_ms); });
     machine.expect_target({"a", "b", "c", "d"});

@@ -10,7 +10,7 @@
 namespace moldau::schedules {
 namespace {
 
-void on_node(const server::Story& story) { server::with_broker(story, 2, durable_node); }
+void on_node(const server::Story& story) { replicas::Machine().run(story, durable_node); }
 
 task<void> start_coordinator(TestBroker& broker, int8_t key_type) {
   (void)co_await broker.ask<protocol::FindCoordinatorResponse>(
