@@ -104,7 +104,10 @@ Attempt<client::Reply<Response>> PartitionClient::request(client::AnyRequest mes
   if (!reply) co_return fail(failure(ErrorCode::network_exception, reply.error().message));
   const auto* entry = select(reply->message);
   if (entry == nullptr) co_return fail(failure(ErrorCode::unknown_server_error, "the response lacks the partition"));
-  context_->peers.note_result(broker, entry->error_code);
+  // Followers serve these too, so their success does not show that the connection leads to the right broker.
+  if (entry->error_code != ErrorCode::none ||
+      !(std::same_as<Response, protocol::DescribeProducersResponse> || std::same_as<Response, protocol::FetchResponse>))
+    context_->peers.note_result(broker, entry->error_code);
   if (entry->error_code == ErrorCode::none) co_return std::move(*reply);
   if constexpr (requires { entry->error_message; })
     co_return fail(failure(entry->error_code, entry->error_message.value_or("")));
