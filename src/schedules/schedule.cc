@@ -188,6 +188,8 @@ Attempt<> Schedule::deliver_due() {
       backlog_->put_back(batch.offsets);
   }
   if (outcome) co_return outcome;
+  // Whoever has the turn to read may be waiting for this room.
+  if (!MOLDAU_MUTANT("failed-batches-keep-their-room")) (void)Backlog::Batches(std::move(batches));
   MOLDAU_CO_CHECK(co_await backlog_->catch_up());
   co_return is_rejection_of_records(outcome.error().code) ? result<void, Failure>() : outcome;
 }

@@ -195,5 +195,26 @@ TEST(ScheduleRecovery, a_damaged_record_is_neither_copied_nor_in_the_way) {
   });
 }
 
+TEST(ScheduleRecovery, failed_batches_make_room_for_those_of_other_schedules) {
+  CrashingMachine().run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await replicas::create(broker, "t", 1);
+    {
+      const auto target = replicas::find(broker, "t", 0)->shared_from_this();
+      const runtime::Mutex::Held slow = co_await target->hold_appends();
+      for (const char* topic : {"a", "b", "c", "d"}) {
+        co_await replicas::create(broker, topic, 1,
+                                  {{"moldau.schedule.target", "t"}, {"moldau.schedule.delay.ms", "60000"}});
+        for (int i = 0; i < 4; ++i) (void)co_await replicas::produce(broker, topic, 0, std::string(750'000, 'x'));
+        co_await set(broker, topic, "moldau.schedule.delay.ms", "0");
+      }
+      co_await sleep_ms(3'000);
+      co_await replicas::delete_topic(broker, "t");
+      co_await replicas::create(broker, "t", 1);
+    }
+    co_await sleep_ms(10'000);
+    EXPECT_EQ(log_of(broker, "t").high_watermark(), Offset(16));
+  });
+}
+
 }  // namespace
 }  // namespace moldau::schedules
