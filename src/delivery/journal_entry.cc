@@ -35,6 +35,7 @@ Bytes encode(const JournalValue& value) {
   protocol::Writer out;
   out.int16(journal_version);
   out.varlong(value.metadata_offset);
+  out.varlong(value.epoch_start);
   out.varlong(value.first_part);
   out.unsigned_varlong(value.earlier_count);
   out.bytes(value.done.encoded(), true);
@@ -57,6 +58,7 @@ std::optional<JournalValue> decode_journal_value(ByteView bytes) {
   };
   if (in.int16() != journal_version) return std::nullopt;
   JournalValue value{.metadata_offset = in.varlong(),
+                     .epoch_start = in.varlong(),
                      .first_part = in.varlong(),
                      .earlier_count = in.unsigned_varlong(),
                      .done = read_set(),
@@ -67,8 +69,8 @@ std::optional<JournalValue> decode_journal_value(ByteView bytes) {
                                 .intent = read_set(),
                                 .intent_leader_epoch = in.varint()}};
   const TargetProgress& target = value.target;
-  if (in.failed() || value.first_part < 0 || target.position.sequence < 0 || target.delivered_end < 0 ||
-      target.known_end < 0 || target.intent.count() > INT32_MAX)
+  if (in.failed() || value.epoch_start < 0 || value.first_part < 0 || target.position.sequence < 0 ||
+      target.delivered_end < 0 || target.known_end < 0 || target.intent.count() > INT32_MAX)
     return std::nullopt;
   return value;
 }

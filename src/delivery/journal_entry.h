@@ -35,6 +35,7 @@ struct JournalKey {
 
 struct JournalValue {
   int64_t metadata_offset = 0;  // a reader that has applied it knows the topics that the entry names
+  int64_t epoch_start = 0;      // where the leader epoch of its writer begins in the schedule partition
   int64_t first_part = 0;       // earlier ones are obsolete
   uint64_t earlier_count = 0;   // of the offsets in the parts from there to before this one
   OffsetSet done;

@@ -7,7 +7,7 @@ namespace {
 
 TEST(JournalEntry, decodes_whole_values_only) {
   const Bytes bytes =
-      encode(JournalValue{1, 2, 14, OffsetSet({3, 4}), {Uuid{5, 6}, {7, 8}, 9, 10, OffsetSet({11, 12}), 13}});
+      encode(JournalValue{1, 15, 2, 14, OffsetSet({3, 4}), {Uuid{5, 6}, {7, 8}, 9, 10, OffsetSet({11, 12}), 13}});
   EXPECT_EQ(encode(decode_journal_value(bytes).value()), bytes);
   for (size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(decode_journal_value(ByteView(bytes).first(size)));
 }

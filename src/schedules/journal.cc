@@ -117,7 +117,9 @@ void Journal::begin_part() {
 Attempt<> Journal::write_snapshot() {
   const int64_t first_part = head_part_ + 1;
   int64_t part = first_part;
-  JournalValue value{.metadata_offset = context_.shard.image->offset.value(), .first_part = INT64_MAX};
+  JournalValue value{.metadata_offset = context_.shard.image->offset.value(),
+                     .epoch_start = source_.epoch_start(),
+                     .first_part = INT64_MAX};
   for (OffsetSet::Cursor range = done_.ranges();; ++part) {
     value.earlier_count += static_cast<uint64_t>(std::exchange(value.done, {}).count());
     for (size_t count = 0; range && count < max_part_ranges; ++count, range.next()) value.done.add(*range);
@@ -200,6 +202,7 @@ Attempt<> Journal::load() {
   const auto take = [&](int64_t part, std::optional<JournalValue> value, int32_t leader_epoch) {
     parts.erase(part);
     if (!value) return;
+    source_.note_former_epoch(leader_epoch, value->epoch_start);
     parts[part] = {std::exchange(value->done, {}), leader_epoch};
     if (value->first_part > part) return;  // within a snapshot
     head = std::move(*value);

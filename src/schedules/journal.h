@@ -14,7 +14,7 @@ namespace moldau::schedules {
 
 class Journal {
  public:
-  Journal(Context& context, const Source& source) : context_(context), source_(source) {}
+  Journal(Context& context, Source& source) : context_(context), source_(source) {}
 
   // Fences former leaders, and reads what they have written. If some of it is missing, so is target().
   [[nodiscard]] Attempt<> load();
@@ -48,7 +48,7 @@ class Journal {
   [[nodiscard]] Attempt<int64_t> append(Bytes batch);
 
   Context& context_;
-  const Source& source_;
+  Source& source_;
   std::optional<PartitionClient> client_;
   int32_t sequence_ = 0;
   Bytes unconfirmed_;  // a batch with this sequence whose append has failed

@@ -216,5 +216,18 @@ TEST(ScheduleRecovery, failed_batches_make_room_for_those_of_other_schedules) {
   });
 }
 
+TEST(ScheduleRecovery, what_was_written_in_an_epoch_that_this_log_lacks_is_not_done) {
+  CrashingMachine machine;
+  machine.run(deliver_three, durable_node);
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await sleep_ms(1'000);
+    Source source(replicas::find(broker, "s", 0)->shared_from_this());
+    source.note_former_epoch(0, 0);
+    source.note_former_epoch(1, 3);
+    EXPECT_EQ(source.surviving(delivery::OffsetSet({0, 9}), 0).count(), 4);
+    EXPECT_EQ(source.surviving(delivery::OffsetSet({0, 9}), 1).count(), 3);
+  });
+}
+
 }  // namespace
 }  // namespace moldau::schedules

@@ -32,7 +32,12 @@ std::string Source::name() const { return fmt::format("{}-{}", partition_->topic
 OffsetSet Source::surviving(const OffsetSet& offsets, int32_t leader_epoch) const {
   if (MOLDAU_MUTANT("truncated-offsets-stay-done")) return offsets;
   const auto end = log().end_offset_for_epoch(LeaderEpoch(leader_epoch));
-  return offsets.below((end ? end->end_offset : log().log_end_offset()).value());
+  int64_t common_end = (end ? end->end_offset : log().log_end_offset()).value();
+  // After an unclean election this log may lack that epoch, and have older records in its place.
+  const auto start = former_epoch_starts_.upper_bound(end ? end->epoch.value() : INT32_MAX);
+  if (start != former_epoch_starts_.end() && start->first <= leader_epoch)
+    common_end = std::min(common_end, start->second);
+  return offsets.below(common_end);
 }
 
 int64_t Source::undecided_from(ProducerId producer) const {

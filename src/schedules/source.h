@@ -1,6 +1,7 @@
 // Source: a schedule partition, as its Schedule reads it during one leader epoch. On the partition's home shard.
 #pragma once
 
+#include <map>
 #include <memory>
 
 #include "delivery/due_records.h"
@@ -13,7 +14,9 @@ namespace moldau::schedules {
 class Source {
  public:
   explicit Source(std::shared_ptr<replicas::Partition> partition)
-      : partition_(std::move(partition)), leader_epoch_(partition_->leader_epoch()) {}
+      : partition_(std::move(partition)),
+        leader_epoch_(partition_->leader_epoch()),
+        epoch_start_(partition_->leading()->epoch_start().value()) {}
 
   // Returns once the log's files are no longer in use. Later reads fail.
   [[nodiscard]] runtime::task<void> stop();
@@ -31,6 +34,9 @@ class Source {
   [[nodiscard]] delivery::ScheduleProducer producer() const { return {topic_id(), index()}; }
   [[nodiscard]] int64_t now_ms() const { return log().expiry_now_ms(); }
 
+  [[nodiscard]] int64_t epoch_start() const { return epoch_start_; }
+  // Where the epoch of a former leader began in that leader's log.
+  void note_former_epoch(int32_t leader_epoch, int64_t start) { former_epoch_starts_[leader_epoch] = start; }
   // Those offsets that still have the records which the leader of this epoch saw there (KIP-101).
   [[nodiscard]] delivery::OffsetSet surviving(const delivery::OffsetSet& offsets, int32_t leader_epoch) const;
   // Where the first transaction of this producer begins whose outcome is not committed yet; INT64_MAX if none does.
@@ -55,6 +61,8 @@ class Source {
 
   const std::shared_ptr<replicas::Partition> partition_;
   const int32_t leader_epoch_;
+  const int64_t epoch_start_;
+  std::map<int32_t, int64_t> former_epoch_starts_;
   delivery::OffsetRange last_read_;
   uint64_t read_bytes_ = 0;
   bool is_stopped_ = false;
