@@ -65,6 +65,8 @@ class Schedule {
   [[nodiscard]] Attempt<> reconcile(const PartitionClient& target);
   [[nodiscard]] Attempt<> redeliver_lost(const PartitionClient& target,
                                          std::function<bool(const delivery::TargetProgress&)> is_lost);
+  [[nodiscard]] Attempt<> read_target(const PartitionClient& target, int64_t end,
+                                      std::optional<delivery::ProducerPosition> position);
   [[nodiscard]] bool has_inherited_records() const;
   [[nodiscard]] runtime::task<void> note_delivered(ByteView batch, int32_t leader_epoch);
   [[nodiscard]] Attempt<> repeat_intent(const PartitionClient& target, bool has_arrived);
@@ -82,6 +84,8 @@ class Schedule {
 
   bool has_recovered_ = false;
   std::optional<int64_t> target_behind_since_us_;
+  int64_t lowest_target_end_ = INT64_MAX;  // since then
+  std::optional<int64_t> target_ahead_since_us_;
   int64_t next_recovery_us_ = 0;  // 0: nothing may be delivered before it
   int64_t next_commit_us_ = 0;
   int64_t next_release_us_ = 0;

@@ -13,6 +13,10 @@ using delivery::TargetProgress;
 
 static constexpr int64_t recovery_interval_us = 60'000'000;
 
+static delivery::ProducerPosition position_after(ByteView batch, int32_t leader_epoch) {
+  return {leader_epoch, protocol::advance_sequence(std::max(protocol::read_batch_header(batch).last_sequence(), 0), 1)};
+}
+
 // Afterwards there is no intent, and the journal's target is that of the settings.
 Attempt<> Schedule::recover() {
   if (now_us() < next_recovery_us_) co_return result<void, Failure>();
@@ -44,8 +48,9 @@ Attempt<> Schedule::reconcile(const PartitionClient& target) {
   if (position && position->leader_epoch > source_.leader_epoch())
     co_return fail(Failure{fmt::format("{} has records of a later leader", target.name())});
 
+  lowest_target_end_ = target_behind_since_us_ ? std::min(lowest_target_end_, end) : end;  // others may refill it
   const auto is_lost = [&](const TargetProgress& after) {
-    return position ? position->is_before(after.position) : end < after.delivered_end;
+    return position ? position->is_before(after.position) : lowest_target_end_ < after.delivered_end;
   };
   if (is_lost(progress)) MOLDAU_CO_CHECK(co_await redeliver_lost(target, is_lost));
   target_behind_since_us_.reset();
@@ -53,13 +58,20 @@ Attempt<> Schedule::reconcile(const PartitionClient& target) {
   const bool is_ahead = position && progress.furthest_position().is_before(*position);
   const bool may_be_ahead = !position && (!progress.intent.empty() || (!has_recovered_ && has_inherited_records()));
   if ((is_ahead || may_be_ahead) && !MOLDAU_MUTANT("target-not-read-after-loss"))
-    MOLDAU_CO_CHECK(co_await target.scan(progress.known_end, end, source_.is_stopped(),
-                                         std::bind_front(&Schedule::note_delivered, this)));
+    MOLDAU_CO_CHECK(co_await read_target(target, end, position));
+  target_ahead_since_us_.reset();
   if (is_ahead) {
     drop_intent();
     journal_.change_target().position = *position;
   }
-  if (!progress.intent.empty()) co_return co_await repeat_intent(target, position == progress.furthest_position());
+  if (!progress.intent.empty()) {
+    const auto repeated = co_await repeat_intent(target, position == progress.furthest_position());
+    // Other batches took its place, and the journal has lost their entries. Without it, the target is ahead.
+    if (!repeated && repeated.error().code == protocol::ErrorCode::out_of_order_sequence_number && position &&
+        progress.position.is_before(*position) && !MOLDAU_MUTANT("replaced-intent-kept"))
+      drop_intent();
+    co_return repeated;
+  }
   if (progress.known_end > end || end - progress.known_end > max_unnoted_records)
     journal_.change_target().known_end = end;
   co_return result<void, Failure>();
@@ -81,6 +93,27 @@ Attempt<> Schedule::redeliver_lost(const PartitionClient& target, std::function<
   co_return result<void, Failure>();
 }
 
+// Notes what was delivered since the journal's last entry. `position`: where the producer stands in the target.
+Attempt<> Schedule::read_target(const PartitionClient& target, int64_t end,
+                                std::optional<delivery::ProducerPosition> position) {
+  const int64_t from = journal_.target().known_end;
+  bool is_complete = !position || from == INT64_MAX;
+  const auto take = [&](ByteView batch, int32_t leader_epoch) {
+    is_complete = is_complete || (leader_epoch >= 0 && position == position_after(batch, leader_epoch));
+    return note_delivered(batch, leader_epoch);
+  };
+  MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.is_stopped(), take));
+  // The last batch was deleted, or is not committed yet. A slow follower leaves the ISR within this time.
+  const int64_t patience_us = int64_t{2'000} * context_.shard.replicas.config.replication.lag_time_max_ms;
+  const metadata::Topic* topic = context_.shard.image->find_topic(target.topic_id());
+  const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(source_.index());
+  if (!target_ahead_since_us_) target_ahead_since_us_ = now_us();
+  if (!is_complete && described != nullptr && described->replicas.size() > 1 &&
+      now_us() - *target_ahead_since_us_ < patience_us)
+    co_return fail(Failure{fmt::format("the last delivery to {} may not be committed yet", target.name())});
+  co_return result<void, Failure>();
+}
+
 // Whether a former leader may have delivered a record that is not done.
 bool Schedule::has_inherited_records() const {
   const OffsetSet all({source_.log().log_start_offset().value(), source_.log().log_end_offset().value()});
@@ -97,8 +130,8 @@ runtime::task<void> Schedule::note_delivered(ByteView batch, int32_t leader_epoc
   backlog_.reset();
   // Compaction may have removed some records of the intent's batch, but not its sequences.
   const TargetProgress& progress = journal_.target();
-  const delivery::ProducerPosition after{leader_epoch, protocol::advance_sequence(header.last_sequence(), 1)};
-  if (!progress.intent.empty() && after == progress.furthest_position() && offsets.without(progress.intent).empty())
+  if (!progress.intent.empty() && position_after(batch, leader_epoch) == progress.furthest_position() &&
+      offsets.without(progress.intent).empty())
     complete_intent(-1);
   else if (progress.intent.without(offsets).count() < progress.intent.count())
     drop_intent();  // it was rejected, and its records were sent in other batches

@@ -229,5 +229,30 @@ TEST(ScheduleRecovery, what_was_written_in_an_epoch_that_this_log_lacks_is_not_d
   });
 }
 
+TEST(ScheduleRecovery, an_intent_that_smaller_batches_have_replaced_is_given_up) {
+  CrashingMachine machine;
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await create_topics(broker, {}, {{"max.decompressed.message.bytes", "1000"}});
+    const Offset of_intent = journal_of(broker).log().log_end_offset();
+    (void)co_await write_batch(broker, {{"a", {}}, {std::string(2'000, 'x'), {}}, {"late", after(30'000)}},
+                               {.codec = protocol::Codec::gzip});
+    co_await sleep_ms(1'000);
+    co_await set(broker, "t", "max.decompressed.message.bytes", "3000");
+    co_await sleep_ms(3'000);
+    EXPECT_TRUE(co_await journal_of(broker).log().truncate_to(of_intent + 1));
+  });
+  machine.expect_target({"a", std::string(2'000, 'x'), "late"});
+}
+
+TEST(ScheduleRecovery, a_loss_is_not_forgotten_when_others_refill_the_target) {
+  CrashingMachine machine;
+  machine.run_until_crash([](TestBroker& broker) { return lose_end_of_target(broker, 0); });
+  machine.run_until_crash([](TestBroker& broker) -> task<void> {
+    co_await sleep_ms(2'000);
+    for (int i = 0; i < 3; ++i) (void)co_await replicas::produce(broker, "t", 0, "x");
+    EXPECT_THAT(co_await Consumer{broker}.read(10'000), ElementsAre("x", "x", "x", "a", "b", "c"));
+  });
+}
+
 }  // namespace
 }  // namespace moldau::schedules
