@@ -15,6 +15,10 @@ metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::Me
     config.cleanup_compact = false;
     config.cleanup_delete = true;
   }
+  if (topic == protocol::schedule_state_topic) {  // its oldest entry may still count
+    config.cleanup_compact = true;
+    config.cleanup_delete = false;
+  }
   return config;
 }
 

@@ -141,6 +141,12 @@ Attempt<> Journal::write_snapshot() {
 }
 
 Attempt<> Journal::commit() {
+  // Only the journal knows which records were cancelled.
+  if (client_ && context_.shard.image->find_topic(client_->topic_id()) == nullptr) {
+    log_warning("{}: {} was deleted; writing the progress of deliveries anew", source_.name(), client_->name());
+    client_.reset();
+    has_changes_ = true;
+  }
   if (!has_changes_) co_return result<void, Failure>();
   MOLDAU_CO_CHECK(co_await connect());
   if (parts_bytes_ > 2 * snapshot_bytes_ + 16 * head_bytes || head_.done.encoded().size() > max_part_bytes)

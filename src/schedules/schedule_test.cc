@@ -5,6 +5,7 @@
 #include "protocol/messages/find_coordinator_response.h"
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
+#include "protocol/topic_name.h"
 #include "schedules/schedule_for_test.h"
 
 namespace moldau::schedules {
@@ -163,6 +164,26 @@ TEST(Schedule, records_wait_for_a_target_that_was_deleted) {
     EXPECT_THAT(co_await Consumer{broker}.read(3'000), ElementsAre("meanwhile"));
     EXPECT_EQ((co_await status(broker)).stall, "");
   });
+}
+
+TEST(Schedule, a_cancellation_outlives_the_deletion_and_the_retention_of_the_journal) {
+  replicas::Machine machine;
+  const server::Story before = [](TestBroker& broker) -> task<void> {
+    const std::string journal(protocol::schedule_state_topic);
+    co_await create_topics(broker);
+    (void)co_await write_batch(broker, {{"kept", after(60'000)}, {"cancelled", after(60'000)}});
+    EXPECT_EQ(co_await cancel(broker, 1, 2), 1);
+    co_await replicas::delete_topic(broker, journal);
+    co_await sleep_ms(4'000);
+    co_await set(broker, journal, "cleanup.policy", "delete");
+    co_await set(broker, journal, "retention.ms", "1");
+    co_await sleep_ms(40'000);
+  };
+  const server::Story afterwards = [](TestBroker& broker) -> task<void> {
+    EXPECT_THAT(co_await Consumer{broker}.read(30'000), ElementsAre("kept"));
+  };
+  machine.run(before, durable_node);
+  machine.run(afterwards, durable_node);
 }
 
 }  // namespace
