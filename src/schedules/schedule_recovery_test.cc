@@ -249,6 +249,7 @@ TEST(ScheduleRecovery, a_loss_is_not_forgotten_when_others_refill_the_target) {
   machine.run_until_crash([](TestBroker& broker) { return lose_end_of_target(broker, 0); });
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await sleep_ms(2'000);
+    co_await set(broker, "t", "retention.ms", "-1");  // these have old timestamps
     for (int i = 0; i < 3; ++i) (void)co_await replicas::produce(broker, "t", 0, "x");
     EXPECT_THAT(co_await Consumer{broker}.read(10'000), ElementsAre("x", "x", "x", "a", "b", "c"));
   });
