@@ -139,7 +139,8 @@ result<void, BatchRejection> check_deliverable(ByteView batch, const DeliveryOpt
       MOLDAU_CHECK(check_copy_size(**record, header, times->expiry_ms, options));
   }
   if (errors.empty()) return {};
-  return fail(BatchRejection{ErrorCode::invalid_record, errors.front().message, std::move(errors)});
+  return fail(
+      BatchRejection{ErrorCode::invalid_record, "the batch has records that cannot be delivered", std::move(errors)});
 }
 
 void Undeliverable::add(OffsetRange range, std::string_view reason) {

@@ -49,7 +49,7 @@ Attempt<> Journal::connect() {
     }
     co_return fail(
         Failure{fmt::format("topic {} does not exist yet. It needs as many brokers as "
-                            "offsets.topic.replication.factor says",
+                            "offsets.topic.replication.factor says; on a single node, set that to 1",
                             protocol::schedule_state_topic)});
   }
   if (client_ && client_->topic_id() == topic->id) co_return result<void, Failure>();

@@ -79,7 +79,7 @@ const Schedule::Settings& Schedule::newest_settings() {
   const metadata::Topic* target = image.find_topic(next.config.target);
   if (next.config.target.empty() || protocol::is_internal_topic(next.config.target)) {
     next.obstacle = fmt::format(
-        "the schedule topic has no moldau.schedule.target; Apache Kafka drops moldau.* settings from its snapshots. "
+        "the schedule topic has no moldau.schedule.target: it was removed, or Apache Kafka has dropped it. "
         "Set it again, in one command with its other moldau.schedule.* settings: moldau topic alter {} --deliver-to "
         "TARGET",
         topic);
