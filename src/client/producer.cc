@@ -9,6 +9,7 @@
 #include "protocol/messages/init_producer_id_request.h"
 #include "protocol/messages/init_producer_id_response.h"
 #include "protocol/messages/produce_request.h"
+#include "protocol/patch_producer.h"
 
 namespace moldau::client {
 
@@ -66,17 +67,6 @@ bool is_before(int32_t a, int32_t b) {
 
 std::optional<ByteView> view_of(const std::optional<Bytes>& bytes) {
   return bytes ? std::optional<ByteView>(*bytes) : std::nullopt;
-}
-
-// Puts the producer's identity into a finished batch.
-void stamp(Bytes& batch, ProducerId id, ProducerEpoch epoch, int32_t base_sequence) {
-  protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
-  header.producer_id = id;
-  header.producer_epoch = epoch;
-  header.base_sequence = base_sequence;
-  protocol::write_batch_header(batch, header);
-  header.crc = protocol::batch_crc(batch);
-  protocol::write_batch_header(batch, header);
 }
 
 }  // namespace
@@ -176,7 +166,7 @@ void Producer::close_batch(Partition& partition) {
   if (options_.idempotent) {
     batch->base_sequence = partition.next_sequence;
     partition.next_sequence = protocol::advance_sequence(batch->base_sequence, batch->count);
-    stamp(batch->bytes, producer_id_, producer_epoch_, batch->base_sequence);
+    protocol::patch_producer(batch->bytes, producer_id_, producer_epoch_, batch->base_sequence);
   }
   partition.queue.push_back(batch);
 }
@@ -253,7 +243,7 @@ task<void> Producer::recover(Partition& partition) {
     if (!options_.idempotent || is_before(batch->base_sequence, partition.acknowledged_sequence)) continue;
     if (batch->base_sequence != sequence) {
       batch->base_sequence = sequence;
-      stamp(batch->bytes, producer_id_, producer_epoch_, sequence);
+      protocol::patch_producer(batch->bytes, producer_id_, producer_epoch_, sequence);
     }
     sequence = protocol::advance_sequence(sequence, batch->count);
   }

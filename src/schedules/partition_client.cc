@@ -11,6 +11,7 @@
 #include "protocol/messages/list_offsets_response.h"
 #include "protocol/messages/produce_request.h"
 #include "protocol/messages/produce_response.h"
+#include "protocol/patch_producer.h"
 #include "replicas/partition.h"
 
 namespace moldau::schedules {
@@ -121,13 +122,7 @@ Attempt<int64_t> PartitionClient::append(Bytes batch, ProducerPosition at) const
 }
 
 Attempt<int64_t> PartitionClient::append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const {
-  protocol::RecordBatchHeader header = protocol::read_batch_header(batch);
-  header.producer_id = id;
-  header.producer_epoch = epoch;
-  header.base_sequence = sequence;
-  protocol::write_batch_header(batch, header);
-  header.crc = protocol::batch_crc(batch);
-  protocol::write_batch_header(batch, header);
+  protocol::patch_producer(batch, id, epoch, sequence);
   if (is_local())
     co_return co_await at_local_leader<int64_t>([&](Partition& partition) { return append_locally(partition, batch); });
   using Response = protocol::ProduceResponse;
