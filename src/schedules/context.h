@@ -20,7 +20,7 @@ struct Failure {
 template <class Value = void>
 using Attempt = runtime::task<result<Value, Failure>>;
 
-// Limits the bytes of requests and responses that are under way.
+// Limits the bytes of requests and responses that are in flight.
 class TransferBudget {
  public:
   class Charge {

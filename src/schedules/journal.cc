@@ -143,7 +143,7 @@ Attempt<> Journal::write_snapshot() {
 Attempt<> Journal::commit() {
   // Only the journal knows which records were cancelled.
   if (client_ && context_.shard.image->find_topic(client_->topic_id()) == nullptr) {
-    log_warning("{}: {} was deleted; writing the progress of deliveries anew", source_.name(), client_->name());
+    log_warning("{}: {} was deleted; recreating it and writing a snapshot", source_.name(), client_->name());
     client_.reset();
     has_changes_ = true;
   }

@@ -279,9 +279,9 @@ ScheduleStatus Schedule::status() const {
   ScheduleStatus status{
       .delivered_count = delivered_count_, .expired_count = expired_count_, .is_known = true, .stall = stall_};
   if (!backlog_ || !backlog_->is_loaded()) return status;
-  const int64_t under_way = taken_count_ + journal_.target().intent.count();
-  status.waiting_count = backlog_->count() + under_way;
-  status.due_count = backlog_->count_due() + under_way;
+  const int64_t in_flight = taken_count_ + journal_.target().intent.count();
+  status.waiting_count = backlog_->count() + in_flight;
+  status.due_count = backlog_->count_due() + in_flight;
   status.next_due_timestamp = backlog_->lanes().next_due_ms().value_or(-1);
   status.awaits_group = status.due_count > 0 && pace_ && pace_->is_full();
   status.undeliverable_count = backlog_->undeliverable().offsets.count();

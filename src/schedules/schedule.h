@@ -78,7 +78,7 @@ class Schedule {
   Settings settings_;
   Settings newest_settings_;
   Offset newest_settings_offset_{-1};  // in the metadata log
-  std::optional<Backlog> backlog_;     // null: it must be read anew
+  std::optional<Backlog> backlog_;     // null: it must be reloaded
   std::optional<Pace> pace_;
   int64_t max_round_records_ = INT32_MAX;  // lowered to find a record that the target rejects
 

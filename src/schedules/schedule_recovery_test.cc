@@ -147,7 +147,7 @@ TEST(ScheduleRecovery, the_target_tells_what_a_damaged_part_of_the_journal_had) 
   machine.expect_target(even_then_odd(3'000));
 }
 
-TEST(ScheduleRecovery, a_deleted_journal_is_written_anew) {
+TEST(ScheduleRecovery, a_deleted_journal_is_recreated) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await deliver_three(broker);
