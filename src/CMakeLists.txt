@@ -2,7 +2,7 @@
 # tools/layers holds the same order for #include lines, and the check reads that.
 moldau_module(base LIBRARIES fmt::fmt spdlog::spdlog moldau_isal)
 moldau_generated_messages()
-moldau_module(protocol LIBRARIES moldau_base ZLIB::ZLIB moldau_zstd moldau_lz4 moldau_snappy
+moldau_module(protocol LIBRARIES moldau_base ZLIB::ZLIB moldau_zstd moldau_lz4 moldau_snappy moldau_xxhash
                        TEST_LIBRARIES moldau_protocol_json
                        SOURCES ${moldau_message_sources} EXCLUDE "/protocol/json/")
 moldau_protocol_json()

@@ -1,8 +1,9 @@
 // LZ4 frames as Kafka reads them: one frame of independent blocks, without a dictionary. Like Kafka, ignores the
-// content checksum, the content size and any bytes after the frame, so the library sees the frame only up to its end
-// mark.
+// content checksum, the content size and any bytes after the frame. The library's own reader of frames would
+// allocate the block size that a frame declares, which is 4 MiB for Go's clients even with one record.
 #include <lz4.h>
 #include <lz4frame.h>
+#include <xxhash.h>
 
 #include <algorithm>
 
@@ -44,116 +45,84 @@ const char* refuse_header(ByteView frame) {
   return nullptr;
 }
 
-// Finds the end of the blocks. Null if the end mark or a trailer announced in the header is missing.
-std::optional<size_t> find_end_of_blocks(ByteView frame) {
-  size_t at = header_bytes(frame);
-  while (frame.size() - at >= sizeof(uint32_t)) {
-    const size_t block = load_little_endian(frame.subspan(at)) & ~stored_block_bit;
-    if (block == 0) {
-      const size_t trailer = sizeof(uint32_t) * (has_flag(frame, content_checksum_flag) ? 2 : 1);
-      return frame.size() - at >= trailer ? std::optional(at) : std::nullopt;
-    }
-    const size_t whole = block + sizeof(uint32_t) * (has_flag(frame, block_checksum_flag) ? 2 : 1);
-    if (frame.size() - at < whole) return std::nullopt;
-    at += whole;
-  }
-  return std::nullopt;
+// Null if the version, a reserved bit, the code of the size or the header's checksum is wrong.
+std::optional<size_t> declared_block_bytes(ByteView frame) {
+  const size_t checksum_at = header_bytes(frame) - 1;
+  const auto checksum = static_cast<std::byte>(XXH32(&frame[flags_at], checksum_at - flags_at, 0) >> 8);
+  const auto flags = std::to_integer<int>(frame[flags_at]);
+  const auto descriptor = std::to_integer<int>(frame[flags_at + 1]);
+  if ((flags & 0xc2) != 0x40 || (descriptor & 0xcf) != 0x40 || frame[checksum_at] != checksum) return std::nullopt;
+  return size_t{64 * 1024} << (2 * ((descriptor >> 4) - LZ4F_max64KB));
 }
 
 class Lz4 : public Decompressor {
  public:
-  explicit Lz4(ByteView compressed) : rest_(compressed), error_(refuse_header(compressed)) {
-    MOLDAU_ASSERT(!LZ4F_isError(LZ4F_createDecompressionContext(&context_, LZ4F_VERSION)));
-    if (error_ != nullptr) return;
-    const auto end = find_end_of_blocks(compressed);
-    has_end_ = end.has_value();
-    if (end) rest_ = compressed.first(*end);
-  }
-  ~Lz4() override { LZ4F_freeDecompressionContext(context_); }
-  Lz4(const Lz4&) = delete;
-  Lz4& operator=(const Lz4&) = delete;
+  explicit Lz4(ByteView frame) : frame_(frame) { error_ = read_header(); }
 
   result<size_t, CompressionError> read(MutableByteView to) override {
-    if (!has_begun_) begin();
-    while (error_ == nullptr) {
-      if (takes_blocks_) {
-        if (left_of_block_.empty() && rest_.empty()) return 0;
-        if (const size_t got = read_block(to); got > 0) return got;
-        continue;
-      }
-      size_t written = to.size();
-      size_t consumed = rest_.size();
-      const size_t outcome = LZ4F_decompress(context_, to.data(), &written, rest_.data(), &consumed, nullptr);
-      if (LZ4F_isError(outcome)) {
-        error_ = "the bytes are not an lz4 frame";
-        continue;
-      }
-      rest_ = rest_.subspan(consumed);
-      if (written > 0) return written;
-      if (consumed > 0) continue;
-      if (has_end_) return 0;
-      error_ = "the lz4 frame ends too early";
+    while (block_.empty() && !is_finished_) {
+      if (error_ != nullptr) return fail(CompressionError{error_});
+      error_ = read_block(to);
     }
-    return fail(CompressionError{error_});
+    return move_front(block_, to);
   }
 
  private:
-  // The library parses the header. Blocks without checksums are then decompressed directly, because the library would
-  // allocate buffers and copy each block once more.
-  void begin() {
-    has_begun_ = true;
-    if (error_ != nullptr) return;
-    LZ4F_frameInfo_t frame{};
-    size_t consumed = rest_.size();
-    if (LZ4F_isError(LZ4F_getFrameInfo(context_, &frame, rest_.data(), &consumed))) {
-      error_ = "the bytes are not an lz4 frame";
-      return;
-    }
-    rest_ = rest_.subspan(consumed);
-    takes_blocks_ = has_end_ && frame.blockChecksumFlag == LZ4F_noBlockChecksum;
-    constexpr int smallest_block_id = LZ4F_max64KB;
-    block_max_bytes_ =
-        size_t{64 * 1024} << (2 * (std::max<int>(frame.blockSizeID, smallest_block_id) - smallest_block_id));
+  static constexpr const char* malformed = "the bytes are not an lz4 frame";
+  static constexpr const char* truncated = "the lz4 frame ends too early";
+
+  // This and the next two return an error or null.
+  const char* read_header() {
+    if (const char* error = refuse_header(frame_)) return error;
+    const auto declared = declared_block_bytes(frame_);
+    if (!declared) return malformed;
+    block_max_bytes_ = *declared;
+    rest_ = frame_.subspan(header_bytes(frame_));
+    return nullptr;
   }
 
-  // Returns some bytes of the current or next block, which is complete; 0 if the block is empty or invalid.
-  size_t read_block(MutableByteView to) {
-    if (left_of_block_.empty()) {
-      const uint32_t word = load_little_endian(rest_);
-      const ByteView block = rest_.subspan(sizeof word, word & ~stored_block_bit);
-      rest_ = rest_.subspan(sizeof word + block.size());
-      if (block.size() > block_max_bytes_) {
-        error_ = "the bytes are not an lz4 frame";
-        return 0;
-      }
-      if ((word & stored_block_bit) != 0) {
-        left_of_block_ = block;
-      } else {
-        const bool fits = to.size() >= block_max_bytes_;
-        if (!fits) block_.resize(block_max_bytes_);
-        const int size = LZ4_decompress_safe(reinterpret_cast<const char*>(block.data()),
-                                             reinterpret_cast<char*>(fits ? to.data() : block_.data()),
-                                             static_cast<int>(block.size()), static_cast<int>(block_max_bytes_));
-        if (size < 0) error_ = "the bytes are not an lz4 frame";
-        if (size <= 0) return 0;
-        if (fits) return static_cast<size_t>(size);
-        left_of_block_ = ByteView(block_).first(static_cast<size_t>(size));
-      }
-    }
-    const size_t count = std::min(to.size(), left_of_block_.size());
-    std::copy_n(left_of_block_.begin(), count, to.begin());
-    left_of_block_ = left_of_block_.subspan(count);
-    return count;
+  const char* read_block(MutableByteView to) {
+    if (rest_.size() < sizeof(uint32_t)) return truncated;
+    const uint32_t word = load_little_endian(rest_);
+    const size_t size = word & ~stored_block_bit;
+    if (size > block_max_bytes_) return malformed;
+    const bool has_checksum = has_flag(frame_, size == 0 ? content_checksum_flag : block_checksum_flag);
+    const size_t framed_size = size + sizeof word * (has_checksum ? 2 : 1);
+    if (rest_.size() < framed_size) return truncated;
+    is_finished_ = size == 0;
+    if (is_finished_) return nullptr;
+    const ByteView block = rest_.subspan(sizeof word, size);
+    if (has_checksum && load_little_endian(rest_.subspan(sizeof word + size)) != XXH32(block.data(), size, 0))
+      return malformed;
+    rest_ = rest_.subspan(framed_size);
+    if ((word & stored_block_bit) == 0) return expand(block, to);
+    block_ = block;
+    return nullptr;
   }
 
+  // A block does not state its size. No byte expands to more than 255, and most blocks stay far below that.
+  const char* expand(ByteView block, MutableByteView to) {
+    const size_t max_bytes = std::min(block_max_bytes_, 255 * block.size());
+    const bool may_fit_recycled = max_bytes > recycled_max_bytes && block.size() < recycled_max_bytes / 2;
+    if (may_fit_recycled && expand_into(block, buffer_->resize(recycled_max_bytes))) return nullptr;
+    return expand_into(block, max_bytes <= to.size() ? to.first(max_bytes) : buffer_->resize(max_bytes)) ? nullptr
+                                                                                                         : malformed;
+  }
+
+  bool expand_into(ByteView block, MutableByteView room) {
+    const int size =
+        LZ4_decompress_safe(reinterpret_cast<const char*>(block.data()), reinterpret_cast<char*>(room.data()),
+                            static_cast<int>(block.size()), static_cast<int>(room.size()));
+    if (size >= 0) block_ = room.first(static_cast<size_t>(size));
+    return size >= 0;
+  }
+
+  ByteView frame_;
   ByteView rest_;
-  LZ4F_dctx* context_ = nullptr;
-  bool has_begun_ = false;
-  bool has_end_ = false;
-  bool takes_blocks_ = false;
   size_t block_max_bytes_ = 0;
-  Bytes block_;             // for readers that ask for less than one block
-  ByteView left_of_block_;  // in block_, or in the frame for a stored block
+  BlockBuffer buffer_;
+  ByteView block_;  // what has not been returned yet
+  bool is_finished_ = false;
   const char* error_ = nullptr;
 };
 

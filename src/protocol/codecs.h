@@ -1,13 +1,27 @@
 // The codecs behind protocol/compression.h, one source each. Internal to protocol/.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 
 #include "base/bytes.h"
 #include "protocol/compression.h"
+#include "protocol/recycled.h"
 
 namespace moldau::protocol {
+
+// For decompressed blocks. The codecs of a thread share one.
+inline constexpr size_t recycled_max_bytes = 1 << 20;
+using BlockBuffer = Recycled<ScratchBuffer<recycled_max_bytes>>;
+
+// Moves as many bytes as fit from the front of `from`, unless they were decompressed in place. Returns their number.
+inline size_t move_front(ByteView& from, MutableByteView to) {
+  const size_t count = std::min(from.size(), to.size());
+  if (from.data() != to.data()) std::copy_n(from.begin(), count, to.begin());
+  from = from.subspan(count);
+  return count;
+}
 
 std::unique_ptr<Decompressor> open_gzip(ByteView compressed);
 std::unique_ptr<Decompressor> open_snappy(ByteView compressed, size_t max_buffer_bytes);

@@ -15,12 +15,7 @@ constexpr std::array<std::string_view, 5> names = {"none", "gzip", "snappy", "lz
 class Uncompressed : public Decompressor {
  public:
   explicit Uncompressed(ByteView bytes) : rest_(bytes) {}
-  result<size_t, CompressionError> read(MutableByteView to) override {
-    const size_t count = std::min(to.size(), rest_.size());
-    std::copy_n(rest_.begin(), count, to.begin());
-    rest_ = rest_.subspan(count);
-    return count;
-  }
+  result<size_t, CompressionError> read(MutableByteView to) override { return move_front(rest_, to); }
 
  private:
   ByteView rest_;

@@ -1,0 +1,56 @@
+// Contexts and buffers that a thread keeps from one batch to the next, because they cost more to make than a small
+// batch costs to read. A thread keeps one of each type; whoever needs a second at the same time gets a new one. An
+// object may move between threads, and stays with the one that releases it.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+
+#include "base/bytes.h"
+
+namespace moldau::protocol {
+
+// Owns a T in the state in which its last user left it. T::is_worth_keeping() bounds the memory that a thread keeps.
+template <class T>
+class Recycled {
+ public:
+  Recycled() : object_(spare() ? std::move(spare()) : std::make_unique<T>()) {}
+  ~Recycled() {
+    if (object_ && object_->is_worth_keeping()) spare() = std::move(object_);
+  }
+  Recycled(Recycled&&) noexcept = default;
+  Recycled& operator=(Recycled&&) noexcept = default;
+
+  T* operator->() const { return object_.get(); }
+
+ private:
+  static std::unique_ptr<T>& spare() {
+    thread_local std::unique_ptr<T> object;
+    return object;
+  }
+
+  std::unique_ptr<T> object_;
+};
+
+// Memory that is never zeroed. It may hold bytes of other batches, so pass on only what you have written.
+template <size_t kept_max_bytes>
+class ScratchBuffer {
+ public:
+  // Invalidates earlier views, but preserves their first `preserved_bytes`.
+  [[nodiscard]] MutableByteView resize(size_t size, size_t preserved_bytes = 0) {
+    if (size > capacity_) {
+      auto larger = std::make_unique_for_overwrite<std::byte[]>(size);
+      std::copy_n(bytes_.get(), preserved_bytes, larger.get());
+      bytes_ = std::move(larger);
+      capacity_ = size;
+    }
+    return {bytes_.get(), size};
+  }
+  [[nodiscard]] bool is_worth_keeping() const { return capacity_ <= kept_max_bytes; }
+
+ private:
+  std::unique_ptr<std::byte[]> bytes_;
+  size_t capacity_ = 0;
+};
+
+}  // namespace moldau::protocol
