@@ -19,14 +19,43 @@ bool begins_member(ByteView bytes) {
   return bytes.size() > std::size(start) && std::ranges::equal(bytes.first(std::size(start)), start);
 }
 
+struct Inflater {
+  Inflater() { MOLDAU_ASSERT(inflateInit2(&stream, gzip_window_bits) == Z_OK); }
+  ~Inflater() { inflateEnd(&stream); }
+  Inflater(const Inflater&) = delete;
+  Inflater& operator=(const Inflater&) = delete;
+  static bool is_worth_keeping() { return true; }  // it never exceeds 40 KiB
+
+  z_stream stream{};
+};
+
+class Deflater {
+ public:
+  Deflater() = default;
+  ~Deflater() { deflateEnd(&stream_); }
+  Deflater(const Deflater&) = delete;
+  Deflater& operator=(const Deflater&) = delete;
+  static bool is_worth_keeping() { return true; }  // it has about 260 KiB at every level
+
+  z_stream& begin(int level) {
+    if (level_ == level) {
+      deflateReset(&stream_);
+    } else {
+      deflateEnd(&stream_);
+      MOLDAU_ASSERT(deflateInit2(&stream_, level, Z_DEFLATED, gzip_window_bits, 8, Z_DEFAULT_STRATEGY) == Z_OK);
+      level_ = level;
+    }
+    return stream_;
+  }
+
+ private:
+  z_stream stream_{};
+  std::optional<int> level_;
+};
+
 class Gzip : public Decompressor {
  public:
-  explicit Gzip(ByteView compressed) : rest_(compressed) {
-    MOLDAU_ASSERT(inflateInit2(&stream_, gzip_window_bits) == Z_OK);
-  }
-  ~Gzip() override { inflateEnd(&stream_); }
-  Gzip(const Gzip&) = delete;
-  Gzip& operator=(const Gzip&) = delete;
+  explicit Gzip(ByteView compressed) : rest_(compressed) { inflateReset(&stream_); }
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     stream_.next_out = reinterpret_cast<Bytef*>(to.data());
@@ -55,7 +84,8 @@ class Gzip : public Decompressor {
   }
 
   ByteView rest_;
-  z_stream stream_{};
+  Recycled<Inflater> inflater_;
+  z_stream& stream_ = inflater_->stream;
   bool is_finished_ = false;
   const char* error_ = nullptr;
 };
@@ -66,9 +96,8 @@ std::unique_ptr<Decompressor> open_gzip(ByteView compressed) { return std::make_
 
 Bytes compress_gzip(ByteView bytes, std::optional<int> level) {
   MOLDAU_ASSERT(bytes.size() <= std::numeric_limits<uInt>::max());
-  z_stream stream{};
-  MOLDAU_ASSERT(deflateInit2(&stream, level.value_or(Z_DEFAULT_COMPRESSION), Z_DEFLATED, gzip_window_bits, 8,
-                             Z_DEFAULT_STRATEGY) == Z_OK);
+  const Recycled<Deflater> deflater;
+  z_stream& stream = deflater->begin(level.value_or(Z_DEFAULT_COMPRESSION));
   Bytes out(deflateBound(&stream, bytes.size()));
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<std::byte*>(bytes.data()));
   stream.avail_in = static_cast<uInt>(bytes.size());
@@ -76,7 +105,6 @@ Bytes compress_gzip(ByteView bytes, std::optional<int> level) {
   stream.avail_out = static_cast<uInt>(out.size());
   MOLDAU_ASSERT(deflate(&stream, Z_FINISH) == Z_STREAM_END);
   out.resize(stream.total_out);
-  deflateEnd(&stream);
   return out;
 }
 

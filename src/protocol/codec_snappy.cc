@@ -27,14 +27,11 @@ class Snappy : public Decompressor {
   Snappy(ByteView compressed, size_t max_block_bytes) : rest_(compressed), max_block_bytes_(max_block_bytes) {}
 
   result<size_t, CompressionError> read(MutableByteView to) override {
-    while (given_ == block_.size()) {
+    while (block_.empty()) {
       MOLDAU_TRY(const bool is_there, next_block());
       if (!is_there) return 0;
     }
-    const size_t count = std::min(to.size(), block_.size() - given_);
-    std::copy_n(block_.begin() + static_cast<ptrdiff_t>(given_), count, to.begin());
-    given_ += count;
-    return count;
+    return move_front(block_, to);
   }
 
  private:
@@ -60,25 +57,23 @@ class Snappy : public Decompressor {
     if (!snappy::GetUncompressedLength(from, length, &uncompressed) || uncompressed > length * ratio_max)
       return broken("a snappy block states an impossible size");
     if (uncompressed > max_block_bytes_) return broken("a snappy block is too large", true);
-    block_.resize(uncompressed);
-    given_ = 0;
-    if (!snappy::RawUncompress(from, length, reinterpret_cast<char*>(block_.data())))
+    const MutableByteView room = buffer_->resize(uncompressed);
+    if (!snappy::RawUncompress(from, length, reinterpret_cast<char*>(room.data())))
       return broken("the bytes are not a snappy block");
+    block_ = room;
     rest_ = rest_.subspan(length);
     return true;
   }
 
   result<bool, CompressionError> broken(const char* what, bool is_too_large = false) {
     error_ = {what, is_too_large};
-    block_.clear();
-    given_ = 0;
     return fail(CompressionError(*error_));
   }
 
   ByteView rest_;
   size_t max_block_bytes_;
-  Bytes block_;
-  size_t given_ = 0;  // of block_
+  BlockBuffer buffer_;
+  ByteView block_;  // what has not been returned yet
   bool is_begun_ = false;
   std::optional<CompressionError> error_;
 };

@@ -1,7 +1,13 @@
 // zstd. Accepts several consecutive frames, including skippable ones; any other data after a frame is an error.
+//
+// The library's stream allocates the window that a frame declares, and once reused, what it accepts depends on the
+// windows of earlier frames. So ZstdFrame reads what clients usually send, with a recycled context and buffer. A new
+// ZstdStream reads everything else, and decides what is an error.
+#define ZSTD_STATIC_LINKING_ONLY  // for decompression block by block
 #include <zstd.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "protocol/codecs.h"
@@ -12,15 +18,15 @@ namespace {
 
 constexpr int default_zstd_level = 3;
 
-class Zstd : public Decompressor {
+class ZstdStream : public Decompressor {
  public:
-  Zstd(ByteView compressed, size_t max_window_bytes)
+  ZstdStream(ByteView compressed, size_t max_window_bytes)
       : rest_(compressed), max_window_bytes_(max_window_bytes), stream_(ZSTD_createDStream()) {
     MOLDAU_ASSERT(stream_ != nullptr);
   }
-  ~Zstd() override { ZSTD_freeDStream(stream_); }
-  Zstd(const Zstd&) = delete;
-  Zstd& operator=(const Zstd&) = delete;
+  ~ZstdStream() override { ZSTD_freeDStream(stream_); }
+  ZstdStream(const ZstdStream&) = delete;
+  ZstdStream& operator=(const ZstdStream&) = delete;
 
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (true) {
@@ -53,16 +59,148 @@ class Zstd : public Decompressor {
   const char* error_ = nullptr;
 };
 
+struct ZstdDecoder {
+  ZstdDecoder() { MOLDAU_ASSERT(context != nullptr); }
+  static bool is_worth_keeping() { return true; }  // it never streams, so it does not grow
+
+  std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context{ZSTD_createDCtx(), ZSTD_freeDCtx};
+};
+
+struct ZstdEncoder {
+  ZstdEncoder() { MOLDAU_ASSERT(context != nullptr); }
+  [[nodiscard]] bool is_worth_keeping() const { return ZSTD_sizeof_CCtx(context.get()) <= recycled_max_bytes; }
+
+  std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context{ZSTD_createCCtx(), ZSTD_freeCCtx};
+};
+
+// A single valid frame, as long as the used part of its window fits into the recycled buffer.
+class ZstdFrame {
+ public:
+  ZstdFrame(ByteView compressed, size_t max_window_bytes) : rest_(compressed), max_window_bytes_(max_window_bytes) {}
+
+  // Like Decompressor::read. Null if the data turns out to be anything else.
+  std::optional<size_t> read(MutableByteView to) {
+    if (!std::exchange(has_begun_, true) && !begin(to)) return std::nullopt;
+    while (block_.empty() && !rest_.empty())
+      if (!step()) return std::nullopt;
+    return move_front(block_, to);
+  }
+
+ private:
+  bool begin(MutableByteView to) {
+    if (ZSTD_getFrameHeader(&header_, rest_.data(), rest_.size()) != 0 || header_.frameType != ZSTD_frame ||
+        header_.windowSize > (1U << ZSTD_WINDOWLOG_LIMIT_DEFAULT) ||
+        ZSTD_findFrameCompressedSize(rest_.data(), rest_.size()) != rest_.size())
+      return false;
+    if (header_.frameContentSize > to.size()) return divide_buffer() && !ZSTD_isError(ZSTD_decompressBegin(context()));
+    // A single pass checks less, so take it only where the stream does.
+    const size_t size = ZSTD_decompressDCtx(context(), to.data(), to.size(), rest_.data(), rest_.size());
+    if (ZSTD_isError(size)) return false;
+    block_ = to.first(size);
+    rest_ = {};
+    return true;
+  }
+
+  // Where the stream goes around a ring, we alternate between two halves. That permits the same offsets, but none of
+  // them reaches the leftovers that the library writes ahead of its output, which may stem from another batch.
+  bool divide_buffer() {
+    constexpr size_t gap_bytes = 64;  // the library would take adjacent halves for one
+    constexpr size_t usual_ratio_max = 8;
+    const size_t ring_bytes = ZSTD_decodingBufferSize_min(header_.windowSize, header_.frameContentSize);
+    if (ring_bytes < header_.frameContentSize && 2 * ring_bytes + gap_bytes <= recycled_max_bytes) {
+      const MutableByteView both = buffer_->resize(2 * ring_bytes + gap_bytes);
+      half_ = both.first(ring_bytes);
+      other_half_ = both.last(ring_bytes);
+      return true;
+    }
+    const size_t size = std::min(ring_bytes, recycled_max_bytes);
+    const bool is_known = header_.frameContentSize != ZSTD_CONTENTSIZE_UNKNOWN;
+    if ((is_known ? header_.frameContentSize : usual_ratio_max * rest_.size()) > size) return false;
+    half_ = buffer_->resize(size);
+    return true;
+  }
+
+  // Reads a header, a block or the checksum.
+  bool step() {
+    if (used_bytes_ > max_window_bytes_) return false;
+    if (!other_half_.empty() && used_bytes_ + header_.blockSizeMax > half_.size()) {
+      std::swap(half_, other_half_);
+      used_bytes_ = 0;
+    }
+    const size_t wanted = ZSTD_nextSrcSizeToDecompress(context());
+    if (wanted == 0 || wanted > rest_.size()) return false;
+    const MutableByteView room = half_.subspan(used_bytes_);
+    const size_t size = ZSTD_decompressContinue(context(), room.data(), room.size(), rest_.data(), wanted);
+    if (ZSTD_isError(size)) return false;
+    rest_ = rest_.subspan(wanted);
+    block_ = room.first(size);
+    used_bytes_ += size;
+    return true;
+  }
+
+  ZSTD_DCtx* context() { return decoder_->context.get(); }
+
+  ByteView rest_;
+  size_t max_window_bytes_;
+  Recycled<ZstdDecoder> decoder_;
+  BlockBuffer buffer_;
+  ZSTD_frameHeader header_{};
+  MutableByteView half_;
+  MutableByteView other_half_;  // empty if the whole content has to fit into half_
+  size_t used_bytes_ = 0;       // of half_
+  ByteView block_;              // what has not been returned yet
+  bool has_begun_ = false;
+};
+
+class Zstd : public Decompressor {
+ public:
+  Zstd(ByteView compressed, size_t max_window_bytes)
+      : compressed_(compressed),
+        max_window_bytes_(max_window_bytes),
+        frame_(std::in_place, compressed, max_window_bytes) {}
+
+  result<size_t, CompressionError> read(MutableByteView to) override {
+    if (frame_) {
+      if (const auto got = frame_->read(to)) {
+        ahead_bytes_ += *got;
+        return *got;
+      }
+      frame_.reset();
+      stream_.emplace(compressed_, max_window_bytes_);
+    }
+    while (ahead_bytes_ > 0) {
+      std::byte skipped[4096];
+      MOLDAU_TRY(const size_t got, stream_->read({skipped, std::min(sizeof skipped, ahead_bytes_)}));
+      if (got == 0) return fail(CompressionError{"the bytes are not a zstd stream"});
+      ahead_bytes_ -= got;
+    }
+    return stream_->read(to);
+  }
+
+ private:
+  ByteView compressed_;
+  size_t max_window_bytes_;
+  std::optional<ZstdFrame> frame_;
+  std::optional<ZstdStream> stream_;
+  size_t ahead_bytes_ = 0;  // how much more the caller has read than stream_ has
+};
+
 }  // namespace
 
 std::unique_ptr<Decompressor> open_zstd(ByteView compressed, size_t max_buffer_bytes) {
   return std::make_unique<Zstd>(compressed, max_buffer_bytes);
 }
 
+size_t declared_zstd_bytes(ByteView compressed) {
+  const auto size = ZSTD_getFrameContentSize(compressed.data(), compressed.size());
+  return size == ZSTD_CONTENTSIZE_UNKNOWN || size == ZSTD_CONTENTSIZE_ERROR ? 0 : size;
+}
+
 Bytes compress_zstd(ByteView bytes, std::optional<int> level) {
   Bytes out(ZSTD_compressBound(bytes.size()));
-  const size_t size =
-      ZSTD_compress(out.data(), out.size(), bytes.data(), bytes.size(), level.value_or(default_zstd_level));
+  const Recycled<ZstdEncoder> encoder;
+  const size_t size = ZSTD_compressCCtx(encoder->context.get(), out.data(), out.size(), bytes.data(), bytes.size(),
+                                        level.value_or(default_zstd_level));
   MOLDAU_ASSERT(!ZSTD_isError(size));
   out.resize(size);
   return out;

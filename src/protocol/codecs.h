@@ -28,6 +28,9 @@ std::unique_ptr<Decompressor> open_snappy(ByteView compressed, size_t max_buffer
 std::unique_ptr<Decompressor> open_lz4(ByteView compressed);
 std::unique_ptr<Decompressor> open_zstd(ByteView compressed, size_t max_buffer_bytes);
 
+// The decompressed size that the first frame claims; 0 if it claims none.
+size_t declared_zstd_bytes(ByteView compressed);
+
 // Corrects the header checksum of an LZ4 frame: the oldest clients computed it wrongly, and magic 0 requires that
 // (KIP-57).
 Bytes with_right_lz4_header(ByteView frame);

@@ -63,11 +63,10 @@ result<void, BatchError> DecompressedBytes::read_more(size_t wanted) {
   }
   if (end_ == window_.size()) {  // which is less than `wanted`
     const size_t size = std::max(window_first_bytes, std::min({end_ * 2, wanted, end_ + left_bytes_ + 1}));
-    window_.reserve(size);  // resize() alone would double it
-    window_.resize(size);
+    window_ = buffer_->resize(size, end_);
   }
 
-  auto got = decompressor_->read(MutableByteView(window_).subspan(end_));
+  auto got = decompressor_->read(window_.subspan(end_));
   if (!got) return fail(batch_error(got.error()));
   if (*got > left_bytes_) return fail(BatchError{BatchError::Reason::too_large, "the decompressed batch is too large"});
   left_bytes_ -= *got;

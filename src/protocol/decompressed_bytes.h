@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "protocol/batch_error.h"
 #include "protocol/compression.h"
+#include "protocol/recycled.h"
 
 namespace moldau::protocol {
 
@@ -29,9 +30,10 @@ class DecompressedBytes {
   [[nodiscard]] result<void, BatchError> read_more(size_t wanted);
 
   std::unique_ptr<Decompressor> decompressor_;
-  Bytes window_;
-  size_t begin_ = 0;  // start of unconsumed data
-  size_t end_ = 0;    // end of data read
+  Recycled<ScratchBuffer<64 * 1024>> buffer_;
+  MutableByteView window_;  // in buffer_
+  size_t begin_ = 0;        // start of unconsumed data
+  size_t end_ = 0;          // end of data read
   size_t left_bytes_;
   bool is_at_end_ = false;
 };
