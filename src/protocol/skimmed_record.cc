@@ -157,6 +157,15 @@ std::optional<SkimmedRecord> skim_record(ByteView& rest) {
 }
 
 result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t max_record_bytes) {
+  // Most records lie in the window as a whole. The others, and all errors, are read field by field.
+  MOLDAU_TRY(const ByteView window, bytes.peek(1));
+  const ByteView allowed = window.first(std::min(window.size(), static_cast<size_t>(std::max(max_record_bytes, 0))));
+  ByteView rest = allowed;
+  if (const auto whole = skim_record(rest)) {
+    bytes.consume(allowed.size() - rest.size());
+    return *whole;
+  }
+
   MOLDAU_TRY(const size_t length, take_length(bytes, max_record_bytes));
   RecordBody body(bytes, length);
   SkimmedRecord record;
