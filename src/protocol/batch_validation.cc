@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "protocol/batch_builder.h"
+#include "protocol/codecs.h"
 #include "protocol/record_checks.h"
 
 namespace moldau::protocol {
@@ -209,9 +210,12 @@ std::optional<result<ValidatedBatch, BatchRejection>> validate_small_batch(Mutab
                       : decompresses     ? small_compressed_bytes
                                          : small_plain_bytes))
     return std::nullopt;
+  const size_t bound_bytes = plan->is_rewritten ? small_rewritten_bytes : small_decompressed_bytes;
+  // Finding this out by trial would decompress most of the batch twice.
+  if (plan->codec == Codec::zstd && declared_zstd_bytes(batch.subspan(record_batch_header_bytes)) > bound_bytes)
+    return std::nullopt;
   bool is_small = true;
-  auto validated = validate_records(batch, *plan, append, settings,
-                                    plan->is_rewritten ? small_rewritten_bytes : small_decompressed_bytes, &is_small);
+  auto validated = validate_records(batch, *plan, append, settings, bound_bytes, &is_small);
   if (!is_small) return std::nullopt;
   return validated;
 }
