@@ -18,3 +18,6 @@ target_link_libraries(moldau_neighbours PRIVATE moldau_storage)
 # One log, made and cleaned, for bench/cleaning/run.
 add_executable(moldau_cleaning EXCLUDE_FROM_ALL cleaning/cleaning.cc)
 target_link_libraries(moldau_cleaning PRIVATE moldau_storage)
+# The validation of one batch, for bench/codecs/run.
+add_executable(moldau_validation EXCLUDE_FROM_ALL codecs/validation.cc)
+target_link_libraries(moldau_validation PRIVATE moldau_protocol)

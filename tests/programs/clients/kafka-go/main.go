@@ -1,5 +1,5 @@
 // Command line for kafka-go, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
-// All settings are kafka-go's defaults.
+// All settings but the codec are kafka-go's defaults.
 package main
 
 import (
@@ -14,8 +14,8 @@ import (
 )
 
 type options struct {
-	Bootstrap, Topic, Group string
-	Count                   int
+	Bootstrap, Topic, Group, Codec string
+	Count                          int
 }
 
 type record struct {
@@ -57,6 +57,9 @@ func produce(until context.Context, o options) {
 		messages = append(messages, kafka.Message{Key: r.K, Value: r.V})
 	}
 	writer := &kafka.Writer{Addr: kafka.TCP(o.Bootstrap), Topic: o.Topic}
+	if o.Codec != "" {
+		must(writer.Compression.UnmarshalText([]byte(o.Codec)))
+	}
 	must(writer.WriteMessages(until, messages...))
 	must(writer.Close())
 }

@@ -1,5 +1,5 @@
 // Command line for sarama, with the same two commands as the other clients of the suite: see tests/programs/clients/README.md.
-// All settings are sarama's defaults.
+// All settings but the codec are sarama's defaults.
 package main
 
 import (
@@ -17,8 +17,8 @@ import (
 var printed sync.Mutex // each partition has a goroutine of its own
 
 type options struct {
-	Bootstrap, Topic, Group string
-	Count                   int
+	Bootstrap, Topic, Group, Codec string
+	Count                          int
 }
 
 type record struct {
@@ -49,6 +49,9 @@ func main() {
 func produce(o options) {
 	config := sarama.NewConfig()
 	config.Producer.Return.Successes = true // SyncProducer demands it
+	if o.Codec != "" {
+		must(config.Producer.Compression.UnmarshalText([]byte(o.Codec)))
+	}
 	producer, err := sarama.NewSyncProducer([]string{o.Bootstrap}, config)
 	must(err)
 	answers := json.NewEncoder(os.Stdout)
