@@ -1,15 +1,51 @@
-"""What a running process has cost so far, from /proc."""
+"""What a running process has cost so far."""
+import contextlib
 import os
 import pathlib
+import time
 
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
 def cpu_seconds(pid):
     """Returns the user and system time of the process so far."""
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
+    return time.clock_gettime(~pid << 3 | 2)  # the clock of clock_getcpuclockid(3); /proc has only whole ticks
 
 
 def resident_mb(pid):
     return int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
+
+
+def compiler_seconds(pids):
+    """Returns {thread: CPU time so far} of the just-in-time compilers of those processes that are JVMs."""
+    seconds = {}
+    for pid in pids:
+        for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+            with contextlib.suppress(OSError):  # the thread has ended
+                if (thread / "comm").read_text().startswith(("C1 Compiler", "C2 Compiler")):
+                    seconds[thread] = int((thread / "schedstat").read_text().split()[0]) / 1e9
+    return seconds
+
+
+def idle_seconds():
+    """Returns how long the average core of the machine has been idle."""
+    idle, iowait = pathlib.Path("/proc/stat").read_text().split()[4:6]
+    return (int(idle) + int(iowait)) / TICKS / os.cpu_count()
+
+
+class Window:
+    """Measures some processes from now on."""
+
+    def __init__(self, pids):
+        self.pids, self.compilers = pids, compiler_seconds(pids)
+        self.began = self.clocks()
+
+    def clocks(self):
+        return time.monotonic(), sum(map(cpu_seconds, self.pids)), idle_seconds()
+
+    def cost(self):
+        """Returns what they have used without compilers, the compilers' share, and how busy the machine was."""
+        seconds, used, idle = (now - then for now, then in zip(self.clocks(), self.began))
+        compiling = sum(now - self.compilers.get(thread, 0) for thread, now in compiler_seconds(self.pids).items())
+        return {"cpu_seconds": used - compiling, "cores": (used - compiling) / seconds,
+                "compiling_share": compiling and compiling / used, "busy_share": 1 - idle / seconds}

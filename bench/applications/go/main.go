@@ -1,0 +1,123 @@
+// An application for bench/applications/run: producers send at a steady rate, and each consumer reads every record.
+//
+// It prints "begin" and "end" at the edges of the measured window, and then its figures as JSON.
+// It fails unless every record is acknowledged, and reaches each consumer exactly once.
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"log"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"runtime/debug"
+	"slices"
+	"time"
+)
+
+// How long the cluster may take to serve all partitions, or to deliver the last record.
+const timeout = 2 * time.Minute
+
+// The only argument, as JSON.
+type options struct {
+	Client      string
+	Servers     []string
+	Topics      map[string]int32 // the number of partitions of each
+	Rate        float64          // records per second, of all producers together
+	ValueBytes  int              `json:"value_bytes"`
+	Keys        bool
+	Compression *string // nil: the client's default
+	LingerMs    *int    `json:"linger_ms"` // nil: the client's default
+	Producers   int
+	Consumers   int
+	Seconds     float64
+}
+
+// The offset of each partition of each topic.
+type offsets map[string]map[int32]int64
+
+type sender func(topic string, key, value []byte)
+
+// A client library. Its producers and consumers call back with the values of records, until the program ends.
+type client interface {
+	produce(o options, acknowledged func(value []byte)) sender
+	consume(o options, from offsets, received func(value []byte))
+}
+
+var clients = map[string]client{"franz-go": franzGo{}, "librdkafka": librdkafka{}}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func (all offsets) sum() (sum int64) {
+	for _, partitions := range all {
+		for _, offset := range partitions {
+			sum += offset
+		}
+	}
+	return sum
+}
+
+func main() {
+	log.SetFlags(0)
+	debug.SetGCPercent(800) // the collector takes cores from the servers
+	var o options
+	check(json.Unmarshal([]byte(os.Args[1]), &o))
+	plan := newSchedule(o)
+	from := endOffsets(o)
+
+	var consumers []*arrivals
+	for n := range o.Consumers {
+		consumers = append(consumers, newArrivals(fmt.Sprint("consumer ", n), plan.records))
+		clients[o.Client].consume(o, from, consumers[n].add)
+	}
+	acks := newArrivals("acknowledgements", plan.records)
+	var producers []sender
+	for range o.Producers {
+		producers = append(producers, clients[o.Client].produce(o, acks.add))
+	}
+
+	topics, values := slices.Sorted(maps.Keys(o.Topics)), newValues(o.ValueBytes)
+	send := func(number int) {
+		if number == plan.firstMeasured {
+			fmt.Println("begin")
+		}
+		var key []byte
+		if o.Keys {
+			key = fmt.Append(nil, "user-", rand.IntN(1_000_000))
+		}
+		producers[number%len(producers)](topics[rand.IntN(len(topics))], key, values.numbered(number))
+	}
+	// A client may need seconds to connect and to get its producer id, and a partition's first record costs more.
+	for number := range plan.firstScheduled {
+		send(number)
+	}
+	for _, each := range consumers {
+		each.waitFor(plan.firstScheduled)
+	}
+	plan.run(send)
+	ended := now()
+	fmt.Println("end")
+
+	acks.waitFor(plan.records)
+	var endToEnd []time.Duration
+	for _, each := range consumers {
+		each.waitFor(plan.records)
+		endToEnd = append(endToEnd, each.latencies(plan)...)
+	}
+	// A duplicate at the end of a log may not have reached a consumer yet.
+	if stored := endOffsets(o).sum() - from.sum(); stored != int64(plan.records) {
+		log.Fatalf("%d records were sent, but the logs have %d", plan.records, stored)
+	}
+	check(json.NewEncoder(os.Stdout).Encode(map[string]float64{
+		"rate":              acks.rate(plan.due(plan.firstMeasured), ended),
+		"ack_p50_ms":        percentileMs(acks.latencies(plan), 50),
+		"ack_p99_ms":        percentileMs(acks.latencies(plan), 99),
+		"end_to_end_p50_ms": percentileMs(endToEnd, 50),
+		"end_to_end_p99_ms": percentileMs(endToEnd, 99),
+	}))
+}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// How long the load runs before the measured window.
+const leadInSeconds = 1
+
+var programStart = time.Now()
+
+func now() time.Duration { return time.Since(programStart) }
+
+// When each record is due. That does not depend on responses, so a stall counts for every record that it delays.
+type schedule struct {
+	records        int
+	firstScheduled int // those before it show that the clients are ready
+	firstMeasured  int
+	start          time.Duration
+	interval       time.Duration // between records
+	tick           time.Duration // the records of one tick are due together
+}
+
+func newSchedule(o options) *schedule {
+	interval := time.Duration(float64(time.Second) / o.Rate)
+	first := 10 * o.Producers
+	for _, partitions := range o.Topics {
+		first += 4 * int(partitions) // with keys, these reach 98 % of them
+	}
+	return &schedule{
+		records:        first + int(o.Rate*(leadInSeconds+o.Seconds)),
+		firstScheduled: first,
+		firstMeasured:  first + int(o.Rate*leadInSeconds),
+		interval:       interval,
+		tick:           max(interval, time.Millisecond),
+	}
+}
+
+func (s *schedule) due(number int) time.Duration {
+	return s.start + (time.Duration(number-s.firstScheduled) * s.interval).Truncate(s.tick)
+}
+
+// Calls send for each record when it is due. Go's own timers may be a millisecond late, which would count as latency.
+func (s *schedule) run(send func(number int)) {
+	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK)
+	check(err)
+	timer := os.NewFile(uintptr(fd), "timer")
+	defer timer.Close()
+	tick := unix.NsecToTimespec(s.tick.Nanoseconds())
+	s.start = now()
+	check(unix.TimerfdSettime(fd, 0, &unix.ItimerSpec{Interval: tick, Value: tick}, nil))
+	var expirations [8]byte
+	for number := s.firstScheduled; number < s.records; number++ {
+		for now() < s.due(number) {
+			_, err := timer.Read(expirations[:])
+			check(err)
+		}
+		send(number)
+	}
+}

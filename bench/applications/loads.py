@@ -1,0 +1,35 @@
+"""The loads that applications make."""
+import dataclasses
+import math
+
+TOPIC_PARTITIONS_MAX = 5000  # a controller creates fewer than 10,000 at once
+
+
+@dataclasses.dataclass(frozen=True)
+class Load:
+    """The options of the application in go/. None leaves the client's default."""
+    rate: float  # records per second
+    description: str  # follows the rate
+    topics: dict  # {name: partitions}
+    idle_topics: dict = dataclasses.field(default_factory=dict)  # no client uses them
+    value_bytes: int = 300
+    keys: bool = False
+    compression: str | None = None
+    linger_ms: int | None = None
+    producers: int = 1
+    consumers: int = 1
+
+
+def loads(partitions=3000, rate_factor=1):
+    """Returns {name: Load}. Crowded and wide share their many partitions, and come last, so that none are deleted."""
+    count = math.ceil(partitions / TOPIC_PARTITIONS_MAX)
+    many = {f"many-{n}": (partitions + n) // count for n in range(count)}
+    full = {
+        "events": Load(5000, "with keys, lz4, 48 partitions", {"events": 48}, keys=True, compression="lz4", linger_ms=5, producers=4),
+        "bulk": Load(20000, "of 1 kB, zstd", {"bulk": 6}, value_bytes=1000, compression="zstd", linger_ms=50),
+        "fan-out": Load(500, "to 40 consumers, no linger", {"fan-out": 12}, linger_ms=0, consumers=40),
+        "lonely": Load(500, "to one partition, no linger", {"lonely": 1}, linger_ms=0),
+        "crowded": Load(500, f"to one partition among {partitions:,} idle ones", {"lonely": 1}, idle_topics=many, linger_ms=0),
+        "wide": Load(3000, f"with keys over {partitions:,} partitions", many, keys=True, compression="lz4", producers=2),
+    }
+    return {name: dataclasses.replace(load, rate=load.rate * rate_factor) for name, load in full.items()}
