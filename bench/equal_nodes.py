@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 
 from tests.harness import apache_kafka, requests
-from tests.harness.checks import TIMEOUT, settle
+from tests.harness.checks import TIMEOUT, eventually, settle
 from tests.harness.cluster import Cluster, replicas_on
 from tests.harness.tools import Answer
 
@@ -56,7 +56,7 @@ class EqualNodes(Cluster):
             if error:
                 raise SystemExit(f"{self.kind} cannot create {name}: {reason or error}")
         self.topics = topics
-        settle(lambda: [(node, name) for node in self.brokers for name, partitions in topics.items()
-                        if not all((node.data / f"{name}-{p}").exists() for p in range(partitions))])
+        for log in (node.data / f"{name}-{p}" for node in self.brokers for name in topics for p in range(topics[name])):
+            eventually(log.exists, f"{log} exists")
         settle(lambda: [node for node in self.brokers if self.look(node).topics.keys() - {"__consumer_offsets"} != topics.keys()])
         settle(self.what_is_missing)
