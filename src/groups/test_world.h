@@ -151,7 +151,7 @@ class TestWorld {
     auto topic = std::make_shared<metadata::Topic>();
     topic->name = name;
     topic->id = before == nullptr ? Uuid{1, ++last_topic_} : before->id;
-    for (int32_t i = 0; i < partitions; ++i) topic->partitions.emplace_back().index = i;
+    for (int32_t i = 0; i < partitions; ++i) topic->partitions.push_back({.index = i});
     image->topics_by_id.insert_or_assign(topic->id, topic);
     image->topics_by_name.insert_or_assign(name, topic);
     image_ = image;

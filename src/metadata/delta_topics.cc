@@ -90,9 +90,9 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionRecord& re
   partition.clean_since = {record.leader_epoch};
   partition.partition_epoch = record.partition_epoch;
 
-  const auto at = std::ranges::lower_bound(topic->partitions, record.partition_id, {}, &Partition::index);
-  if (at != topic->partitions.end() && at->index == record.partition_id) {
-    *at = std::move(partition);
+  const size_t at = topic->position_of(record.partition_id);
+  if (topic->find(record.partition_id) != nullptr) {
+    topic->partitions.edit(at) = std::move(partition);
   } else {
     topic->partitions.insert(at, std::move(partition));
     ++image_.partition_count;
@@ -107,13 +107,13 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionChangeReco
   if (partition == nullptr)
     return fail(
         fmt::format("partition {} of topic {} is changed, but does not exist", record.partition_id, record.topic_id));
-  topic->partitions[static_cast<size_t>(partition - topic->partitions.data())] = with_change(*partition, record);
+  topic->partitions.edit(topic->position_of(record.partition_id)) = with_change(*partition, record);
   changes_.topics[record.topic_id].partitions.insert(record.partition_id);
   return {};
 }
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveTopicRecord& record) {
-  // Not open_topic(), which would copy all partitions.
+  // Not open_topic(), which would copy it.
   const TopicPtr* stored = image_.topics_by_id.find(record.topic_id);
   if (stored == nullptr) return fail(fmt::format("topic {} is removed, but does not exist", record.topic_id));
   const auto open = open_topics_.find(record.topic_id);
@@ -136,8 +136,9 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveTopicRecord& 
 }
 
 void MetadataDelta::clear_elr(Topic& topic) {
-  for (Partition& partition : topic.partitions) {
-    if (partition.eligible_leader_replicas.empty() && partition.last_known_elr.empty()) continue;
+  for (size_t at = 0; at < topic.partitions.size(); ++at) {
+    if (topic.partitions[at].eligible_leader_replicas.empty() && topic.partitions[at].last_known_elr.empty()) continue;
+    Partition& partition = topic.partitions.edit(at);
     partition.eligible_leader_replicas.clear();
     partition.last_known_elr.clear();
     ++partition.partition_epoch;

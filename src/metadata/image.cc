@@ -1,6 +1,7 @@
 #include "metadata/image.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/assert.h"
 
@@ -27,12 +28,17 @@ Uuid Partition::directory_of(int32_t broker) const {
   return at < directories.size() ? directories[at] : unassigned_directory;
 }
 
+size_t Topic::position_of(int32_t index) const {
+  const auto usual = static_cast<size_t>(index);
+  if (usual < partitions.size() && partitions[usual].index == index) return usual;
+  const auto positions = std::views::iota(size_t{0}, partitions.size());
+  const auto found = std::ranges::lower_bound(positions, index, {}, [this](size_t at) { return partitions[at].index; });
+  return static_cast<size_t>(found - positions.begin());
+}
+
 const Partition* Topic::find(int32_t index) const {
-  if (index >= 0 && static_cast<size_t>(index) < partitions.size() &&
-      partitions[static_cast<size_t>(index)].index == index)
-    return &partitions[static_cast<size_t>(index)];
-  const auto at = std::ranges::lower_bound(partitions, index, {}, &Partition::index);
-  return at != partitions.end() && at->index == index ? &*at : nullptr;
+  const size_t at = position_of(index);
+  return at < partitions.size() && partitions[at].index == index ? &partitions[at] : nullptr;
 }
 
 const Endpoint* Broker::find_endpoint(std::string_view listener) const {

@@ -17,6 +17,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/persistent_map.h"
+#include "base/persistent_vector.h"
 #include "base/uuid.h"
 #include "metadata/features.h"
 #include "protocol/version_range.h"
@@ -66,9 +67,11 @@ struct Partition {
 struct Topic {
   std::string name;
   Uuid id;
-  std::vector<Partition> partitions;  // sorted by index; normally 0, 1, 2, ...
+  PersistentVector<Partition> partitions;  // sorted by index; normally 0, 1, 2, ...
 
   [[nodiscard]] const Partition* find(int32_t index) const;
+  // Where in `partitions` the one with this index is, or belongs.
+  [[nodiscard]] size_t position_of(int32_t index) const;
   friend bool operator==(const Topic&, const Topic&) = default;
 };
 using TopicPtr = std::shared_ptr<const Topic>;

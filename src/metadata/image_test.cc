@@ -72,6 +72,37 @@ TEST(Replay, reports_creation_change_and_deletion_of_a_topic) {
   EXPECT_EQ((*published)->image->partition_count, 0U);
 }
 
+TEST(Replay, a_change_copies_few_partitions_of_a_large_topic) {
+  MetadataRecords records{topic_record("t", id_of(1))};
+  for (int32_t index = 0; index < 1000; ++index) records.push_back(new_partition_record(id_of(1), index));
+  const MetadataImagePtr before = image_of(records, Offset(0), LeaderEpoch(1), 0).value();
+  MetadataLoader loader(before);
+  protocol::PartitionChangeRecord change;
+  change.topic_id = id_of(1);
+  change.partition_id = 500;
+  change.leader = 2;
+  ASSERT_TRUE(
+      loader.load(MetadataRecords{{change, 2}, new_partition_record(id_of(1), 1000)}, Offset(1), LeaderEpoch(1), 0));
+
+  const Topic& old_topic = *before->find_topic("t");
+  const Topic& new_topic = *loader.image()->find_topic("t");
+  EXPECT_EQ(old_topic.find(500)->leader, 1);
+  EXPECT_EQ(new_topic.find(500)->leader, 2);
+  EXPECT_EQ(old_topic.partitions.size(), 1000U);
+  EXPECT_EQ(new_topic.partitions.size(), 1001U);
+  const auto is_copied = [&](const Partition& partition) { return new_topic.find(partition.index) != &partition; };
+  EXPECT_LT(std::ranges::count_if(old_topic.partitions, is_copied), 100);
+}
+
+TEST(Replay, sorts_partitions_that_come_in_any_order_and_with_gaps) {
+  MetadataRecords records{topic_record("t", id_of(1))};
+  for (int32_t i = 0; i < 100; ++i) records.push_back(new_partition_record(id_of(1), i * 37 % 100 * 2));
+  const MetadataImagePtr image = image_of(records, Offset(0), LeaderEpoch(1), 0).value();
+  const Topic& topic = *image->find_topic("t");
+  for (int32_t index = -1; index < 200; ++index)
+    EXPECT_EQ(topic.find(index), index % 2 == 0 ? &topic.partitions.at(static_cast<size_t>(index / 2)) : nullptr);
+}
+
 TEST(Replay, a_topic_created_and_deleted_in_one_batch_causes_no_change) {
   MetadataLoader loader;
   const Uuid id = id_of(1);

@@ -1,6 +1,7 @@
 #include "replicas/apply_metadata.h"
 
 #include <cerrno>
+#include <functional>
 
 #include "base/log.h"
 #include "replicas/directory_set.h"
@@ -131,6 +132,15 @@ task<void> open_partitions(ReplicaShard& shard, const std::vector<ToOpen>& wante
   co_await openers.join();
 }
 
+std::vector<std::reference_wrapper<const metadata::Partition>> changed_partitions(
+    const metadata::Topic& topic, const MetadataChanges::TopicChange& change) {
+  if (change.is_new) return {topic.partitions.begin(), topic.partitions.end()};
+  std::vector<std::reference_wrapper<const metadata::Partition>> changed;
+  for (const int32_t index : change.partitions)
+    if (const metadata::Partition* partition = topic.find(index)) changed.emplace_back(*partition);
+  return changed;
+}
+
 task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const MetadataChanges& changes,
                         bool at_start) {
   std::vector<PartitionKey> removed;
@@ -139,8 +149,7 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
     const metadata::Topic* topic = image.find_topic(id);
     if (topic == nullptr) continue;
     std::shared_ptr<const metadata::TopicConfig> config;
-    for (const metadata::Partition& described : topic->partitions) {
-      if (!change.is_new && !change.partitions.contains(described.index)) continue;
+    for (const metadata::Partition& described : changed_partitions(*topic, change)) {
       if (&shard.replicas.home_of(id, described.index) != &shard) continue;
       if (!described.has_replica(shard.replicas.config.node_id.value())) {
         removed.push_back({id, described.index});
