@@ -88,17 +88,17 @@ task<bool> IsrUpdates::send(const Proposals& proposals) {
                                                                    AlterPartitionRequest::valid_versions.max);
   if (response.error_code != ErrorCode::none)
     log_warning("the controller did not change any ISR: {}", protocol::error_message(response.error_code));
-  for (const auto& [key, proposed] : proposals) answer(key, proposed, response);
+  std::unordered_map<PartitionKey, const AlterPartitionResponse::PartitionData*, PartitionKeyHash> results;
+  for (const auto& topic : response.topics)
+    for (const auto& partition : topic.partitions) results[{topic.topic_id, partition.partition_index}] = &partition;
+  AlterPartitionResponse::PartitionData missing;
+  missing.error_code = response.error_code == ErrorCode::none ? ErrorCode::request_timed_out : response.error_code;
+  for (const auto& [key, proposed] : proposals) answer(key, proposed, results.contains(key) ? *results[key] : missing);
   co_return response.error_code == ErrorCode::none;
 }
 
-void IsrUpdates::answer(const PartitionKey& key, const Proposed& proposed, const AlterPartitionResponse& response) {
-  AlterPartitionResponse::PartitionData found;
-  found.error_code = response.error_code == ErrorCode::none ? ErrorCode::request_timed_out : response.error_code;
-  for (const auto& topic : response.topics)
-    if (topic.topic_id == key.topic_id)
-      for (const auto& partition : topic.partitions)
-        if (partition.partition_index == key.partition) found = partition;
+void IsrUpdates::answer(const PartitionKey& key, const Proposed& proposed,
+                        const AlterPartitionResponse::PartitionData& found) {
   proposed.home->shard.post([key, home = proposed.home, proposal = proposed.proposal, found] {
     Partition* partition = home->find(key.topic_id, key.partition);
     if (partition == nullptr) return;

@@ -35,7 +35,7 @@ class IsrUpdates {
   runtime::task<void> send_all();
   [[nodiscard]] runtime::task<bool> send(const Proposals& proposals);
   static void answer(const PartitionKey& key, const Proposed& proposed,
-                     const protocol::AlterPartitionResponse& response);
+                     const protocol::AlterPartitionResponse::PartitionData& found);
 
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;
