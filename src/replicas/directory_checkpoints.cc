@@ -26,20 +26,17 @@ struct Checkpointed {
 };
 using ByDirectory = std::unordered_map<std::string, Checkpointed>;
 
-void collect(const storage::Log& log, ByDirectory& into) {
-  Checkpointed& entries = into[log.log_dir()];
-  entries.recovery_points.push_back({log.topic(), log.partition(), log.recovery_point()});
-  entries.high_watermarks.push_back({log.topic(), log.partition(), log.high_watermark()});
-  const storage::LogSeal seal = log.seal();
-  if (seal.log_start > Offset(0)) entries.log_starts.push_back({log.topic(), log.partition(), seal.log_start});
-  entries.seals.push_back(
-      {.topic = log.topic(), .partition = log.partition(), .topic_id = *log.topic_id(), .log = seal});
+using SealsByDirectory = std::unordered_map<std::string, std::vector<storage::SealEntry>>;
+
+void collect(const storage::Log& log, SealsByDirectory& into) {
+  into[log.log_dir()].push_back(
+      {.topic = log.topic(), .partition = log.partition(), .topic_id = *log.topic_id(), .log = log.seal()});
 }
 
 // Includes copies that are being moved to another directory. Their checkpoint entries have the partition's own name, as
 // in Kafka.
-ByDirectory collect_all_of(const ReplicaShard& shard) {
-  ByDirectory all;
+SealsByDirectory collect_all_of(const ReplicaShard& shard) {
+  SealsByDirectory all;
   for (const auto& [key, partition] : shard.partitions) {
     if (partition->log().config().is_compacted && partition->may_serve_as_leader()) partition->log().note_caught_up();
     collect(partition->log(), all);
@@ -51,6 +48,7 @@ ByDirectory collect_all_of(const ReplicaShard& shard) {
 // Keeps the checkpoint entries of logs that could not be opened. Without its log start, such a log would show deleted
 // records again once it can be opened.
 void keep_unopened(const LogDir& directory, Checkpointed& entries) {
+  if (std::ranges::all_of(directory.found, [](const auto& one) { return one.second == LogDir::Found::opened; })) return;
   for (const storage::FoundPartition& found : directory.files->found()) {
     const auto& [topic, partition, kind] = found.partition;
     if (kind != storage::PartitionDirectoryKind::live || directory.found.at(found.name).load() == LogDir::Found::opened)
@@ -67,24 +65,37 @@ void keep_unopened(const LogDir& directory, Checkpointed& entries) {
                                                      .log = {.recovery_point = kept.recovery_point.value_or(Offset(0)),
                                                              .log_start = kept.log_start.value_or(Offset(0))}});
   }
+  for (Offsets* list : {&entries.recovery_points, &entries.log_starts, &entries.high_watermarks})
+    std::ranges::sort(*list, {}, name_of);
+  std::ranges::sort(entries.seals, {}, name_of);
+}
+
+// Sorts once for all files, and only pointers: this runs every few seconds, also for idle partitions.
+Checkpointed merge_seals(std::vector<SealsByDirectory>& of_shards, const std::string& path) {
+  std::vector<storage::SealEntry*> sorted;
+  for (SealsByDirectory& of_shard : of_shards)
+    for (storage::SealEntry& entry : of_shard[path]) sorted.push_back(&entry);
+  std::ranges::sort(sorted, {}, [](const storage::SealEntry* entry) { return name_of(*entry); });
+  Checkpointed entries;
+  entries.recovery_points.reserve(sorted.size());
+  entries.high_watermarks.reserve(sorted.size());
+  entries.seals.reserve(sorted.size());
+  for (storage::SealEntry* entry : sorted) {
+    const storage::LogSeal& log = entry->log;
+    entries.recovery_points.push_back({entry->topic, entry->partition, log.recovery_point});
+    entries.high_watermarks.push_back({entry->topic, entry->partition, log.high_watermark});
+    if (log.log_start > Offset(0)) entries.log_starts.push_back({entry->topic, entry->partition, log.log_start});
+    entries.seals.push_back(std::move(*entry));
+  }
+  return entries;
 }
 
 task<ByDirectory> collect_all(Replicas& replicas) {
-  std::vector<ByDirectory> of_shard = co_await replicas.shards.on_all(collect_all_of);
-  const auto move_to = [](auto& into, auto& from) { std::ranges::move(from, std::back_inserter(into)); };
+  std::vector<SealsByDirectory> of_shards = co_await replicas.shards.on_all(collect_all_of);
   ByDirectory all;
-  for (ByDirectory& part : of_shard)
-    for (auto& [path, entries] : part) {
-      move_to(all[path].recovery_points, entries.recovery_points);
-      move_to(all[path].log_starts, entries.log_starts);
-      move_to(all[path].high_watermarks, entries.high_watermarks);
-      move_to(all[path].seals, entries.seals);
-    }
-  for (const auto& directory : replicas.directories->directories()) keep_unopened(*directory, all[directory->path()]);
-  for (auto& [path, entries] : all) {
-    for (Offsets* list : {&entries.recovery_points, &entries.log_starts, &entries.high_watermarks})
-      std::ranges::sort(*list, {}, name_of);
-    std::ranges::sort(entries.seals, {}, name_of);
+  for (const auto& directory : replicas.directories->directories()) {
+    Checkpointed& entries = all[directory->path()] = merge_seals(of_shards, directory->path());
+    keep_unopened(*directory, entries);
   }
   co_return all;
 }

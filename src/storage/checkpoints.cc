@@ -1,5 +1,6 @@
 #include "storage/checkpoints.h"
 
+#include <fmt/compile.h>
 #include <fmt/format.h>
 
 #include <charconv>
@@ -63,10 +64,11 @@ result<void, Malformed> decode_entries(ByteView text, Take take) {
 }  // namespace
 
 Bytes encode_partition_offsets(const std::vector<PartitionOffset>& entries) {
-  std::string text = fmt::format("0\n{}\n", entries.size());
+  fmt::memory_buffer text;
+  fmt::format_to(fmt::appender(text), "0\n{}\n", entries.size());
   for (const PartitionOffset& entry : entries)
-    text += fmt::format("{} {} {}\n", entry.topic, entry.partition, entry.offset.value());
-  return to_bytes(text);
+    fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {}\n"), entry.topic, entry.partition, entry.offset.value());
+  return to_bytes(std::string_view(text.data(), text.size()));
 }
 
 result<std::vector<PartitionOffset>, Malformed> decode_partition_offsets(ByteView text) {

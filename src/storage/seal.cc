@@ -1,10 +1,10 @@
 #include "storage/seal.h"
 
+#include <fmt/compile.h>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 
 #include "base/bytes.h"
 #include "base/checksummed_text.h"
@@ -30,9 +30,9 @@ const SealEntry* DirectorySeal::find(std::string_view topic, int32_t partition) 
   return found != entries.end() && name_of(*found) == std::pair(topic, partition) ? &*found : nullptr;
 }
 
-static void write_facts(std::string& text, const SegmentFacts& facts) {
-  fmt::format_to(std::back_inserter(text), "{} {} {} {:d} {} {} {} {}\n", facts.base_offset.value(), facts.size_bytes,
-                 facts.layout.end_offset.value(), facts.layout.is_dense, facts.layout.header_crc,
+static void write_facts(fmt::memory_buffer& text, const SegmentFacts& facts) {
+  fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {}\n"), facts.base_offset.value(),
+                 facts.size_bytes, facts.layout.end_offset.value(), int{facts.layout.is_dense}, facts.layout.header_crc,
                  facts.max_timestamp_ms, facts.aborted.count, facts.aborted.crc);
 }
 
@@ -45,9 +45,10 @@ static SegmentFacts read_facts(Words& words) {
 }
 
 std::string encode_manifest(const std::vector<SegmentFacts>& segments) {
-  std::string text = "version 0\n";
+  fmt::memory_buffer text;
+  fmt::format_to(fmt::appender(text), "version 0\n");
   for (const SegmentFacts& facts : segments) write_facts(text, facts);
-  return with_checksum(std::move(text));
+  return with_checksum(fmt::to_string(text));
 }
 
 std::optional<std::vector<SegmentFacts>> decode_manifest(std::string_view file) {
@@ -61,16 +62,17 @@ std::optional<std::vector<SegmentFacts>> decode_manifest(std::string_view file) 
 }
 
 std::string encode_seal(const DirectorySeal& seal) {
-  std::string text = fmt::format("version 0\nbroker.epoch {}\nfinal {:d}\n", seal.broker_epoch, seal.is_final);
+  fmt::memory_buffer text;
+  fmt::format_to(fmt::appender(text), "version 0\nbroker.epoch {}\nfinal {:d}\n", seal.broker_epoch, seal.is_final);
   for (const auto& [topic, partition, topic_id, cleaner_offset, log] : seal.entries) {
-    fmt::format_to(std::back_inserter(text), "{} {} {} {} {} {} {} {} {} {} {} {} {} {} {:d} ", topic, partition,
-                   topic_id, cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
+    fmt::format_to(fmt::appender(text), FMT_COMPILE("{} {} {} {} {} {} {} {} {} {} {} {} {} {} {} "), topic, partition,
+                   topic_id.to_string(), cleaner_offset.value(), log.recovery_point.value(), log.log_start.value(),
                    log.high_watermark.value(), log.committed_epoch.value(), log.epochs_crc, log.caught_up.at_ms,
                    log.caught_up.delete_retention_ms, log.snapshot.offset.value(), log.snapshot.crc,
-                   log.damage.from.value(), log.damage.is_incomplete);
+                   log.damage.from.value(), int{log.damage.is_incomplete});
     write_facts(text, log.active);
   }
-  return with_checksum(std::move(text));
+  return with_checksum(fmt::to_string(text));
 }
 
 std::optional<DirectorySeal> decode_seal(std::string_view file) {
