@@ -25,8 +25,9 @@ void set_replication(const ReplicaShard& shard, Partition& partition, const meta
                           names_replica(config.follower_replication_throttled_replicas, partition.index(), broker));
 }
 
-// Whether that has changed.
+// Returns whether moldau.durable.acks has changed.
 bool set_durability(ReplicaShard& shard, Partition& partition, const metadata::TopicConfig& config) {
+  if (config.flush_ms != INT64_MAX) shard.uses_flush_ms = true;
   if (partition.has_commits() == config.durable_acks) return false;
   partition.set_commits(config.durable_acks ? &shard.commits_of(partition.log()) : nullptr);
   return true;

@@ -1,5 +1,7 @@
 #include "replicas/maintenance.h"
 
+#include <functional>
+
 #include "base/log.h"
 #include "replicas/apply_metadata.h"
 #include "replicas/directory_set.h"
@@ -17,12 +19,14 @@ constexpr int64_t maintenance_retry_interval_ms = 5'000;
 constexpr int64_t room_interval_ms = 1'000;
 constexpr int64_t clock_interval_ms = 5'000;
 
-// Calls `work` for the log of each partition on the shard. Partitions may be opened and deleted meanwhile.
-template <class Work>
-task<void> for_each_log(ReplicaShard& shard, Work work) {
+bool any_log(const storage::Log&) { return true; }
+
+// Calls `work` for each log on the shard that `needs_work`. Partitions may be opened and deleted meanwhile.
+template <class Filter, class Work>
+task<void> for_each_log(ReplicaShard& shard, Filter needs_work, Work work) {
   std::vector<PartitionKey> keys;
-  keys.reserve(shard.partitions.size());
-  for (const auto& [key, partition] : shard.partitions) keys.push_back(key);
+  for (const auto& [key, partition] : shard.partitions)
+    if (std::invoke(needs_work, partition->log())) keys.push_back(key);
   for (const PartitionKey& key : keys) {
     const Partition* partition = shard.find(key.topic_id, key.partition);
     if (partition == nullptr) continue;
@@ -38,8 +42,7 @@ task<void> delete_old_segments(storage::Log& log) {
     log_error("cannot delete old segments of {}-{}: {}", log.topic(), log.partition(), deleted.error().message);
 }
 
-task<void> flush_if_due(storage::Log& log, int64_t now_ms) {
-  if (!log.is_flush_due(now_ms)) co_return;
+task<void> flush_log(storage::Log& log) {
   const auto flushed = co_await log.flush();
   if (!flushed) log_error("cannot flush {}-{}: {}", log.topic(), log.partition(), flushed.error().message);
 }
@@ -61,16 +64,19 @@ void Maintenance::start_on(ReplicaShard& shard) {
   const metadata::LogDirsConfig& logs = replicas_.config.logs;
   runtime::PeriodicWork& work = work_.of(shard.shard);
   const auto now_ms = [this] { return replicas_.wall_clock_ms(); };
-  work.every(logs.log_retention_check_interval_ms, [&shard] { return for_each_log(shard, delete_old_segments); });
+  work.every(logs.log_retention_check_interval_ms,
+             [&shard] { return for_each_log(shard, any_log, delete_old_segments); });
   work.every(flush_interval_ms, [&shard, now_ms] {
-    return for_each_log(shard, [now_ms = now_ms()](storage::Log& log) { return flush_if_due(log, now_ms); });
+    const auto is_due = [now_ms = now_ms()](const storage::Log& log) { return log.is_flush_due(now_ms); };
+    return shard.uses_flush_ms ? for_each_log(shard, is_due, flush_log) : runtime::ready();
   });
   work.every(deleted_files_interval_ms, [&shard, now_ms] {
-    return for_each_log(shard, [now_ms = now_ms()](storage::Log& log) { return remove_deleted(log, now_ms); });
+    return for_each_log(shard, &storage::Log::has_deleted_files,
+                        [now_ms = now_ms()](storage::Log& log) { return remove_deleted(log, now_ms); });
   });
   work.every(maintenance_retry_interval_ms, [&shard] { return retry_unopened(shard); });
   work.every(logs.producer_id_expiration_check_interval_ms, [&shard] {
-    return for_each_log(shard, [](storage::Log& log) {
+    return for_each_log(shard, any_log, [](storage::Log& log) {
       log.expire_producers();
       return runtime::ready();
     });

@@ -77,6 +77,9 @@ struct ReplicaShard {
   // Partitions whose log could not be opened. True: because the disk was full, so it is tried again.
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened;
   runtime::Mutex opening;  // serializes changes of metadata and retries of unopened logs
+  // These two spare periodic work a visit to every partition.
+  bool uses_flush_ms = false;    // some partition has had flush.ms
+  runtime::Signal damage_found;  // once a second while some log is damaged (withdrawals.h)
 
   void set_config(metadata::EffectiveConfig effective);
 

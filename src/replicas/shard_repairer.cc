@@ -32,13 +32,15 @@ ShardRepairer::ShardRepairer(ReplicaShard& shard, Cleaner& cleaner) : shard_(sha
 
 task<void> ShardRepairer::stop() {
   stopping_ = true;
-  changed_.notify_all();
+  shard_.damage_found.notify_all();
   co_await work_.join();
 }
 
 task<void> ShardRepairer::run() {
   while (!stopping_) {
-    (void)co_await changed_.wait_until(shard_.shard.now_us() + look_interval_us);
+    // No signal says that damage is gone, and its attempts must be forgotten then.
+    (void)co_await shard_.damage_found.wait_until(attempts_.empty() ? INT64_MAX
+                                                                    : shard_.shard.now_us() + look_interval_us);
     std::vector<PartitionKey> damaged;
     for (const auto& [key, partition] : shard_.partitions)
       if (partition->log().has_damage() || partition->log().damage().needs_truncation()) damaged.push_back(key);

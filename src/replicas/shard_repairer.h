@@ -51,7 +51,6 @@ class ShardRepairer {
   Cleaner& cleaner_;
   std::unordered_map<PartitionKey, Attempt, PartitionKeyHash> attempts_;  // that failed
   bool stopping_ = false;
-  runtime::Signal changed_;
   runtime::Scope work_;
   struct Counters {
     Counter *repaired, *bytes, *failed;

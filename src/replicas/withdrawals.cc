@@ -64,6 +64,7 @@ class Review {
   std::vector<std::pair<PartitionKey, Uuid>> assignments;
   std::vector<std::string> damaged;
   std::vector<std::string> stalled;
+  bool has_damage = false;
   bool has_returning = false;  // among the assignments
 
  private:
@@ -78,7 +79,9 @@ class Review {
     if (const auto& stall = partition.stall(); stall && shard_.shard.now_ms() - stall->since_ms >= reported_stall_ms)
       stalled.push_back(fmt::format("replica {}-{} cannot catch up with node {}: {}", partition.topic(),
                                     partition.index(), partition.leader_id(), stall->reason));
-    if (log.is_offline() || (partition.has_directory() && !log.damage().is_any() && !log.has_damage())) return;
+    const bool is_damaged = log.damage().is_any() || log.has_damage();
+    has_damage = has_damage || is_damaged;
+    if ((partition.has_directory() && !is_damaged) || log.is_offline()) return;
     const metadata::Partition* described = find(key);
     if (described == nullptr || described->leader_epoch != partition.leader_epoch()) return;  // it is being applied
     if (described->replicas.size() == 1) log.accept_damage();
@@ -154,6 +157,7 @@ Withdrawals::~Withdrawals() = default;
 
 task<void> Withdrawals::review(OfShard& own) {
   Review found(own.shard);
+  if (found.has_damage) own.shard.damage_found.notify_all();
   own.damaged.set(static_cast<int64_t>(found.damaged.size()));
   own.stalled.set(static_cast<int64_t>(found.stalled.size()));
   const std::string stall = found.stalled.empty() ? "" : found.stalled.front();

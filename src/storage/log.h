@@ -121,6 +121,7 @@ class Log {
   void release_before(Offset offset) { released_before_ = offset; }
   // Removes the files whose delay is over. To be called now and then, and before close().
   runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
+  [[nodiscard]] bool has_deleted_files() const { return !state_.deleted_files.empty(); }
 
   // --- damage (log_damage.cc, docs/internals/scrubbing.md) ---
   // Reads and checks a whole segment: quarantines damage, and builds a wrong index again. False: it was stopped, or the
