@@ -21,3 +21,7 @@ target_link_libraries(moldau_cleaning PRIVATE moldau_storage)
 # The validation of one batch, for bench/codecs/run.
 add_executable(moldau_validation EXCLUDE_FROM_ALL codecs/validation.cc)
 target_link_libraries(moldau_validation PRIVATE moldau_protocol)
+# Clusters of up to 50 brokers in the simulator; by hand.
+add_executable(moldau_brokers EXCLUDE_FROM_ALL brokers.cc)
+target_link_libraries(moldau_brokers PRIVATE moldau_server moldau_client moldau_simulated GTest::gtest)
+moldau_link_hot_first(moldau_brokers simulated)

@@ -1,0 +1,195 @@
+// Measures how the costs of a cluster grow with its brokers, in the simulator: moldau_brokers [BROKERS...]
+//
+// One controller, and brokers with two shards each. One topic has 200 partitions for each broker and three replicas.
+// Each broker gets 100 records a second, one by one, with acks=all. All figures but CPU time follow from the seed.
+//
+// CPU time is that of the nodes' turns; it includes the simulated disk and network in place of the kernel's. Simulated
+// time shows round trips and timers, not computing: a turn takes a few microseconds, and only one runs at a time.
+#include <ctime>
+#include <ranges>
+
+#include "base/log.h"
+#include "client/producer.h"
+#include "client/topics.h"
+#include "protocol/api_table.h"
+#include "server/cluster_for_test.h"
+
+namespace moldau {
+namespace {
+
+using runtime::task;
+using server::TestCluster;
+
+constexpr int32_t partitions_per_broker = 200;
+constexpr int64_t record_interval_ms = 10;
+constexpr int64_t steady_us = 5 * TestCluster::second_us;
+constexpr int lost_broker = 1;
+
+double thread_cpu_ms() {
+  timespec now{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+  return static_cast<double>(now.tv_sec) * 1e3 + static_cast<double>(now.tv_nsec) / 1e6;
+}
+
+class Run {
+ public:
+  // Indexes are small, because the simulated disk has no sparse files.
+  explicit Run(int brokers) : brokers_(brokers), cluster_(brokers, 1, "log.index.size.max.bytes=1024\n") {
+    world_.wire().faults = {.slow = 0, .short_read = 0, .off = 0};
+    cluster_.machine(TestCluster::controller_id).disk_faults.slow = 0;
+    for (int id = 1; id <= brokers; ++id) cluster_.machine(id).disk_faults = {.latency_us_max = 100, .slow = 0};
+    world_.set_trace_sink([this](const std::string& line) { count(line); });
+  }
+  ~Run() { world_.set_trace_sink(nullptr); }
+
+  void measure() {
+    fmt::print("\n{:<24}{:>14}{:>13}{:>12}{:>12}{:>12}{:>19}\n{:>63}{:>12}{:>12}\n",
+               fmt::format("{} brokers", brokers_), "simulated ms", "connections", "Fetches", "kB", "CPU ms",
+               "controller CPU ms", "per broker", "per broker", "per broker");
+    step("start of all", [this] { return all_brokers([this](int id) { return cluster_.is_ready(id); }); });
+    cluster_.spawn_client([this](client::Cluster& client) { return create(client); });
+    step("create", [this] { return others_know(1, true) && others_know(2, true); });
+    cluster_.spawn_client([this](client::Cluster& client) { return write(client); });
+    step("write to all", [this] { return acknowledged_ == partitions(); });
+    world_.run_for(steady_us);
+    step("idle", after(steady_us));
+    is_writing_ = true;
+    step("500 records per broker", after(steady_us));
+    is_writing_ = false;
+    world_.run_for(TestCluster::second_us);
+
+    // The kernel closes a killed process's connections at once; the simulated network may take five seconds.
+    world_.wire().break_connections(cluster_.machine(lost_broker).host);
+    cluster_.kill(lost_broker);
+    fail_over(lost_broker, "kill");
+    cluster_.ask_to_stop(lost_broker + 1);
+    fail_over(lost_broker + 1, "stop");
+  }
+
+ private:
+  using Condition = std::function<bool()>;
+  struct Costs {
+    uint64_t bytes = 0;
+    double brokers_cpu_ms = 0;
+    double controller_cpu_ms = 0;
+  };
+
+  [[nodiscard]] int32_t partitions() const { return brokers_ * partitions_per_broker; }
+
+  // A trace line is "TIME WHAT HOST A B". The upper half of a delivery's B is its size.
+  void count(const std::string& line) {
+    if (line.contains(" deliver ")) costs_.bytes += std::stoull(line.substr(line.rfind(' ')), nullptr, 16) >> 32;
+    if (!line.contains(" turn 10.0.0.")) return;
+    turn_of_ = line.contains(" 10.0.0.100 ") ? &costs_.controller_cpu_ms : &costs_.brokers_cpu_ms;
+    turn_began_ms_ = thread_cpu_ms();
+  }
+
+  // That the brokers have served; not those for the metadata log.
+  uint64_t fetches() {
+    uint64_t sum = 0;
+    for (const auto& [id, node] : nodes_)
+      if (cluster_.is_ready(id))
+        for (const auto& shard : node->broker().shards)
+          sum += shard->api_metrics(static_cast<int16_t>(protocol::ApiKey::fetch)).requests->value();
+    return sum;
+  }
+
+  void step(const std::string& name, const Condition& is_done) {
+    const int64_t began_us = world_.now_us();
+    const uint64_t fetches_before = fetches();
+    costs_ = {};
+    while (!is_done()) {
+      MOLDAU_ASSERT_MSG(world_.now_us() < began_us + 120 * TestCluster::second_us, "a step does not end");
+      for (const Condition is_over = after(1000); !is_over();) {
+        turn_of_ = nullptr;
+        world_.step();
+        if (turn_of_ != nullptr) *turn_of_ += thread_cpu_ms() - turn_began_ms_;
+      }
+      for (int id = 1; id <= brokers_; ++id)
+        if (server::Node* node = cluster_.starting_node(id)) nodes_[id] = node;
+    }
+    fmt::print("{:<24}{:>14}{:>13}{:>12.0f}{:>12.1f}{:>12.1f}{:>19.1f}\n", name, (world_.now_us() - began_us) / 1000,
+               world_.wire().connections(), static_cast<double>(fetches() - fetches_before) / brokers_,
+               static_cast<double>(costs_.bytes) / 1000 / brokers_, costs_.brokers_cpu_ms / brokers_,
+               costs_.controller_cpu_ms);
+  }
+
+  Condition after(int64_t duration_us) {
+    return [this, end_us = world_.now_us() + duration_us] { return world_.now_us() >= end_us; };
+  }
+
+  bool all_brokers(const std::function<bool(int)>& holds) const {
+    return std::ranges::all_of(std::views::iota(1, brokers_ + 1), holds);
+  }
+
+  // Whether every other broker has applied metadata in which `broker` is in all its ISRs, or in none.
+  bool others_know(int broker, bool is_in_sync) const {
+    const auto is_right = [=](const metadata::Partition& partition) {
+      return !partition.has_replica(broker) || (std::ranges::count(partition.isr, broker) > 0) == is_in_sync;
+    };
+    return all_brokers([&](int id) {
+      if (id == broker) return true;
+      replicas::Replicas& replicas = nodes_.at(id)->broker().replicas;
+      const metadata::MetadataImage& image = *replicas.first_shard().image;
+      return replicas.applied_offset == image.offset.value() && image.partition_count > 0 &&
+             std::ranges::all_of(image.find_topic("t")->partitions, is_right);
+    });
+  }
+
+  void fail_over(int broker, const std::string& how) {
+    nodes_.erase(broker);
+    step("failover after " + how, [=, this] { return others_know(broker, false); });
+    while (cluster_.machine(broker).is_running()) world_.step();
+    world_.run_for(TestCluster::second_us);
+    cluster_.start(broker);
+    step("start after " + how, [=, this] { return others_know(broker, true); });
+    world_.run_for(TestCluster::second_us);
+  }
+
+  task<void> create(client::Cluster& client) const {
+    const auto created =
+        co_await client::create_topic(client, {.name = "t", .partitions = partitions(), .replication_factor = 3});
+    MOLDAU_ASSERT(created.has_value());
+  }
+
+  task<void> write(client::Cluster& client) {
+    client::Producer producer(client, {.linger_ms = 0, .allow_auto_create = false});
+    const auto send = [&](int32_t partition) {
+      return producer.send({.topic = "t", .partition = partition, .value = Bytes(100)}, [this](const auto& delivery) {
+        MOLDAU_ASSERT(delivery.has_value());
+        ++acknowledged_;
+      });
+    };
+    for (int32_t partition = 0; partition < partitions(); ++partition) (void)co_await send(partition);
+    // Neighboring partitions have different leaders.
+    for (int32_t next = 0;;) {
+      co_await runtime::sleep_ms(record_interval_ms);
+      for (int i = 0; is_writing_ && i < brokers_; ++i) (void)co_await send(next++ % partitions());
+    }
+  }
+
+  int brokers_;
+  TestCluster cluster_;
+  runtime::simulated::World& world_ = cluster_.world;
+  std::map<int, server::Node*> nodes_;
+  Costs costs_;
+  double* turn_of_ = nullptr;  // the account of the node whose turn runs
+  double turn_began_ms_ = 0;
+  int32_t acknowledged_ = 0;
+  bool is_writing_ = false;
+};
+
+}  // namespace
+}  // namespace moldau
+
+int main(int argc, char** argv) {
+  moldau::set_log_level(moldau::LogLevel::error);
+  std::vector<int> sizes;
+  for (int i = 1; i < argc; ++i) sizes.push_back(std::atoi(argv[i]));
+  if (sizes.empty()) sizes = {3, 12, 50};
+  if (std::ranges::min(sizes) < 3 || std::ranges::max(sizes) > 50) {
+    fmt::print(stderr, "usage: moldau_brokers [BROKERS...], each from 3 to 50\n");
+    return 2;
+  }
+  for (const int brokers : sizes) moldau::Run(brokers).measure();
+}
