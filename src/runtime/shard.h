@@ -1,6 +1,6 @@
-// A shard: one thread (or simulated thread) with a run queue and timers. Shards share no mutable data.
+// A shard: a run queue and timers, run by one thread (or simulated thread) at a time. Its data belongs to it alone.
 //
-// Call everything on the shard's own thread, except `post` and `enter`, which any thread may call. Jobs and coroutines
+// Call everything on the shard itself, except `post` and `enter`, which any thread may call. Jobs and coroutines
 // run in the order in which they became ready. A turn that takes more than 10 ms delays all other work, so it is
 // logged.
 #pragma once

@@ -68,6 +68,7 @@ Outcome run_server(metadata::LoadedConfig config, RunOptions options) {
       own.shards.value_or(static_cast<int>(runtime::MemoryPlan::default_shards(memory_bytes, limits.cpus)));
   log_info("using {} shards and a memory limit of {} MiB", shards, memory_bytes >> 20);
   const auto environment = runtime::make_real_environment({.shards = shards,
+                                                           .shares_threads = own.shards_share_threads,
                                                            .memory_limit_bytes = memory_bytes,
                                                            .on_signal = on_signal,
                                                            .is_private = raft::may_hold_secrets});

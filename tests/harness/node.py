@@ -62,6 +62,8 @@ class Node:
             "share.coordinator.state.topic.min.isr": "1", "group.initial.rebalance.delay.ms": "0",
             "moldau.http.listener": f"127.0.0.1:{port + 2}",
         }
+        if "TSAN_OPTIONS" in os.environ:  # shards on one thread would hide their races
+            self.properties["moldau.shards.share.threads"] = "false"
         self.properties.update(properties or {})
 
     @property

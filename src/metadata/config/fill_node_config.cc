@@ -241,6 +241,7 @@ void fill_own(const Reader& read, OwnConfig& own, std::vector<std::string>& prob
   if (find_given(read.given, "moldau.request.memory.bytes"))
     own.request_memory_bytes = node_integer(read.given, "moldau.request.memory.bytes");
   read("moldau.request.receive.timeout.ms", own.request_receive_timeout_ms);
+  read("moldau.shards.share.threads", own.shards_share_threads);
   if (find_given(read.given, "moldau.shards"))
     own.shards = static_cast<int32_t>(node_integer(read.given, "moldau.shards"));
 }

@@ -152,6 +152,7 @@ struct OwnConfig {
   std::string http_host = "127.0.0.1";
   std::optional<uint16_t> http_port = 9644;  // nullopt: off
   std::optional<int32_t> shards;             // nullopt: one a core
+  bool shards_share_threads = true;
   int32_t connections_max = 20'000;
   std::optional<int64_t> memory_limit_bytes;    // nullopt: of the cgroup or the machine
   std::optional<int64_t> request_memory_bytes;  // nullopt: a share of the limit

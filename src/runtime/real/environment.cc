@@ -18,6 +18,7 @@
 #include "runtime/real/event_shard.h"
 #include "runtime/real/io_pool.h"
 #include "runtime/real/memory_alarm.h"
+#include "runtime/real/shard_threads.h"
 #include "runtime/real/signals.h"
 #include "runtime/real/socket_network.h"
 #include "runtime/real/web_client.h"
@@ -138,24 +139,27 @@ class LinuxEnvironment final : public RealEnvironment {
   void run(std::move_only_function<task<void>()> main) override {
     std::optional<SignalWatch> signals;
     if (options_.on_signal) signals.emplace(*event_shards_[0], options_.on_signal);
+    ShardThreads shard_threads(event_shards_, options_.shares_threads);
     Scope scope;
-    event_shards_[0]->post([&] { scope.spawn(run_main(main)); });
+    event_shards_[0]->post([&] { scope.spawn(run_main(main, shard_threads)); });
 
     cpu_set_t allowed;
     CPU_ZERO(&allowed);
     sched_getaffinity(0, sizeof allowed, &allowed);
     std::vector<std::thread> threads;
     for (int i = 1; i < options_.shards; ++i) {
-      threads.emplace_back([this, i, &allowed] {
+      threads.emplace_back([this, i, &allowed, &shard_threads] {
         if (options_.pin) pin_to(allowed, i);
-        event_shards_[static_cast<size_t>(i)]->run();
+        shard_threads.run(static_cast<size_t>(i));
       });
     }
     // Not pinned: the quorum has little to do, and should not wait for a busy core while another is idle.
-    threads.emplace_back([this] { quorum_shard_->run(); });
+    threads.emplace_back([this] {
+      for (EventLoop loop(*quorum_shard_); !loop.is_stopped();) loop.run_turn();
+    });
     const cpu_set_t before = allowed;
     if (options_.pin) pin_to(allowed, 0);
-    event_shards_[0]->run();
+    shard_threads.run(0);
     for (std::thread& thread : threads) thread.join();
     pool_.stop();
     web_.stop();
@@ -163,9 +167,9 @@ class LinuxEnvironment final : public RealEnvironment {
   }
 
  private:
-  task<void> run_main(std::move_only_function<task<void>()>& main) {
+  task<void> run_main(std::move_only_function<task<void>()>& main, ShardThreads& shard_threads) {
     co_await main();
-    for (const auto& shard : event_shards_) shard->stop();
+    shard_threads.stop();
     quorum_shard_->stop();
   }
 

@@ -15,8 +15,9 @@ namespace moldau::runtime {
 
 struct RealOptions {
   int shards = 1;
-  bool pin = false;    // bind shard i to the i-th CPU available to this process
-  int io_threads = 8;  // maximum; threads start when first needed
+  bool shares_threads = false;  // whether shards with little load run on one thread (shard_threads.h)
+  bool pin = false;             // bind shard i to the i-th CPU available to this process
+  int io_threads = 8;           // maximum; threads start when first needed
   size_t memory_limit_bytes = size_t{16} << 30;
   // Called on shard 0 for each SIGTERM, SIGINT and SIGHUP. If empty, the signals keep their default effect.
   std::function<void(int signal)> on_signal;

@@ -1,8 +1,7 @@
-// EventShard: a shard with a thread of its own, driven by epoll.
+// EventShard: a shard with an epoll set, a run queue and timers. One EventLoop at a time runs it.
 //
-// Each turn runs posted jobs, due timers, and ready jobs and coroutines, then waits in epoll until something happens:
-// an idle shard uses no CPU. Descriptors are registered once, edge-triggered. A turn records all events before it runs
-// any job, so a job may close a descriptor that has a pending event.
+// Descriptors are registered once, edge-triggered. A turn records all events before it runs any job, so a job may close
+// a descriptor that has a pending event.
 //
 // Operations that complete immediately do not end the turn. Code that may repeat them indefinitely (a socket with a
 // fast peer) must check is_turn_over() and yield, so that one connection cannot monopolize the shard.
@@ -41,9 +40,7 @@ class EventShard final : public Shard {
   TimerId call_at(int64_t deadline_us, Job job) override { return timers_.add(deadline_us, std::move(job)); }
   void cancel(TimerId timer) override { timers_.cancel(timer); }
 
-  // Runs turns on the calling thread until stop() has been called and no work is ready.
-  void run();
-  // From any thread.
+  // Lets its loop end once no work is ready. From any thread.
   void stop();
 
   // Registers a descriptor, edge-triggered, until it is closed or forget() is called. Returns false and sets errno on
@@ -63,6 +60,8 @@ class EventShard final : public Shard {
   [[nodiscard]] MutableByteView scratch();
 
  private:
+  friend class EventLoop;
+
   struct Ready {
     std::coroutine_handle<> waiting;  // if null, run `job`
     Job job;
@@ -70,9 +69,7 @@ class EventShard final : public Shard {
 
   void take_posted();
   void run_timers();
-  void run_ready();
-  void poll();
-  void check_turn(int64_t started_us);
+  void run_batch();
 
   Descriptor epoll_;
   Descriptor wake_;
@@ -89,9 +86,6 @@ class EventShard final : public Shard {
   std::atomic<bool> has_posted_{false};
   std::atomic<bool> asleep_{false};
   alignas(64) std::vector<Job> taken_;
-
-  int64_t next_complaint_us_ = 0;
-  uint64_t long_turns_ = 0;
 };
 
 // CLOCK_MONOTONIC in microseconds.

@@ -1,0 +1,123 @@
+#include "runtime/real/event_loop.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include "base/log.h"
+
+namespace moldau::runtime::real {
+
+namespace {
+
+constexpr int64_t long_turn_us = 10'000;
+constexpr int64_t complaint_interval_us = 1'000'000;
+constexpr int max_rounds_per_turn = 32;
+constexpr int events_at_once = 128;
+
+// Waits for events until deadline_us; INT64_MAX waits indefinitely, a deadline up to now_us does not wait.
+int wait_for_events(int epoll, epoll_event* events, int64_t deadline_us, int64_t now_us) {
+  if (deadline_us <= now_us) return epoll_wait(epoll, events, events_at_once, 0);
+  if (deadline_us == INT64_MAX) return epoll_wait(epoll, events, events_at_once, -1);
+  const int64_t wait_us = deadline_us - now_us;
+  static std::atomic<bool> has_pwait2{true};
+  if (has_pwait2.load(std::memory_order_relaxed)) {
+    const timespec timeout{.tv_sec = wait_us / 1'000'000, .tv_nsec = wait_us % 1'000'000 * 1000};
+    const int count = epoll_pwait2(epoll, events, events_at_once, &timeout, nullptr);
+    if (count >= 0 || (errno != ENOSYS && errno != EPERM)) return count;
+    has_pwait2 = false;  // kernel before 5.11, or a sandbox without this call
+  }
+  return epoll_wait(epoll, events, events_at_once,
+                    static_cast<int>(std::min<int64_t>((wait_us + 999) / 1000, 1 << 30)));
+}
+
+void record_events(const epoll_event* events, int count) {
+  MOLDAU_ASSERT(count >= 0 || errno == EINTR);
+  for (int i = 0; i < count; ++i)
+    if (auto* pollable = static_cast<Pollable*>(events[i].data.ptr)) pollable->on_events(events[i].events);
+}
+
+}  // namespace
+
+// Level-triggered, because one call may not take all of a guest's events.
+bool EventLoop::add_guest(EventShard& guest) {
+  epoll_event event{.events = EPOLLIN, .data = {.ptr = static_cast<Pollable*>(&guests_.emplace_back(guest))}};
+  if (epoll_ctl(home_.epoll_.get(), EPOLL_CTL_ADD, guest.epoll_.get(), &event) != 0) {
+    guests_.pop_back();
+    return false;
+  }
+  shards_.push_back(&guest);
+  return true;
+}
+
+void EventLoop::remove_guest(EventShard& guest) {
+  home_.forget(guest.epoll_.get());
+  std::erase(shards_, &guest);
+  guests_.remove_if([&guest](const Guest& one) { return &one.shard == &guest; });
+}
+
+void EventLoop::Guest::on_events(uint32_t) {
+  epoll_event events[events_at_once];
+  record_events(events, epoll_wait(shard.epoll_.get(), events, events_at_once, 0));
+}
+
+bool EventLoop::is_stopped() const { return home_.stopping_ && home_.ready_.empty() && !home_.has_posted_.load(); }
+
+int64_t EventLoop::busy_us(int64_t now_us) const {
+  const int64_t busy_us = busy_us_.load(std::memory_order_relaxed);
+  return busy_us < 0 ? busy_us + now_us : busy_us;
+}
+
+void EventLoop::run_turn(int64_t deadline_us) {
+  wait(deadline_us);
+  const int64_t started_us = monotonic_us();
+  const int64_t busy_before_us = busy_us_.load(std::memory_order_relaxed);
+  busy_us_.store(busy_before_us - started_us, std::memory_order_relaxed);
+  for (EventShard* shard : shards_) {
+    shard->now_us_ = started_us;
+    shard->run_timers();
+  }
+  for (int round = 0; round < max_rounds_per_turn; ++round)
+    if (!run_round() || home_.is_turn_over(EventShard::send_turn_us)) break;
+  now_us_ = monotonic_us();
+  busy_us_.store(busy_before_us + now_us_ - started_us, std::memory_order_relaxed);
+  if (now_us_ - started_us >= long_turn_us) [[unlikely]]
+    report_long_turn(now_us_ - started_us);
+}
+
+// What a round posts runs in the next one, whatever the order of the shards. So the appends of one request happen in
+// the same round, and the fetches that they wake find them all. False: there was no work.
+bool EventLoop::run_round() {
+  for (EventShard* shard : shards_) shard->take_posted();
+  bool has_worked = false;
+  for (EventShard* shard : shards_) {
+    if (shard->ready_.empty()) continue;
+    shard->run_batch();
+    has_worked = true;
+  }
+  return has_worked;
+}
+
+void EventLoop::wait(int64_t deadline_us) {
+  for (EventShard* shard : shards_) {
+    if (shard->ready_.empty()) shard->asleep_.store(true, std::memory_order_seq_cst);  // see EventShard::post
+    if (!shard->ready_.empty() || shard->has_posted_.load(std::memory_order_seq_cst)) {
+      deadline_us = 0;
+      break;
+    }
+    deadline_us = std::min(deadline_us, shard->timers_.next_deadline_us());
+  }
+  epoll_event events[events_at_once];
+  const int count = wait_for_events(home_.epoll_.get(), events, deadline_us, monotonic_us());
+  for (EventShard* shard : shards_) shard->asleep_.store(false, std::memory_order_relaxed);
+  record_events(events, count);
+}
+
+void EventLoop::report_long_turn(int64_t took_us) {
+  ++long_turns_;
+  if (now_us_ < next_complaint_us_) return;
+  next_complaint_us_ = now_us_ + complaint_interval_us;
+  log_warning("a turn of shard {} took {} ms; {} turns so far took over {} ms", home_.index(), took_us / 1000,
+              long_turns_, long_turn_us / 1000);
+}
+
+}  // namespace moldau::runtime::real
