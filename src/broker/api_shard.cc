@@ -41,6 +41,8 @@ ApiShard::ApiShard(replicas::ReplicaShard& of, SharedBuckets& buckets)
                      [&of] { return of.replicas.environment.memory_alarm() >= AlarmLevel::no_new_members; }),
       descriptions{MOLDAU_MUTANT("descriptions-unbounded") ? SIZE_MAX : memory_plan.descriptions_bytes},
       fetch_sessions(session_slots(of.replicas), of.replicas.environment.random(), SessionMemory::of(memory_plan)),
+      partition_reads(of.metrics.counter("moldau_fetch_partition_reads_total",
+                                         "Reads of a partition for a Fetch request, with or without records.")),
       share_sessions(share_session_slots(of.replicas), of.shard.index(), SessionMemory::of(memory_plan)),
       metered_clients(buckets, of.replicas.given_config, of.metrics) {}
 

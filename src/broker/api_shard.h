@@ -32,6 +32,7 @@ class ApiShard {
   replicas::ReplicaShard& replicas;
   runtime::Shard& shard;
   std::unique_ptr<security::Authorizer> authorizer;  // the gate of every request consults it
+  uint64_t acl_version = 0;                          // counts the changes of its ACLs
   Refusals refusals;
   const runtime::MemoryPlan memory_plan;
   RequestMemory request_memory;
@@ -39,6 +40,7 @@ class ApiShard {
   DescriptionTurns description_turns;
   runtime::Mutex regex_matching;  // see match_names.h
   FetchSessionCache fetch_sessions;
+  Counter& partition_reads;  // by fetches
   ShareSessions share_sessions;
   NotableWriters notable_writers;
   MeteredClients metered_clients;

@@ -50,7 +50,10 @@ task<void> Broker::acls_changed(const metadata::MetadataImage& image) {
   if (!config.authorizer) co_return;
   std::shared_ptr<const security::AclIndex> acls;
   co_await replicas.environment.run_off_shard([&] { acls = std::make_shared<const security::AclIndex>(image.acls); });
-  co_await shards.on_all([&acls](ApiShard& shard) { shard.authorizer->use(acls); });
+  co_await shards.on_all([&acls](ApiShard& shard) {
+    shard.authorizer->use(acls);
+    ++shard.acl_version;
+  });
 }
 
 }  // namespace moldau::broker

@@ -5,7 +5,6 @@
 namespace moldau::broker {
 
 using protocol::ErrorCode;
-using replicas::FetchWatch;
 using replicas::Partition;
 using runtime::task;
 
@@ -23,12 +22,11 @@ struct Budget {
 struct FetchCall {
   security::Authorized access;
   replicas::PartitionKey key;
-  const FetchItem* item = nullptr;
+  FetchItem* item = nullptr;
   FetchedPartition* result = nullptr;
   Budget* budget = nullptr;  // of the partition's home shard
   const FetchTerms* terms = nullptr;
   const metadata::MetadataImage* image = nullptr;
-  std::shared_ptr<FetchWatch> watch;
 
   // Followers fetch from the leader, and that they do proves that it still leads. Without a leader, replicas complete
   // their logs with each other's (replicas/unclean_shutdown.h). Consumers may read anywhere (KIP-392).
@@ -91,10 +89,11 @@ int32_t preferred_replica(const Partition& partition, const metadata::MetadataIm
 // Checks the leader epoch (KIP-320) before the offset, as Kafka does. The caller has checked the topic and the
 // partition.
 task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
-  const FetchItem& item = *call.item;
+  FetchItem& item = *call.item;
   if (const ErrorCode fenced = partition.check_leader_epoch(item.current_leader_epoch); fenced != ErrorCode::none)
     co_return call.refuse(fenced);
-  if (call.watch) partition.add_watch(call.watch, call.terms->follower.has_value());
+  // Before the read, which may suspend, so that no change goes unnoticed.
+  if (item.watch != nullptr && item.watch->arm()) partition.add_watch(item.watch, call.terms->follower.has_value());
   const auto item_max_bytes = static_cast<uint64_t>(std::max(item.max_bytes, 0));
   replicas::ReadTerms terms{.last_fetched_epoch = item.last_fetched_epoch,
                             .read_committed = call.terms->read_committed,
@@ -103,12 +102,17 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   if (call.terms->follower)
     terms.follower = {.broker = call.terms->follower->first,
                       .broker_epoch = call.terms->follower->second,
-                      .log_start = Offset(item.log_start_offset)};
+                      .log_start = Offset(item.log_start_offset),
+                      .watch = item.watch.get()};
   if (!call.terms->rack.empty()) {
     call.result->answer.preferred_read_replica =
         preferred_replica(partition, *call.image, call.terms->rack, call.terms->listener, Offset(item.fetch_offset));
-    if (call.result->answer.preferred_read_replica >= 0) terms.max_bytes = 0;
+    if (call.result->answer.preferred_read_replica >= 0) {
+      terms.max_bytes = 0;
+      partition.note_follower_reader();
+    }
   }
+  const auto held = partition.shared_from_this();  // it may be deleted during the read
   replicas::ReadAnswer read = co_await partition.read(Offset(item.fetch_offset), std::move(terms));
   if (read.error != ErrorCode::none) {
     call.result->answer.aborted_transactions.reset();
@@ -117,6 +121,11 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
   call.budget->has_data = call.budget->has_data || read.size_bytes > 0;
+  if (read.is_idle && call.result->answer.preferred_read_replica < 0)
+    item.idle = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
+  // Without a session nobody knows what the follower was told, and it would fetch in a tight loop.
+  if (call.terms->follower && partition.has_follower_readers() && item.told_high_watermark >= 0)
+    call.result->ends_wait = read.high_watermark != item.told_high_watermark;
   take(*call.result, std::move(read), call.terms->read_committed);
   if (call.result->answer.preferred_read_replica >= 0) {  // the consumer is to read there
     call.result->file = nullptr;
@@ -151,18 +160,29 @@ void refuse(FetchedPartition& result, ErrorCode error) {
   result.ends_wait = true;
 }
 
-task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas, const FetchContext& context,
+FetchedPartition idle_result(const FetchItem& item, bool read_committed) {
+  FetchedPartition result;
+  result.answer.partition_index = item.partition;
+  take(result,
+       {.high_watermark = item.idle->high_watermark,
+        .last_stable_offset = item.idle->last_stable_offset,
+        .log_start_offset = item.idle->log_start_offset},
+       read_committed);
+  return result;
+}
+
+task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas, std::span<FetchItem* const> items,
                                                     const metadata::MetadataImage& image,
-                                                    security::Gate<protocol::ApiKey::fetch> gate, FetchTerms terms,
-                                                    std::shared_ptr<FetchWatch> watch) {
+                                                    security::Gate<protocol::ApiKey::fetch> gate,
+                                                    const FetchTerms& terms) {
   const auto budget_bytes = static_cast<uint64_t>(std::max(terms.max_bytes, 0));
-  std::vector<FetchedPartition> results(context.items.size());
+  std::vector<FetchedPartition> results(items.size());
   std::vector<Budget> budgets(replicas.shards.size(), {.bytes = budget_bytes});
   std::vector<FetchCall> calls;
   calls.reserve(results.size());
   const bool by_id = terms.version >= first_fetch_read_version_by_id;
   for (size_t i = 0; i < results.size(); ++i) {
-    const FetchItem& item = *context.items[i];
+    FetchItem& item = *items[i];
     results[i].answer.partition_index = item.partition;
     const auto resolved = resolve_topic<security::Operation::read>(gate, image, item.topic,
                                                                    by_id ? std::optional(item.topic_id) : std::nullopt);
@@ -179,11 +199,10 @@ task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas
                        .result = &results[i],
                        .budget = &budgets[static_cast<size_t>(home.index())],
                        .terms = &terms,
-                       .image = &image,
-                       .watch = watch});
+                       .image = &image});
     }
   }
-  co_await call_partitions(replicas, std::move(calls), terms.payer);
+  if (!calls.empty()) co_await call_partitions(replicas, std::move(calls), terms.payer);
   if (replicas.shards.size() > 1) keep_within(results, budget_bytes);
   co_return results;
 }

@@ -5,10 +5,10 @@
 #include <memory>
 #include <vector>
 
-#include "broker/fetch_session.h"
+#include "broker/fetch_queue.h"
 #include "broker/metered_client.h"
 #include "metadata/image.h"
-#include "replicas/fetch_watch.h"
+#include "protocol/messages/fetch_response.h"
 #include "replicas/replicas.h"
 #include "security/gate.h"
 
@@ -21,7 +21,7 @@ struct FetchedPartition {
   runtime::FilePtr file;
   uint64_t position = 0;
   uint64_t size_bytes = 0;
-  bool ends_wait = false;  // an error or a diverging epoch: the fetch must answer at once
+  bool ends_wait = false;  // the reader must learn this at once: an error, a diverging epoch
 };
 
 // Turns the result into an error.
@@ -39,12 +39,15 @@ struct FetchTerms {
   MeteredClientPtr payer = nullptr;  // whom the time for reading is charged to
 };
 
-// Reads the items of a fetch. The results are in the same order; an item whose topic the caller may not read gets an
-// error. `watch`, if not null, is added to each partition before it is read, and fires when there is more to read.
-runtime::task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas, const FetchContext& context,
+// Reads items of a fetch. The results are in the same order; an item whose topic the caller may not read gets an error.
+// Arms the watches that the items have, and marks those as idle that have nothing more to read.
+runtime::task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas,
+                                                             std::span<FetchItem* const> items,
                                                              const metadata::MetadataImage& image,
                                                              security::Gate<protocol::ApiKey::fetch> gate,
-                                                             FetchTerms terms,
-                                                             std::shared_ptr<replicas::FetchWatch> watch);
+                                                             const FetchTerms& terms);
+
+// The result that reading an idle item would have.
+[[nodiscard]] FetchedPartition idle_result(const FetchItem& item, bool read_committed);
 
 }  // namespace moldau::broker

@@ -1,7 +1,6 @@
 #include "broker/fetch_session.h"
 
 #include <algorithm>
-#include <set>
 
 #include "base/assert.h"
 #include "base/mutant.h"
@@ -18,12 +17,6 @@ constexpr int32_t initial_epoch = 0;  // a full fetch that requests a new sessio
 constexpr int64_t idle_us = 120'000'000;
 constexpr int16_t first_fetch_session_version_by_id = 13;
 
-std::string key_of(const std::string& topic, const Uuid& topic_id, int32_t partition, bool by_topic_id) {
-  std::string key = by_topic_id ? std::string(reinterpret_cast<const char*>(&topic_id), sizeof topic_id) : topic;
-  key.append(reinterpret_cast<const char*>(&partition), sizeof partition);
-  return key;
-}
-
 void update(FetchItem& item, const FetchRequest::FetchPartition& asked) {
   // A request names a partition again if it wants other records. If not, the follower has begun to copy it anew,
   // perhaps in a new epoch, and has ignored what it was told meanwhile.
@@ -36,58 +29,81 @@ void update(FetchItem& item, const FetchRequest::FetchPartition& asked) {
   item.max_bytes = asked.partition_max_bytes;
 }
 
-std::vector<FetchItem> items_of(const FetchRequest& request) {
-  std::vector<FetchItem> items;
-  for (const auto& topic : request.topics) {
-    for (const auto& asked : topic.partitions) {
-      FetchItem& item = items.emplace_back();
-      item.topic = topic.topic;
-      item.topic_id = topic.topic_id;
-      item.partition = asked.partition;
-      update(item, asked);
-    }
-  }
-  return items;
+void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTopic& topic,
+             const FetchRequest::FetchPartition& asked) {
+  item.topic = topic.topic;
+  item.topic_id = topic.topic_id;
+  item.partition = asked.partition;
+  update(item, asked);
+  if (!item.idle || !MOLDAU_MUTANT("named-partition-stays-idle")) session.queue.add(item);
 }
 
-// In the list and the map of a session.
-size_t bytes_of(const FetchItem& item) { return sizeof item + 2 * item.topic.size() + 128; }
+// With its key, its watch, and its entries in the map and the queue.
+size_t item_bytes(const std::string& topic) {
+  return sizeof(FetchItem) + sizeof(FetchItemKey) + sizeof(ItemWatch) + 2 * topic.size() + 96;
+}
 
-// Returns false if there is no memory for it.
-bool add(FetchSession& session, FetchItem item) {
-  std::string key = key_of(item.topic, item.topic_id, item.partition, session.by_topic_id);
-  if (const auto known = session.by_key.find(key); known != session.by_key.end()) {
-    *known->second = std::move(item);
-    return true;
+// Adds or updates the partitions that the request names. Returns false if there is no memory for them.
+bool add_partitions(FetchSession& session, const FetchRequest& request) {
+  for (const auto& topic : request.topics) {
+    for (const auto& asked : topic.partitions) {
+      const auto [entry, is_new] = session.items.try_emplace({topic.topic, topic.topic_id, asked.partition});
+      if (is_new && !session.size.grow(item_bytes(topic.topic))) return false;
+      enqueue(session, entry->second, topic, asked);
+    }
   }
-  if (!session.size.grow(bytes_of(item))) return false;
-  session.items.push_back(std::move(item));
-  session.by_key.emplace(std::move(key), std::prev(session.items.end()));
   return true;
+}
+
+void forget_partitions(FetchSession& session, const FetchRequest& request) {
+  std::vector<decltype(session.items)::node_type> forgotten;
+  for (const auto& topic : request.forgotten_topics_data) {
+    for (const int32_t partition : topic.partitions) {
+      auto node = session.items.extract({topic.topic, topic.topic_id, partition});
+      if (node.empty()) continue;
+      session.size.shrink(item_bytes(topic.topic));
+      node.mapped().idle = FetchItem::Idle();  // so that all of them leave the queue in one pass
+      forgotten.push_back(std::move(node));
+    }
+  }
+  if (!forgotten.empty()) session.queue.remove_idle();
 }
 
 int32_t following(int32_t epoch) { return epoch == INT32_MAX ? 1 : epoch + 1; }
 
 }  // namespace
 
-bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::PartitionData& answer, bool has_records) {
+size_t FetchItemKey::Hash::operator()(const FetchItemKey& key) const {
+  const int64_t parts[] = {key.topic.empty() ? 0 : static_cast<int64_t>(std::hash<std::string>()(key.topic)),
+                           key.topic_id.most_significant, key.topic_id.least_significant, key.partition};
+  return std::hash<std::string_view>()(as_text(std::as_bytes(std::span(parts))));
+}
+
+std::vector<FetchItem*> FetchContext::unread(const ReadConditions& conditions, bool may_wait) const {
+  const ReadConditions before = std::exchange(session->conditions, conditions);
+  if (before != conditions && !MOLDAU_MUTANT("read-conditions-ignored")) {
+    for (FetchItem& item : session->request_items) session->queue.add(item);
+    for (auto& [key, item] : session->items) {
+      if (before.follower.has_value() != conditions.follower.has_value()) item.drop_watch();  // it awaits other changes
+      session->queue.add(item);
+    }
+  }
+  return session->queue.unread(may_wait || session->id != 0);
+}
+
+bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::PartitionData& answer,
+                           bool has_records) const {
   const bool changed = has_records || answer.error_code != ErrorCode::none || answer.preferred_read_replica >= 0 ||
                        answer.diverging_epoch.epoch >= 0 || item.told_high_watermark != answer.high_watermark ||
                        item.told_log_start_offset != answer.log_start_offset;
-  if (session) {
-    // After an error, the next response must include the partition even if nothing else has changed. Nor does a
-    // follower take the high watermark from a response that makes it truncate.
-    const bool truncates = answer.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-told-again");
-    const bool is_taken = answer.error_code == ErrorCode::none && !truncates;
-    item.told_high_watermark = is_taken ? answer.high_watermark : -1;
-    item.told_log_start_offset = answer.log_start_offset;
-    if (has_records) {
-      const auto place = session->by_key.find(key_of(item.topic, item.topic_id, item.partition, session->by_topic_id));
-      if (place != session->by_key.end() && &*place->second == &item)
-        session->items.splice(session->items.end(), session->items, place->second);
-    }
-  }
-  return kind != Kind::incremental || changed;
+  // After an error, the next response must include the partition even if nothing else has changed. Nor does a
+  // follower take the high watermark from a response that makes it truncate.
+  const bool truncates = answer.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-told-again");
+  const bool is_taken = answer.error_code == ErrorCode::none && !truncates;
+  item.told_high_watermark = is_taken ? answer.high_watermark : -1;
+  item.told_log_start_offset = answer.log_start_offset;
+  if (has_records) session->queue.move_to_end(item);
+  return !is_incremental || changed;
 }
 
 FetchContext FetchSessionCache::open(const FetchRequest& request, int16_t version, int64_t now_us,
@@ -101,95 +117,60 @@ FetchContext FetchSessionCache::open_full(const FetchRequest& request, int16_t v
   if (const auto former = sessions_.find(request.session_id);
       former != sessions_.end() && former->second->owner == caller)
     sessions_.erase(former);
-  FetchContext context;
-  context.own_items = items_of(request);
-  const bool wanted = request.session_epoch == initial_epoch;
   const bool privileged = request.replica_id >= 0 || request.replica_state.replica_id >= 0;
+  size_t count = 0;
   size_t bytes = 0;
-  for (const FetchItem& item : context.own_items) bytes += bytes_of(item);
-  if (wanted && !context.own_items.empty() && make_room(privileged, context.own_items.size(), bytes, now_us)) {
-    auto session = std::make_shared<FetchSession>(memory_);
-    session->id = new_id();
-    session->owner = caller;
-    session->by_topic_id = version >= first_fetch_session_version_by_id;
-    session->privileged = privileged;
-    session->created_us = session->last_used_us = now_us;
-    for (FetchItem& item : context.own_items) {
-      const bool has_room = add(*session, std::move(item));
-      MOLDAU_ASSERT(has_room);
-    }
-    context.own_items.clear();
-    context.kind = FetchContext::Kind::full;
-    context.session_id = session->id;
-    sessions_.emplace(session->id, session);
-    context.session = std::move(session);
-    context.lease = context.session->lease;
-    for (FetchItem& item : context.session->items) context.items.push_back(&item);
-  } else {
-    for (FetchItem& item : context.own_items) context.items.push_back(&item);
+  for (const auto& topic : request.topics) {
+    count += topic.partitions.size();
+    bytes += topic.partitions.size() * item_bytes(topic.topic);
   }
-  return context;
+  if (request.session_epoch != initial_epoch || count == 0 || !make_room(privileged, count, bytes, now_us))
+    return open_sessionless(request, count);
+  const auto session = std::make_shared<FetchSession>(memory_);
+  session->id = new_id();
+  session->owner = caller;
+  session->by_topic_id = version >= first_fetch_session_version_by_id;
+  session->privileged = privileged;
+  session->created_us = session->last_used_us = now_us;
+  const bool has_room = add_partitions(*session, request);
+  MOLDAU_ASSERT(has_room);
+  sessions_.emplace(session->id, session);
+  return {.session = session, .lease = session->lease};
+}
+
+FetchContext FetchSessionCache::open_sessionless(const FetchRequest& request, size_t item_count) const {
+  const auto session = std::make_shared<FetchSession>(memory_);
+  session->request_items = std::vector<FetchItem>(item_count);
+  auto item = session->request_items.begin();
+  for (const auto& topic : request.topics)
+    for (const auto& asked : topic.partitions) enqueue(*session, *item++, topic, asked);
+  return {.session = session};
 }
 
 FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, int16_t version, int64_t now_us,
                                                  const std::string& caller) {
-  FetchContext context;
   const auto found = sessions_.find(request.session_id);
-  if (found == sessions_.end() || found->second->owner != caller) {
-    context.error = ErrorCode::fetch_session_id_not_found;
-    return context;
-  }
+  if (found == sessions_.end() || found->second->owner != caller)
+    return {.error = ErrorCode::fetch_session_id_not_found};
   FetchSession& session = *found->second;
   // A request that is being served uses the session's items, so no other may change them. Clients never send two at a
   // time.
-  if (session.next_epoch != request.session_epoch || session.lease.use_count() > 1) {
-    context.error = ErrorCode::invalid_fetch_session_epoch;
-    return context;
+  if (session.next_epoch != request.session_epoch || session.lease.use_count() > 1)
+    return {.error = ErrorCode::invalid_fetch_session_epoch};
+  if ((version >= first_fetch_session_version_by_id) != session.by_topic_id)
+    return {.error = ErrorCode::fetch_session_topic_id_error};
+  if (!add_partitions(session, request)) {
+    sessions_.erase(found);  // the client goes on with full requests
+    return {.error = ErrorCode::fetch_session_id_not_found};
   }
-  const bool by_topic_id = version >= first_fetch_session_version_by_id;
-  if (by_topic_id != session.by_topic_id) {
-    context.error = ErrorCode::fetch_session_topic_id_error;
-    return context;
-  }
-  for (const auto& topic : request.topics) {
-    for (const auto& asked : topic.partitions) {
-      const auto known = session.by_key.find(key_of(topic.topic, topic.topic_id, asked.partition, by_topic_id));
-      if (known != session.by_key.end()) {
-        update(*known->second, asked);
-        continue;
-      }
-      FetchItem item;
-      item.topic = topic.topic;
-      item.topic_id = topic.topic_id;
-      item.partition = asked.partition;
-      update(item, asked);
-      if (add(session, std::move(item))) continue;
-      sessions_.erase(found);  // the client goes on with full requests
-      context.error = ErrorCode::fetch_session_id_not_found;
-      return context;
-    }
-  }
-  for (const auto& topic : request.forgotten_topics_data) {
-    for (const int32_t partition : topic.partitions) {
-      const auto known = session.by_key.find(key_of(topic.topic, topic.topic_id, partition, by_topic_id));
-      if (known == session.by_key.end()) continue;
-      session.size.shrink(bytes_of(*known->second));
-      session.items.erase(known->second);
-      session.by_key.erase(known);
-    }
-  }
+  forget_partitions(session, request);
   if (session.items.empty()) {  // as in Kafka, a session without partitions ends
     sessions_.erase(found);
-    return context;
+    return open_sessionless({}, 0);
   }
   session.next_epoch = following(session.next_epoch);
   session.last_used_us = now_us;
-  context.kind = FetchContext::Kind::incremental;
-  context.session_id = session.id;
-  context.session = found->second;
-  context.lease = session.lease;
-  for (FetchItem& item : session.items) context.items.push_back(&item);
-  return context;
+  return {.is_incremental = true, .session = found->second, .lease = session.lease};
 }
 
 // Evicts a session if the cache is full, by Kafka's rules: one that has been idle for two minutes, or else one that is

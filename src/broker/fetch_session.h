@@ -2,18 +2,17 @@
 // contain only changes.
 //
 // Each shard has a cache for its connections. If a session is unknown, the client gets FETCH_SESSION_ID_NOT_FOUND and
-// starts again with a full fetch. This code does not read logs: open() returns the partitions to fetch, and
-// FetchContext::include() decides which of the answers go into the response. See docs/internals/fetch.md.
+// starts again with a full fetch. This code does not read logs: FetchContext::unread() returns the partitions to read,
+// and FetchContext::include() decides which of the answers go into the response. See docs/internals/fetch.md.
 #pragma once
 
 #include <cstdint>
-#include <list>
 #include <memory>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
-#include "base/uuid.h"
+#include "broker/fetch_queue.h"
 #include "broker/session_memory.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/fetch_request.h"
@@ -21,22 +20,28 @@
 
 namespace moldau::broker {
 
-// A partition to fetch. From version 13 on, requests contain topic ids, and `topic` is empty.
-struct FetchItem {
+// What the result of a read depends on besides its item and its partition. When it changes, no item is idle any more.
+struct ReadConditions {
+  int16_t version = 0;
+  bool read_committed = false;
+  std::optional<std::pair<int32_t, int64_t>> follower;  // its broker id and epoch
+  size_t rack_hash = 0;
+  uint64_t acl_version = 0;
+  int64_t leadership_check = 0;  // changes whenever leaders must check that they still lead
+  friend bool operator==(const ReadConditions&, const ReadConditions&) = default;
+};
+
+struct FetchItemKey {
   std::string topic;
   Uuid topic_id;
   int32_t partition = 0;
-  int32_t current_leader_epoch = -1;
-  int64_t fetch_offset = 0;
-  int32_t last_fetched_epoch = -1;
-  int64_t log_start_offset = -1;  // of a follower; -1 from consumers
-  int32_t max_bytes = 0;
-
-  // The values in the last response; -1 makes the next response include the partition.
-  int64_t told_high_watermark = -1;
-  int64_t told_log_start_offset = -1;
+  friend bool operator==(const FetchItemKey&, const FetchItemKey&) = default;
+  struct Hash {
+    size_t operator()(const FetchItemKey& key) const;
+  };
 };
 
+// A request without a session has one of its own, with the id 0.
 struct FetchSession {
   explicit FetchSession(std::shared_ptr<SessionMemory> memory) : size(std::move(memory)) {}
 
@@ -49,27 +54,26 @@ struct FetchSession {
   int64_t created_us = 0;
   int64_t last_used_us = 0;
   std::shared_ptr<bool> lease = std::make_shared<bool>();  // also held by a request that is being served
-  std::list<FetchItem> items;  // in the order of reading; a partition that returned records moves to the end
-  std::unordered_map<std::string, std::list<FetchItem>::iterator> by_key;
+  std::unordered_map<FetchItemKey, FetchItem, FetchItemKey::Hash> items;
+  std::vector<FetchItem> request_items;  // instead of `items` if the id is 0; a partition may be repeated
+  FetchQueue queue;
+  ReadConditions conditions;  // of the last read
 };
-
-class FetchSessionCache;
 
 // The state of one fetch request.
 struct FetchContext {
-  enum class Kind : uint8_t { sessionless, full, incremental };
+  protocol::ErrorCode error = protocol::ErrorCode::none;  // if set, `session` is null
+  bool is_incremental = false;
+  std::shared_ptr<FetchSession> session;
+  std::shared_ptr<bool> lease;  // of the session
 
-  Kind kind = Kind::sessionless;
-  protocol::ErrorCode error = protocol::ErrorCode::none;  // if set, `items` is empty
-  int32_t session_id = 0;                                 // for the response
-  std::shared_ptr<FetchSession> session;                  // null if there is none
-  std::shared_ptr<bool> lease;                            // of the session
-  std::vector<FetchItem*> items;                          // to fetch, in order
-  std::vector<FetchItem> own_items;                       // the storage of `items` if there is no session
-
-  // Whether the response must include this answer. Updates the session, so call it exactly once for each item, in
-  // order.
-  [[nodiscard]] bool include(FetchItem& item, const protocol::FetchResponse::PartitionData& answer, bool has_records);
+  [[nodiscard]] bool is_empty() const { return session->items.empty() && session->request_items.empty(); }
+  // The items to read now, in order. They have watches, unless nothing can follow this read.
+  [[nodiscard]] std::vector<FetchItem*> unread(const ReadConditions& conditions, bool may_wait) const;
+  // Whether the response must include this answer. Updates the session, so call it exactly once for each item of its
+  // queue, in order.
+  [[nodiscard]] bool include(FetchItem& item, const protocol::FetchResponse::PartitionData& answer,
+                             bool has_records) const;
 };
 
 class FetchSessionCache {
@@ -91,6 +95,7 @@ class FetchSessionCache {
                                        const std::string& caller);
   [[nodiscard]] FetchContext open_incremental(const protocol::FetchRequest& request, int16_t version, int64_t now_us,
                                               const std::string& caller);
+  [[nodiscard]] FetchContext open_sessionless(const protocol::FetchRequest& request, size_t item_count) const;
   [[nodiscard]] bool make_room(bool privileged, size_t item_count, size_t bytes, int64_t now_us);
   [[nodiscard]] int32_t new_id();
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "runtime/simulated/world.h"
+
 namespace moldau::broker {
 namespace {
 
@@ -31,21 +33,21 @@ FetchRequest fetch(int32_t session_id, int32_t epoch, std::vector<int32_t> parti
 
 std::vector<int32_t> partitions(const FetchContext& context) {
   std::vector<int32_t> numbers;
-  for (const FetchItem* item : context.items) numbers.push_back(item->partition);
+  for (const FetchItem* item : context.unread({}, false)) numbers.push_back(item->partition);
   return numbers;
 }
 
 TEST(FetchSessions, epoch_minus_one_creates_none) {
   FetchSessionCache cache(10, 1);
   const auto context = cache.open(fetch(0, -1, {0, 1}), by_name, 0);
-  EXPECT_EQ(context.session_id, 0);
+  EXPECT_EQ(context.session->id, 0);
   EXPECT_EQ(partitions(context), (std::vector{0, 1}));
   EXPECT_EQ(cache.size(), 0U);
 }
 
 TEST(FetchSessions, an_incremental_fetch_continues_the_earlier_ones) {
   FetchSessionCache cache(10, 1);
-  const int32_t id = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session_id;
+  const int32_t id = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session->id;
   ASSERT_NE(id, 0);
   EXPECT_EQ(partitions(cache.open(fetch(id, 1, {}), by_name, 1)), (std::vector{0, 1, 2}));
   EXPECT_EQ(partitions(cache.open(fetch(id, 2, {5}, {1}), by_name, 2)), (std::vector{0, 2, 5}));
@@ -57,7 +59,8 @@ TEST(FetchSessions, an_incremental_fetch_continues_the_earlier_ones) {
 TEST(FetchSessions, a_second_request_cannot_change_a_session_that_is_being_answered) {
   FetchSessionCache cache(10, 1);
   const auto parked = cache.open(fetch(0, 0, {0, 1}), by_name, 0);
-  EXPECT_EQ(cache.open(fetch(parked.session_id, 1, {}, {0}), by_name, 1).error, ErrorCode::invalid_fetch_session_epoch);
+  EXPECT_EQ(cache.open(fetch(parked.session->id, 1, {}, {0}), by_name, 1).error,
+            ErrorCode::invalid_fetch_session_epoch);
   EXPECT_EQ(partitions(parked), (std::vector{0, 1}));
 }
 
@@ -69,19 +72,20 @@ TEST(FetchSessions, an_incremental_answer_holds_only_what_changed) {
   int32_t id = 0;
   {
     auto first = cache.open(fetch(0, 0, {0, 1}), by_name, 0);
-    id = first.session_id;
-    for (FetchItem* item : first.items) EXPECT_TRUE(first.include(*item, answer, false)) << "a full response has all";
+    id = first.session->id;
+    for (FetchItem* item : first.unread({}, false))
+      EXPECT_TRUE(first.include(*item, answer, false)) << "a full response has all";
   }
   {
     auto second = cache.open(fetch(id, 1, {}), by_name, 1);
-    const auto items = second.items;
+    const auto items = second.unread({}, false);
     EXPECT_FALSE(second.include(*items[0], answer, false));
     answer.high_watermark = 8;
     EXPECT_TRUE(second.include(*items[1], answer, false));
   }
   {
     auto third = cache.open(fetch(id, 2, {}), by_name, 2);
-    const auto items = third.items;
+    const auto items = third.unread({}, false);
     answer.high_watermark = 7;
     EXPECT_TRUE(third.include(*items[0], answer, true)) << "records are always included";
   }
@@ -97,12 +101,12 @@ TEST(FetchSessions, a_follower_that_has_truncated_is_told_the_high_watermark_aga
   int32_t id = 0;
   {
     auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
-    id = first.session_id;
-    (void)first.include(*first.items[0], answer, false);
+    id = first.session->id;
+    (void)first.include(*first.unread({}, false)[0], answer, false);
   }
   answer.diverging_epoch.epoch = -1;
   auto second = cache.open(fetch(id, 1, {}), by_name, 1);
-  EXPECT_TRUE(second.include(*second.items[0], answer, false));
+  EXPECT_TRUE(second.include(*second.unread({}, false)[0], answer, false));
 }
 
 TEST(FetchSessions, a_partition_is_included_again_after_its_error_has_passed) {
@@ -113,12 +117,12 @@ TEST(FetchSessions, a_partition_is_included_again_after_its_error_has_passed) {
   int32_t id = 0;
   {
     auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
-    id = first.session_id;
-    (void)first.include(*first.items[0], answer, false);
+    id = first.session->id;
+    (void)first.include(*first.unread({}, false)[0], answer, false);
   }
   auto second = cache.open(fetch(id, 1, {}), by_name, 1);
   answer.error_code = ErrorCode::none;
-  EXPECT_TRUE(second.include(*second.items[0], answer, false));
+  EXPECT_TRUE(second.include(*second.unread({}, false)[0], answer, false));
 }
 
 // Otherwise its high watermark would stand still until the next record.
@@ -132,28 +136,28 @@ TEST(FetchSessions, a_follower_that_begins_anew_is_told_everything_again) {
     int32_t id = 0;
     {
       auto first = cache.open(fetch(0, 0, {0}), by_name, 0);
-      id = first.session_id;
-      EXPECT_TRUE(first.include(*first.items[0], answer, false));
+      id = first.session->id;
+      EXPECT_TRUE(first.include(*first.unread({}, false)[0], answer, false));
     }
     FetchRequest request = fetch(id, 1, {0});
     request.topics[0].partitions[0].current_leader_epoch = epoch;
     auto second = cache.open(request, by_name, 1);
-    EXPECT_TRUE(second.include(*second.items[0], answer, false));
+    EXPECT_TRUE(second.include(*second.unread({}, false)[0], answer, false));
   }
 }
 
 TEST(FetchSessions, a_full_cache_evicts_a_session_only_after_two_idle_minutes) {
   FetchSessionCache cache(1, 1);
-  const int32_t first = cache.open(fetch(0, 0, {0}), by_name, 0).session_id;
-  EXPECT_EQ(cache.open(fetch(0, 0, {0}), by_name, 1).session_id, 0);
-  const int32_t later = cache.open(fetch(0, 0, {0}), by_name, 130'000'000).session_id;
+  const int32_t first = cache.open(fetch(0, 0, {0}), by_name, 0).session->id;
+  EXPECT_EQ(cache.open(fetch(0, 0, {0}), by_name, 1).session->id, 0);
+  const int32_t later = cache.open(fetch(0, 0, {0}), by_name, 130'000'000).session->id;
   EXPECT_NE(later, 0);
   EXPECT_EQ(cache.open(fetch(first, 1, {}), by_name, 130'000'001).error, ErrorCode::fetch_session_id_not_found);
 }
 
 TEST(FetchSessions, belong_to_the_principal_that_has_created_them) {
   FetchSessionCache cache(10, 1);
-  const int32_t id = cache.open(fetch(0, 0, {0}), by_name, 0, "alice").session_id;
+  const int32_t id = cache.open(fetch(0, 0, {0}), by_name, 0, "alice").session->id;
   ASSERT_NE(id, 0);
   EXPECT_EQ(cache.open(fetch(id, 1, {}), by_name, 0, "bob").error, ErrorCode::fetch_session_id_not_found);
   (void)cache.open(fetch(id, -1, {1}), by_name, 0, "bob");  // would end it
@@ -161,15 +165,65 @@ TEST(FetchSessions, belong_to_the_principal_that_has_created_them) {
 }
 
 TEST(FetchSessions, stay_within_their_memory) {
-  FetchSessionCache cache(10, 1, {.limit_bytes = 1200, .max_session_bytes = 900});  // about five and four partitions
-  EXPECT_EQ(cache.open(fetch(0, 0, {0, 1, 2, 3, 4}), by_name, 0).session_id, 0);
-  const int32_t id = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session_id;
+  FetchSessionCache cache(10, 1, {.limit_bytes = 2000, .max_session_bytes = 1650});  // about five and four partitions
+  EXPECT_EQ(cache.open(fetch(0, 0, {0, 1, 2, 3, 4}), by_name, 0).session->id, 0);
+  const int32_t id = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session->id;
   ASSERT_NE(id, 0);
   const FetchContext without_session = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0);
-  EXPECT_EQ(without_session.session_id, 0);
+  EXPECT_EQ(without_session.session->id, 0);
   EXPECT_EQ(partitions(without_session), (std::vector{0, 1, 2}));
   EXPECT_EQ(cache.open(fetch(id, 1, {3, 4}), by_name, 0).error, ErrorCode::fetch_session_id_not_found);
-  EXPECT_NE(cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session_id, 0) << "the memory of the other is free again";
+  EXPECT_NE(cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session->id, 0) << "the memory of the other is free again";
+}
+
+// Opens a session of three partitions, which are all idle. Returns its id and their watches.
+std::pair<int32_t, std::vector<std::shared_ptr<ItemWatch>>> idle_session(FetchSessionCache& cache) {
+  const FetchContext context = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0);
+  std::vector<std::shared_ptr<ItemWatch>> watches;
+  for (FetchItem* item : context.unread({}, false)) {
+    item->idle = FetchItem::Idle();
+    watches.push_back(item->watch);
+  }
+  context.session->queue.remove_idle();
+  return {context.session->id, watches};
+}
+
+TEST(FetchSessions, read_an_idle_partition_only_if_it_changes_or_is_named) {
+  FetchSessionCache cache(10, 1);
+  const auto [id, watches] = idle_session(cache);
+  EXPECT_TRUE(partitions(cache.open(fetch(id, 1, {}), by_name, 0)).empty());
+  watches[0]->fire();
+  EXPECT_EQ(partitions(cache.open(fetch(id, 2, {2}), by_name, 0)), (std::vector{0, 2}));
+}
+
+TEST(FetchSessions, ignore_the_watches_of_partitions_and_sessions_that_are_gone) {
+  FetchSessionCache cache(10, 1);
+  const auto [id, watches] = idle_session(cache);
+  watches[0]->fire();
+  EXPECT_TRUE(partitions(cache.open(fetch(id, 1, {}, {0}), by_name, 0)).empty());
+  watches[1]->fire();
+  (void)cache.open(fetch(id, -1, {}), by_name, 0);
+  watches[2]->fire();
+  for (const auto& watch : watches) EXPECT_EQ(watch.use_count(), 1);
+}
+
+runtime::task<void> change_between_read_and_wait(bool& is_woken) {
+  FetchSessionCache cache(10, 1);
+  const auto [id, watches] = idle_session(cache);
+  const FetchContext context = cache.open(fetch(id, 1, {}), by_name, 0);
+  EXPECT_TRUE(partitions(context).empty());
+  watches[0]->fire();
+  const auto waiter = std::make_shared<replicas::FetchWatch>(runtime::Shard::current());
+  context.session->queue.notify(waiter);
+  is_woken = waiter->is_over();
+  co_return;
+}
+
+TEST(FetchSessions, do_not_wait_if_a_partition_has_changed_during_the_read) {
+  runtime::simulated::World world(1);
+  bool is_woken = false;
+  world.boot(world.add_node("node"), [&](runtime::Environment&) { return change_between_read_and_wait(is_woken); });
+  EXPECT_TRUE(world.run_until([&] { return is_woken; }, 1'000'000));
 }
 
 }  // namespace

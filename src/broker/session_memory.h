@@ -11,7 +11,7 @@ namespace moldau::broker {
 
 struct SessionMemory {
   size_t limit_bytes = SIZE_MAX;
-  size_t max_session_bytes = SIZE_MAX;  // every request of a session visits all its partitions
+  size_t max_session_bytes = SIZE_MAX;  // a request of a session may visit all its partitions
   size_t used_bytes = 0;
 
   [[nodiscard]] static SessionMemory of(const runtime::MemoryPlan& plan) {

@@ -1,8 +1,5 @@
-// FetchWatch: wakes a fetch that waits for data. The fetch leaves it with its partitions, and a partition fires it when
-// there is more to read.
-//
-// Belongs to the shard of the fetch's connection; partitions on any shard share it. It fires once. A fetch that waits
-// again creates a new one.
+// Watches: whoever waits for a change of a partition leaves one with it (Partition::add_watch). The partition fires it
+// at the next change, and then drops it.
 #pragma once
 
 #include <atomic>
@@ -12,19 +9,31 @@
 
 namespace moldau::replicas {
 
-class FetchWatch : public std::enable_shared_from_this<FetchWatch> {
+class PartitionWatch {
+ public:
+  virtual ~PartitionWatch() = default;
+
+  // Called on the partition's shard. Must not use the partition.
+  virtual void fire() = 0;
+  // Its owner no longer waits, so partitions may drop the watch.
+  void abandon() { over_.store(true, std::memory_order_release); }
+  [[nodiscard]] bool is_over() const { return over_.load(std::memory_order_acquire); }
+
+ protected:
+  std::atomic<bool> over_{false};
+};
+
+// Wakes one task, once. Belongs to that task's shard; partitions on any shard may share it.
+class FetchWatch final : public PartitionWatch, public std::enable_shared_from_this<FetchWatch> {
  public:
   explicit FetchWatch(runtime::Shard& home) : home_(home) {}
 
   // Wakes the fetch. Further calls do nothing. From any shard.
-  void fire() {
+  void fire() override {
     if (over_.exchange(true, std::memory_order_acq_rel)) return;
     if (runtime::Shard::current_or_null() == &home_) return wake();
     home_.post([self = shared_from_this()] { self->wake(); });
   }
-  // The fetch no longer waits, so partitions may drop the watch. From its home shard.
-  void abandon() { over_.store(true, std::memory_order_release); }
-  [[nodiscard]] bool is_over() const { return over_.load(std::memory_order_acquire); }
 
   // Returns when the watch has fired or the deadline has passed. On its home shard.
   [[nodiscard]] runtime::task<void> wait_until(int64_t deadline_us) {
@@ -38,7 +47,6 @@ class FetchWatch : public std::enable_shared_from_this<FetchWatch> {
   }
 
   runtime::Shard& home_;
-  std::atomic<bool> over_{false};
   bool woken_ = false;
   runtime::Signal changed_;
 };

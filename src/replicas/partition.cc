@@ -19,9 +19,14 @@ Partition::Partition(Identity identity, std::shared_ptr<storage::Log> log, Parti
       log_(std::move(log)),
       metrics_(std::move(metrics)),
       context_(context),
-      released_end_(log_->log_end_offset()) {}
+      released_end_(log_->log_end_offset()) {
+  observe_log();
+}
 
-Partition::~Partition() { fire_watches(); }
+Partition::~Partition() {
+  log_->set_observer(nullptr);
+  fire_watches();
+}
 
 // --- role ---
 
@@ -37,6 +42,7 @@ Partition::Change Partition::take_state(const metadata::Partition& described) {
   // With three copies, any two nodes that return after a kill can compare their logs (unclean_shutdown.h).
   log_->set_records_end(described.replicas.size() > 1 && described.isr.size() < 3);
   if (is_new_epoch) end_stall();
+  if (!MOLDAU_MUTANT("new-state-not-announced")) fire_watches();
   if (leader_id_ != context_.options.broker) {
     if (!is_new_epoch) return Change::none;
     log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
@@ -85,7 +91,6 @@ void Partition::lead(const replication::PartitionState& state) {
   leading_since_ms_ = Shard::current().now_ms();
   released_end_ = log_->recovery_point();  // what was copied last may not be flushed yet
   check_isr();
-  fire_watches();  // waiting fetches must check the epoch again
 }
 
 bool Partition::may_serve_as_leader() const {
@@ -117,8 +122,13 @@ void Partition::end_leadership() {
   if (leading_ && may_serve_as_leader()) log_->note_caught_up();
   leading_.reset();
   ++ended_leaderships_;
+  has_follower_readers_ = false;
   waiters_.end_all(ErrorCode::not_leader_or_follower);
-  fire_watches();
+}
+
+void Partition::set_throttled(bool as_leader, bool as_follower) {
+  is_throttled_as_leader_ = as_leader;
+  if (std::exchange(is_throttled_as_follower_, as_follower) != as_follower) fire(follower_watches_);
 }
 
 void Partition::check_isr() {
@@ -138,6 +148,7 @@ void Partition::retire() {
   is_retired_ = true;
   committed_.notify_all();
   end_leadership();
+  if (!MOLDAU_MUTANT("removal-not-announced")) fire_watches();
 }
 
 void Partition::directory_failed() {
@@ -155,10 +166,7 @@ ErrorCode Partition::check_leader_epoch(int32_t of_client) const {
 
 void Partition::appended(const storage::AppendInfo& info, size_t size_bytes) {
   released_end_ = std::max(released_end_, info.last_offset + 1);
-  if (leading_ && !leading_->followers().empty()) {
-    leading_->appended(log_->log_end_offset(), Shard::current().now_ms());
-    fire(follower_watches_);
-  }
+  if (leading_) leading_->appended(log_->log_end_offset(), Shard::current().now_ms());
   advance();
   if (info.is_duplicate) return;
   metrics_.bytes_in->add(size_bytes);
@@ -193,14 +201,14 @@ void Partition::set_high_watermark(Offset to) {
                     "only a leader commits, and only what it has");
   const Offset high_watermark = log_->update_high_watermark(to);
   waiters_.reached(high_watermark);
-  fire(watches_);  // followers learn it from their next answer
+  announce_changes();
 }
 
 void Partition::followed(Offset high_watermark) {
   MOLDAU_ASSERT(high_watermark <= log_->log_end_offset());
   if (high_watermark <= log_->high_watermark()) return;
   log_->update_high_watermark(high_watermark);
-  fire(watches_);
+  announce_changes();
 }
 
 // --- durability and moves ---
@@ -218,7 +226,9 @@ task<runtime::Mutex::Held> Partition::begin_truncation() {
 }
 
 void Partition::take_log(std::shared_ptr<storage::Log> log, storage::GroupCommit* commits) {
-  log_ = std::move(log);
+  std::exchange(log_, std::move(log))->set_observer(nullptr);
+  observe_log();
+  fire_watches();
   log_->begin_leader_epoch(LeaderEpoch(leader_epoch_));
   commits_ = commits;
   released_end_ = log_->log_end_offset();
@@ -416,14 +426,10 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   if (terms.follower && !is_leaderless) {
     // The follower's offset was checked against the log as it was in that epoch.
     if (!leads(LeaderEpoch(epoch))) co_return ReadAnswer{.error = ErrorCode::not_leader_or_follower};
-    const ErrorCode error = leading_->fetched({.broker = terms.follower->broker,
-                                               .broker_epoch = terms.follower->broker_epoch,
-                                               .offset = offset,
-                                               .log_start = terms.follower->log_start},
-                                              Shard::current().now_ms(), *context_.brokers);
-    if (error != ErrorCode::none) co_return ReadAnswer{.error = error};
-    check_isr();
+    if (const ErrorCode error = note_fetch(*terms.follower, offset); error != ErrorCode::none)
+      co_return ReadAnswer{.error = error};
   }
+  answer.is_idle = read->size_bytes == 0 && is_idle_at(offset, terms);
   answer.high_watermark = log->high_watermark().value();
   answer.last_stable_offset = log->last_stable_offset().value();
   answer.log_start_offset = log->log_start_offset().value();
@@ -437,22 +443,68 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   co_return answer;
 }
 
+ErrorCode Partition::note_fetch(const FollowerIdentity& follower, Offset offset) {
+  const replication::FollowerFetch fetch{.broker = follower.broker,
+                                         .broker_epoch = follower.broker_epoch,
+                                         .offset = offset,
+                                         .log_start = follower.log_start};
+  // If this fetch is outdated, the follower's current session has to correct it.
+  if (leading_->is_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
+    fire(follower_watches_, follower.watch);
+  const ErrorCode error = leading_->fetched(fetch, Shard::current().now_ms(), *context_.brokers);
+  if (error == ErrorCode::none) check_isr();
+  return error;
+}
+
+bool Partition::is_idle_at(Offset offset, const ReadTerms& terms) const {
+  if (MOLDAU_MUTANT("unread-records-count-as-idle")) return true;
+  if (!terms.follower) return offset >= (terms.read_committed ? log_->last_stable_offset() : log_->high_watermark());
+  const Offset end = log_->log_end_offset();
+  if (MOLDAU_MUTANT("follower-idle-before-commit")) return offset >= end;
+  // Until all is committed, a follower has a high watermark to learn, and its fetches make the leader check the ISR.
+  return leading_ && offset >= end && log_->high_watermark() >= end && leading_->is_isr_at_log_end();
+}
+
 ErrorCode Partition::error_for_consumer(ErrorCode of_read) const {
   const bool has_other_replica = !leading_ || leading_->isr_size() > 1;
   const bool will_pass = of_read == ErrorCode::corrupt_message && has_other_replica && !is_beyond_repair_;
   return will_pass ? ErrorCode::not_leader_or_follower : of_read;
 }
 
-void Partition::add_watch(std::shared_ptr<FetchWatch> watch, bool of_follower) {
+// --- watches ---
+
+void Partition::observe_log() {
+  log_->set_observer([this] { announce_changes(); });
+  announce_changes();
+}
+
+// Compares instead of relying on callers, so that no way of changing the log can miss a wake-up.
+void Partition::announce_changes() {
+  const VisibleLog now{.start = log_->log_start_offset(),
+                       .last_stable = log_->last_stable_offset(),
+                       .high_watermark = log_->high_watermark(),
+                       .end = log_->log_end_offset(),
+                       .needs_truncation = log_->damage().needs_truncation()};
+  const VisibleLog before = std::exchange(announced_, now);
+  const bool has_new_start = now.start != before.start && !MOLDAU_MUTANT("log-start-not-announced");
+  if (has_new_start || now.end < before.end || now.needs_truncation != before.needs_truncation) return fire_watches();
+  const bool has_committed = now.high_watermark != before.high_watermark || now.last_stable != before.last_stable;
+  const bool has_grown = now.end != before.end && !MOLDAU_MUTANT("append-not-announced");
+  if (has_grown || (has_committed && has_follower_readers_)) fire(follower_watches_);
+  if (has_committed && !MOLDAU_MUTANT("commit-not-announced")) fire(watches_);
+}
+
+void Partition::add_watch(std::shared_ptr<PartitionWatch> watch, bool of_follower) {
   Watches& watches = of_follower ? follower_watches_ : watches_;
   // Fetches that end leave their watches here. Drop these before the list grows.
   if (watches.size() == watches.capacity()) std::erase_if(watches, [](const auto& held) { return held->is_over(); });
   watches.push_back(std::move(watch));
 }
 
-void Partition::fire(Watches& watches) {
-  if (watches.empty()) return;
-  for (const auto& watch : std::exchange(watches, {})) watch->fire();
+void Partition::fire(Watches& watches, const PartitionWatch* except) {
+  for (const auto& watch : watches)
+    if (watch.get() != except && !watch->is_over()) watch->fire();
+  std::erase_if(watches, [except](const auto& watch) { return watch.get() != except; });
 }
 
 void Partition::fire_watches() {

@@ -56,6 +56,7 @@ struct FollowerIdentity {
   int32_t broker = -1;
   int64_t broker_epoch = -1;
   Offset log_start{0};
+  const PartitionWatch* watch = nullptr;  // that this fetch has left with the partition
 };
 
 struct ReadTerms {
@@ -83,6 +84,8 @@ struct ReadAnswer {
   runtime::FilePtr file;                       // null if there is nothing to read
   uint64_t position = 0;
   uint64_t size_bytes = 0;
+  // There are no records, and until the partition fires its watches, the same read has the same result and no effect.
+  bool is_idle = false;
 };
 
 class Partition final : public storage::CommitMember, public std::enable_shared_from_this<Partition> {
@@ -133,10 +136,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   void set_min_insync_replicas(int32_t count) { min_insync_replicas_ = count; }
   [[nodiscard]] int32_t min_insync_replicas() const { return min_insync_replicas_; }
   // Whether the topic's settings name this replica among those whose copying is throttled.
-  void set_throttled(bool as_leader, bool as_follower) {
-    is_throttled_as_leader_ = as_leader;
-    is_throttled_as_follower_ = as_follower;
-  }
+  void set_throttled(bool as_leader, bool as_follower);
   [[nodiscard]] bool is_throttled_as_follower() const { return is_throttled_as_follower_; }
   // Whether records cannot be committed now, because too few replicas are in sync.
   [[nodiscard]] bool is_under_min_isr() const { return leading_ && leading_->is_under_min_isr(min_insync_replicas_); }
@@ -231,13 +231,25 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   // CORRUPT_MESSAGE ends most applications, or makes them seek past the records. If a sound replica may have them, the
   // consumer had better retry: within seconds they are repaired, or that replica leads.
   [[nodiscard]] protocol::ErrorCode error_for_consumer(protocol::ErrorCode of_read) const;
-  // Fires `watch` at the next change that may affect a fetch: a new high watermark, for followers a new log end,
-  // another leader epoch, or the end of this replica.
-  void add_watch(std::shared_ptr<FetchWatch> watch, bool of_follower);
-  void fire_watches();
+  // Fires `watch` at the next change that may affect a fetch: of the high watermark or last stable offset, for
+  // followers of the log end instead; of the log start, the partition's state or its health; a truncation; the
+  // replica's removal.
+  void add_watch(std::shared_ptr<PartitionWatch> watch, bool of_follower);
+  // This leader has sent a consumer to a follower (KIP-392). Followers then learn of a new high watermark at once, and
+  // not only with the next records.
+  void note_follower_reader() { has_follower_readers_ = true; }
+  [[nodiscard]] bool has_follower_readers() const { return has_follower_readers_; }
 
  private:
-  using Watches = std::vector<std::shared_ptr<FetchWatch>>;
+  using Watches = std::vector<std::shared_ptr<PartitionWatch>>;
+  // What readers see of the log.
+  struct VisibleLog {
+    Offset start;
+    Offset last_stable;
+    Offset high_watermark;
+    Offset end;
+    bool needs_truncation = false;
+  };
 
   void lead(const replication::PartitionState& state);
   void end_leadership();
@@ -249,7 +261,12 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   void set_high_watermark(Offset to);
   runtime::task<storage::log_result<storage::AppendInfo>> append_to_log(storage::LeaderAppend append);
   [[nodiscard]] runtime::task<AppendAnswer> answer_appended(const storage::AppendInfo& info, AppendTerms terms);
-  static void fire(Watches& watches);
+  [[nodiscard]] protocol::ErrorCode note_fetch(const FollowerIdentity& follower, Offset offset);
+  [[nodiscard]] bool is_idle_at(Offset offset, const ReadTerms& terms) const;
+  void observe_log();
+  void announce_changes();
+  void fire_watches();
+  static void fire(Watches& watches, const PartitionWatch* except = nullptr);
 
   Identity identity_;
   std::shared_ptr<storage::Log> log_;
@@ -268,6 +285,8 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   storage::GroupCommit* commits_ = nullptr;  // of the log's directory
   Watches watches_;
   Watches follower_watches_;
+  VisibleLog announced_;  // to the watches
+  bool has_follower_readers_ = false;
   CommitWaiters waiters_;
   std::optional<Stall> stall_;
   bool has_directory_ = true;

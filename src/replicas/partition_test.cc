@@ -391,5 +391,52 @@ TEST(Partition, one_whose_topic_was_deleted_asks_for_no_commit) {
   });
 }
 
+std::shared_ptr<FetchWatch> watch_as_follower(const PartitionWorld& world) {
+  const auto watch = std::make_shared<FetchWatch>(runtime::Shard::current());
+  world.partition->add_watch(watch, true);
+  return watch;
+}
+
+TEST(Partition, a_follower_that_leaves_the_isr_is_read_again) {
+  with_partition([](PartitionWorld& world) -> task<void> {
+    world.lead(1, 1, {self, 2}, {self, 2});
+    const auto watch = watch_as_follower(world);
+    world.lead(1, 2, {self, 2}, {self});
+    EXPECT_TRUE(watch->is_over());
+    co_return;
+  });
+}
+
+TEST(Partition, an_outdated_fetch_makes_the_followers_session_report_its_offset_again) {
+  with_partition([](PartitionWorld& world) -> task<void> {
+    world.lead(1, 1, {self, 2}, {self, 2});
+    world.append(-1);
+    co_await world.appended();
+    const ReadTerms terms{.max_bytes = 1000, .follower = FollowerIdentity{.broker = 2}};
+    (void)co_await world.partition->read(Offset(1), terms);
+    co_await world.clients.join();
+    const auto watch = watch_as_follower(world);
+    EXPECT_TRUE((co_await world.partition->read(Offset(1), terms)).is_idle);
+    EXPECT_FALSE(watch->is_over());
+    (void)co_await world.partition->read(Offset(0), terms);
+    EXPECT_TRUE(watch->is_over());
+  });
+}
+
+TEST(Partition, a_commit_wakes_followers_only_if_consumers_read_from_them) {
+  with_partition([](PartitionWorld& world) -> task<void> {
+    world.lead(1, 1, {self, 2}, {self, 2});
+    for (const int64_t end : {1, 2}) {
+      if (end == 2) world.partition->note_follower_reader();
+      world.append(-1);
+      co_await runtime::sleep_ms(1000);
+      const auto watch = watch_as_follower(world);
+      (void)co_await world.partition->read(Offset(end), {.follower = FollowerIdentity{.broker = 2}});
+      co_await world.clients.join();
+      EXPECT_EQ(watch->is_over(), end == 2);
+    }
+  });
+}
+
 }  // namespace
 }  // namespace moldau::replicas

@@ -1,6 +1,7 @@
 #include "replication/leader_replica.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -108,6 +109,17 @@ ErrorCode LeaderReplica::fetched(const FollowerFetch& fetch, int64_t now_ms, con
   follower->leader_end = log_end_;
   follower->followed_time_ms = std::exchange(follower->fetch_time_ms, now_ms);
   return ErrorCode::none;
+}
+
+bool LeaderReplica::is_regression(const FollowerFetch& fetch) const {
+  const auto known = std::ranges::find(followers_, fetch.broker, &Follower::broker);
+  return known != followers_.end() && std::tie(fetch.offset, fetch.log_start, fetch.broker_epoch) <
+                                          std::tie(known->log_end, known->log_start, known->broker_epoch);
+}
+
+bool LeaderReplica::is_isr_at_log_end() const {
+  return std::ranges::all_of(followers_,
+                             [this](const Follower& one) { return !one.is_in_isr || one.log_end >= log_end_; });
 }
 
 bool LeaderReplica::is_caught_up(const Follower& follower, int64_t now_ms) const {

@@ -152,6 +152,11 @@ class LeaderReplica {
   // With fewer members than min.insync.replicas, or than replicas if those are fewer. acks=all gets
   // NOT_ENOUGH_REPLICAS.
   [[nodiscard]] bool is_under_min_isr(int32_t min_insync_replicas) const;
+  // Whether every member of the ISR holds the whole log. Otherwise time alone may shrink the ISR.
+  [[nodiscard]] bool is_isr_at_log_end() const;
+  // Whether this fetch would replace what is known of its follower with less. The follower may have truncated, or the
+  // fetch may be an old one from a connection that it has given up.
+  [[nodiscard]] bool is_regression(const FollowerFetch& fetch) const;
   // Replicas that are still being added do not count as missing.
   [[nodiscard]] bool is_under_replicated() const { return isr_size_ < replication_factor_; }
 

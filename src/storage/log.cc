@@ -17,7 +17,10 @@ Log::Log(LogOptions options) : state_(std::move(options)) {}
 
 Log::~Log() = default;
 
-Log::Locked::~Locked() { log_.check_offsets(); }
+Log::Locked::~Locked() {
+  log_.check_offsets();
+  if (log_.observer_) log_.observer_();
+}
 
 // Readers take no lock, so this holds whenever the shard runs something else, not only when the mutex is free.
 void Log::check_offsets() const {

@@ -10,6 +10,7 @@
 // docs/internals/log.md says how the parts work together.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -59,6 +60,9 @@ class Log {
   [[nodiscard]] Offset durable_end_offset() const { return state_.durability.durable_end(); }
   // Sets the high watermark, kept between log start and log end; gives what it became.
   Offset update_high_watermark(Offset to);
+
+  // Calls `observer` after each change of the log and each note_damage(), whoever made it. Null: nobody.
+  void set_observer(std::function<void()> observer) { observer_ = std::move(observer); }
 
   // --- append ---
   // Checks the batch, gives it offsets, the leader epoch and perhaps the time, and writes it.
@@ -135,7 +139,10 @@ class Log {
   // What else is wrong with this replica, and a sentence about it. It lasts through restarts. docs/internals/damage.md.
   [[nodiscard]] const LogDamage& damage() const { return state_.damage; }
   [[nodiscard]] const std::string& damage_reason() const { return state_.damage_reason; }
-  void note_damage(LogDamage damage, std::string reason) { state_.note_damage(damage, std::move(reason)); }
+  void note_damage(LogDamage damage, std::string reason) {
+    state_.note_damage(damage, std::move(reason));
+    if (observer_) observer_();
+  }
   // Truncates what is damaged, from the start of its segment on; a compacted log fully. The log is incomplete
   // afterwards.
   runtime::task<log_result<>> truncate_damage(LeaderEpoch following);
@@ -367,6 +374,7 @@ class Log {
   void forget_places_in(const std::vector<SegmentPtr>& segments);
 
   LogState state_;
+  std::function<void()> observer_;
   LeaderEpoch leader_epoch_ = no_leader_epoch;  // the newest that begin_leader_epoch() was told of
   Place end_;
   Place high_watermark_;

@@ -36,6 +36,7 @@ task<log_result<>> Log::advance_log_start(const Held& held, Offset to) {
   if (state_.epochs.truncate_from_start(to)) state_.epochs_changed = true;
   state_.producers.forget_below(held, to);
   update_first_unstable();
+  if (observer_) observer_();  // readers see it before the files have followed
   co_return co_await state_.write_epochs_if_possible(held);
 }
 

@@ -79,6 +79,7 @@ void Log::take_back_offsets(Offset end, Offset records_end) {
   state_.skimmed_end = std::min(state_.skimmed_end, end);
   if (has_damage_) has_damage_ = !quarantined().empty();
   if (high_watermark_.offset >= end) set_high_watermark(end_);
+  if (observer_) observer_();
 }
 
 // Brings epochs and producers to where the records end. If it fails for want of room or descriptors, the next append or
@@ -164,6 +165,7 @@ task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
   take_back_offsets(offset, offset);
   state_.log_start = offset;
   set_high_watermark(end_);
+  if (observer_) observer_();
   if (!created) co_return created;
   MOLDAU_CO_CHECK(co_await sync_directory());
   MOLDAU_CO_CHECK(co_await state_.producers.begin_anew(held, offset));

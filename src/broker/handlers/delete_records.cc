@@ -45,7 +45,6 @@ static task<void> delete_before(Partition& partition, const schedules::Schedule*
   if (schedule != nullptr && to <= log.high_watermark()) to = std::min(to, schedule->first_needed_offset());
   const auto deleted = co_await partition.delete_records_before(to);
   if (!deleted) co_return refuse(answer, deleted.error().code);
-  partition.fire_watches();
   if (const ErrorCode error = co_await partition.wait_deleted(to, deadline_us); error != ErrorCode::none)
     co_return refuse(answer, error);
   answer.low_watermark = partition.log().log_start_offset().value();

@@ -1,7 +1,8 @@
 // Fetch: gives consumers records, as ranges of files, and lets them wait for more.
 //
 // The request is planned per shard. If fetch.min.bytes are not there yet, it parks: every partition keeps a watch, and
-// whoever fires it has the whole request read again. The deadline, an error, or the client's going away ends the wait.
+// whoever fires it has that partition read again. The deadline, an error, or the client's going away ends the wait.
+#include "base/mutant.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/fetch_read.h"
@@ -21,7 +22,6 @@ using security::ResourceType;
 
 namespace {
 
-constexpr int16_t first_fetch_version_by_id = 13;
 constexpr int16_t first_fetch_version_with_leaders = 16;
 
 bool is_satisfied(const std::vector<FetchedPartition>& read, int32_t min_bytes) {
@@ -33,31 +33,38 @@ bool is_satisfied(const std::vector<FetchedPartition>& read, int32_t min_bytes) 
   return min_bytes <= 0 || total_bytes >= static_cast<uint64_t>(min_bytes);
 }
 
-// Puts the answers into the response, by topic in the order of the items; `with_records` gets those that have some.
-FetchResponse make_response(FetchContext& fetch, std::vector<FetchedPartition>& read, int16_t version,
-                            std::vector<FetchedPartition*>& with_records) {
+// The last read of a request: those items of its queue that were not idle before it, and their results.
+struct LastRead {
+  std::vector<FetchItem*> items;
+  std::vector<FetchedPartition> results;
+};
+
+// Puts the results into the response, by topic in the order of the queue.
+FetchResponse make_response(const FetchContext& fetch, LastRead& read, const FetchTerms& terms) {
   FetchResponse response;
-  response.session_id = fetch.session_id;
-  const bool by_id = version >= first_fetch_version_by_id;
-  for (size_t i = 0; i < fetch.items.size(); ++i) {
-    FetchItem& item = *fetch.items[i];
-    FetchedPartition& partition = read[i];
-    const bool has_records = partition.size_bytes > 0;
-    // The topic is read before `include`, which may move the item within its session.
-    const bool same_topic = !response.responses.empty() && (by_id ? response.responses.back().topic_id == item.topic_id
-                                                                  : response.responses.back().topic == item.topic);
-    const bool included = fetch.include(item, partition.answer, has_records);
-    if (!included) continue;
-    if (!same_topic) {
-      auto& topic = response.responses.emplace_back();
-      topic.topic = item.topic;
-      topic.topic_id = item.topic_id;
+  response.session_id = fetch.session->id;
+  const auto add = [&](FetchItem& item, FetchedPartition& result) {
+    if (!fetch.include(item, result.answer, result.size_bytes > 0)) return;
+    auto& topics = response.responses;
+    if (topics.empty() || topics.back().topic_id != item.topic_id || topics.back().topic != item.topic) {
+      topics.emplace_back().topic = item.topic;
+      topics.back().topic_id = item.topic_id;
     }
-    partition.answer.records = has_records ? protocol::Records::deferred(static_cast<uint32_t>(partition.size_bytes))
-                                           : protocol::Records(ByteView());
-    response.responses.back().partitions.push_back(std::move(partition.answer));
-    if (has_records) with_records.push_back(&partition);
+    result.answer.records = result.file != nullptr
+                                ? protocol::Records::deferred(static_cast<uint32_t>(result.size_bytes))
+                                : protocol::Records(ByteView());
+    topics.back().partitions.push_back(std::move(result.answer));
+  };
+  size_t next = 0;
+  for (FetchItem* item : fetch.session->queue.items()) {
+    if (next < read.items.size() && read.items[next] == item) {
+      add(*item, read.results[next++]);
+    } else {
+      FetchedPartition result = idle_result(*item, terms.read_committed);
+      add(*item, result);
+    }
   }
+  fetch.session->queue.remove_idle();
   return response;
 }
 
@@ -70,39 +77,73 @@ void add_leader_hints(const RequestContext& context, FetchResponse& response) {
                         response, result);
 }
 
-// Fills the gaps that the writer left for records, one for each partition that has some.
+// Fills the gaps that the writer left for ranges of files.
 Reply make_fetch_reply(const RequestContext& context, const FetchResponse& response,
-                       const std::vector<FetchedPartition*>& with_records) {
+                       std::vector<FetchedPartition>& results) {
   Reply reply = make_reply(context, response);
-  for (size_t i = 0; i < reply.ranges.size(); ++i) {  // none if the response cannot be encoded
-    MOLDAU_ASSERT(reply.ranges[i].size_bytes == with_records[i]->size_bytes);
-    reply.ranges[i].file = std::move(with_records[i]->file);
-    reply.ranges[i].position = with_records[i]->position;
+  auto result = results.begin();
+  for (Reply::FileRange& range : reply.ranges) {  // none if the response cannot be encoded
+    while (result->file == nullptr) ++result;
+    MOLDAU_ASSERT(range.size_bytes == result->size_bytes);
+    range.file = std::exchange(result->file, nullptr);
+    range.position = result->position;
   }
   return reply;
 }
 
 // Most consumers wait most of the time, so a waiting fetch holds as little as it can.
 void keep_only_items(RequestContext& context, FetchRequest& request, const FetchContext& fetch) {
-  constexpr size_t watch_bytes = 64;  // for each partition
+  constexpr size_t watch_bytes = sizeof(ItemWatch) + 48;  // with its control block and the pointers to it
   request.topics = decltype(request.topics)();
   request.forgotten_topics_data = decltype(request.forgotten_topics_data)();
   if (context.connection.memory == nullptr) return;
-  size_t bytes = fetch.items.size() * watch_bytes;
-  for (const FetchItem& item : fetch.own_items) bytes += sizeof item + item.topic.size();
+  size_t bytes = sizeof(FetchSession);
+  for (const FetchItem& item : fetch.session->request_items) bytes += sizeof item + item.topic.size() + watch_bytes;
   context.memory = {};
   context.memory = RequestMemory::Charge(*context.connection.memory, bytes);
 }
 
 // A client that claims to be a follower but lacks CLUSTER_ACTION: refuse every partition.
-Reply refuse_follower(const RequestContext& context, FetchContext& fetch) {
-  std::vector<FetchedPartition> refused(fetch.items.size());
-  for (size_t i = 0; i < refused.size(); ++i) {
-    refused[i].answer.partition_index = fetch.items[i]->partition;
-    refuse(refused[i], ErrorCode::topic_authorization_failed);
+Reply refuse_follower(const RequestContext& context, const FetchContext& fetch) {
+  LastRead refused{.items = fetch.unread({.version = -1}, false)};
+  for (const FetchItem* item : refused.items) {
+    refused.results.emplace_back().answer.partition_index = item->partition;
+    refuse(refused.results.back(), ErrorCode::topic_authorization_failed);
   }
-  std::vector<FetchedPartition*> none;
-  return make_reply(context, make_response(fetch, refused, context.version, none));
+  return make_reply(context, make_response(fetch, refused, {}));
+}
+
+// A leader that does not hear from the controllers needs its followers' fetches as proof that it still leads, and
+// without them it has to send consumers away (Partition::may_serve_as_leader). No watch tells of that. So well before
+// it matters, idle partitions are read again at intervals.
+int64_t leadership_check(const RequestContext& context) {
+  const int64_t session_us = int64_t{context.broker.config.quorum.broker_session_timeout_ms} * 1000;
+  const int64_t now_us = context.shard.shard.now_us();
+  const bool is_current = context.broker.replicas.current_since_us >= now_us - session_us / 3;
+  return is_current || MOLDAU_MUTANT("idle-leadership-not-checked") ? 0
+                                                                    : now_us / std::max<int64_t>(session_us / 32, 1);
+}
+
+ReadConditions conditions_of(const RequestContext& context, const FetchTerms& terms) {
+  return {.version = terms.version,
+          .read_committed = terms.read_committed,
+          .follower = terms.follower,
+          .rack_hash = std::hash<std::string>()(terms.rack),
+          .acl_version = context.shard.acl_version,
+          .leadership_check = leadership_check(context)};
+}
+
+// Returns when a watch of the fetch has fired, the connection has closed, or the deadline has passed.
+task<void> wait_for_change(RequestContext& context, const FetchContext& fetch, int64_t deadline_us) {
+  ConnectionWatch& connection = *context.connection.watch;
+  if (connection.closed()) co_return;
+  const auto watch = std::make_shared<replicas::FetchWatch>(context.shard.shard);
+  fetch.session->queue.notify(watch);
+  connection.on_close(watch.get(), [waiter = watch.get()] { waiter->fire(); });
+  co_await watch->wait_until(deadline_us);
+  watch->abandon();
+  if (!connection.closed()) connection.remove(watch.get());
+  co_await runtime::yield();  // what this turn still appends or commits goes into the same response
 }
 
 // The client has fetched more than its quota. It gets no records, and its session goes on (KIP-219).
@@ -144,7 +185,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     refused.session_id = 0;
     co_return make_reply(context, refused);
   }
-  if (pause_ms > 0) co_return make_pausing_reply(context, fetch.session_id, pause_ms);
+  if (pause_ms > 0) co_return make_pausing_reply(context, fetch.session->id, pause_ms);
   if (is_follower && !gate.may_on_cluster<Operation::cluster_action>()) co_return refuse_follower(context, fetch);
   FetchTerms terms{.version = context.version,
                    .read_committed = request.isolation_level == 1,
@@ -165,39 +206,29 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   // What comes after the end of its login is not for this client.
   if (context.connection.sasl != nullptr) deadline_us = std::min(deadline_us, context.connection.sasl->expires_us());
 
-  std::vector<FetchedPartition> read;
+  LastRead read;
   while (true) {
     const metadata::MetadataImagePtr image = context.image();
-    const bool may_wait = shard.now_us() < deadline_us && !fetch.items.empty() && !context.connection.watch->closed();
-    auto watch = may_wait ? std::make_shared<replicas::FetchWatch>(shard) : nullptr;
-    read = co_await read_partitions(context.broker.replicas, fetch, *image, gate, terms, watch);
-    if (!may_wait) break;
-    if (is_satisfied(read, request.min_bytes) || context.connection.watch->closed()) {
-      watch->abandon();
-      break;
-    }
-    read = std::vector<FetchedPartition>();
+    const bool may_wait = shard.now_us() < deadline_us && !fetch.is_empty() && !context.connection.watch->closed();
+    read.items = fetch.unread(conditions_of(context, terms), may_wait);
+    context.shard.partition_reads.add(read.items.size());
+    read.results = co_await read_partitions(context.broker.replicas, read.items, *image, gate, terms);
+    if (!may_wait || is_satisfied(read.results, request.min_bytes)) break;
+    read = {};
     keep_only_items(context, request, fetch);
-    if (context.connection.watch->closed())
-      watch->fire();
-    else
-      context.connection.watch->on_close(watch.get(), [watch] { watch->fire(); });
-    co_await watch->wait_until(deadline_us);
-    watch->abandon();
-    if (!context.connection.watch->closed()) context.connection.watch->remove(watch.get());
+    co_await wait_for_change(context, fetch, deadline_us);
   }
   uint64_t total_bytes = 0;
-  for (const FetchedPartition& partition : read) {
+  for (const FetchedPartition& partition : read.results) {
     if (partition.size_bytes == 0) continue;
     total_bytes += partition.size_bytes;
     context.shard.count_fetched({partition.topic_id, partition.answer.partition_index}, partition.size_bytes);
   }
   // The next request waits if this was too much.
   if (context.payer != nullptr) context.payer->fetch.take(static_cast<double>(total_bytes), shard.now_us());
-  std::vector<FetchedPartition*> with_records;
-  FetchResponse response = make_response(fetch, read, context.version, with_records);
+  FetchResponse response = make_response(fetch, read, terms);
   add_leader_hints(context, response);
-  co_return make_fetch_reply(context, response, with_records);
+  co_return make_fetch_reply(context, response, read.results);
 }
 
 }  // namespace moldau::broker

@@ -1,0 +1,73 @@
+#include "broker/fetch_queue.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "runtime/guarded.h"
+
+namespace moldau::broker {
+
+// Shared instead of sent as messages: a change then wakes no shard unless a fetch waits there, and a fetch that follows
+// an acknowledgement cannot overtake the news of its records.
+struct FiredList {
+  std::vector<std::shared_ptr<ItemWatch>> watches;
+  std::shared_ptr<replicas::FetchWatch> waiter;
+  bool is_closed = false;
+};
+struct FiredWatches : runtime::Guarded<FiredList> {};
+
+void ItemWatch::fire() {
+  if (!MOLDAU_MUTANT("watch-armed-only-once")) is_armed_ = false;
+  std::shared_ptr<replicas::FetchWatch> waiter;
+  fired_->with([&](FiredList& fired) {
+    if (fired.is_closed) return;
+    fired.watches.push_back(shared_from_this());
+    waiter = std::move(fired.waiter);
+  });
+  if (waiter != nullptr) waiter->fire();
+}
+
+FetchQueue::FetchQueue() : fired_(std::make_shared<FiredWatches>()) {}
+
+FetchQueue::~FetchQueue() {
+  fired_->with([](FiredList& fired) { fired = {.is_closed = true}; });  // its watches own the list in turn
+}
+
+void FetchQueue::add(FetchItem& item) {
+  if (item.rank == 0) move_to_end(item);
+  item.idle.reset();
+  if (!std::exchange(item.is_queued, true)) items_.push_back(&item);
+}
+
+void FetchQueue::remove_idle() {
+  for (FetchItem* item : items_) item->is_queued = !item->idle;
+  std::erase_if(items_, [](const FetchItem* item) { return !item->is_queued; });
+}
+
+std::vector<FetchItem*> FetchQueue::unread(bool watches) {
+  fired_->with([this](FiredList& fired) {
+    for (const auto& watch : fired.watches)
+      if (!watch->is_over()) add(watch->item_);
+    fired.watches.clear();
+  });
+  if (!std::ranges::is_sorted(items_, {}, &FetchItem::rank)) std::ranges::sort(items_, {}, &FetchItem::rank);
+  std::vector<FetchItem*> unread;
+  unread.reserve(items_.size());
+  for (FetchItem* item : items_) {
+    if (item->idle) continue;
+    if (watches && item->watch == nullptr) item->watch = std::make_shared<ItemWatch>(fired_, *item);
+    unread.push_back(item);
+  }
+  return unread;
+}
+
+void FetchQueue::notify(std::shared_ptr<replicas::FetchWatch> waiter) {
+  fired_->with([&](FiredList& fired) {
+    if (fired.watches.empty() || MOLDAU_MUTANT("change-during-read-missed"))
+      fired.waiter = std::move(waiter);
+    else
+      waiter->fire();
+  });
+}
+
+}  // namespace moldau::broker
