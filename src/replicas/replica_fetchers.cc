@@ -12,7 +12,28 @@ ReplicaFetchers::ReplicaFetchers(Replicas& replicas)
       shards_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<OfShard>(); }) {}
 ReplicaFetchers::~ReplicaFetchers() = default;
 
-ReplicaFetcher* ReplicaFetchers::take_out(OfShard& own, const PartitionKey& key) {
+// The shards form groups, each with its own fetchers. A group is small enough that one thread can receive its records,
+// and one shard of the leader has the memory for its session. Its fetchers are spread over its shards.
+ReplicaShard& ReplicaFetchers::fetching_shard(const runtime::Shard& home, int32_t leader) const {
+  constexpr size_t max_group_size = 8;
+  const size_t shards = replicas_.shards.size();
+  const size_t groups = std::clamp(static_cast<size_t>(replicas_.config.replication.fetchers),
+                                   (shards + max_group_size - 1) / max_group_size, shards);
+  const size_t group = static_cast<size_t>(home.index()) % groups;
+  return replicas_.shards.at(group + groups * (static_cast<size_t>(leader) % (shards / groups)));
+}
+
+void ReplicaFetchers::request_exchange(runtime::Shard& home, Source source, FollowedPartitions& partitions) {
+  ReplicaShard& shard = fetching_shard(home, source.first);
+  shard.shard.post([&shard, &own = shards_.of(shard.shard), &home, source, &partitions] {
+    if (own.is_stopped) return;
+    auto& fetcher = own.fetchers[source];
+    if (!fetcher) fetcher = std::make_unique<ReplicaFetcher>(shard, source.first);
+    fetcher->request_exchange(home, partitions);
+  });
+}
+
+FollowedPartitions* ReplicaFetchers::take_out(OfShard& own, const PartitionKey& key) {
   const auto place = own.places.extract(key);
   if (place.empty()) return nullptr;
   place.mapped()->remove(key);
@@ -30,15 +51,19 @@ task<void> ReplicaFetchers::became_follower(ReplicaShard& shard, Partition& part
   const PartitionKey key{partition.topic_id(), partition.index()};
   take_out(own, key);
   if (own.is_stopped || partition.leader_id() == metadata::no_leader) return runtime::ready();
-  auto& fetcher = own.fetchers[{partition.leader_id(), partition.has_commits()}];
-  if (!fetcher) fetcher = std::make_unique<ReplicaFetcher>(shard, partition.leader_id(), partition.has_commits());
-  fetcher->add(partition);
-  own.places.emplace(key, fetcher.get());
+  const Source source{partition.leader_id(), partition.has_commits()};
+  auto& followed = own.followed[source];
+  if (!followed)
+    followed = std::make_unique<FollowedPartitions>(
+        shard, source.first, source.second,
+        [this, &shard, source](FollowedPartitions& partitions) { request_exchange(shard.shard, source, partitions); });
+  followed->add(partition);
+  own.places.emplace(key, followed.get());
   return runtime::ready();
 }
 
 task<void> ReplicaFetchers::removed(ReplicaShard& shard, PartitionKey key) {
-  if (ReplicaFetcher* fetcher = take_out(shards_.of(shard.shard), key)) co_await fetcher->settle();
+  if (FollowedPartitions* followed = take_out(shards_.of(shard.shard), key)) co_await followed->settle();
 }
 
 task<void> ReplicaFetchers::broker_settings_changed(const metadata::MetadataImage& image) {
@@ -63,9 +88,12 @@ task<std::vector<int32_t>> ReplicaFetchers::unreachable_leaders(int64_t timeout_
 }
 
 task<void> ReplicaFetchers::stop() {
-  co_await shards_.on_all([](OfShard& own) -> task<void> {
+  co_await shards_.on_all([](OfShard& own) {
     own.is_stopped = true;
     own.places.clear();
+    for (const auto& [source, followed] : own.followed) followed->stop();
+  });
+  co_await shards_.on_all([](OfShard& own) -> task<void> {
     for (const auto& [leader, fetcher] : own.fetchers) co_await fetcher->stop();
   });
 }

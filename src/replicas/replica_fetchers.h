@@ -1,7 +1,7 @@
 // ReplicaFetchers: starts and stops the fetchers that copy this broker's follower replicas from their leaders.
 //
-// Owned by the node. Each shard has a fetcher for each leader, and another for topics with moldau.durable.acks. So the
-// number of requests grows with the brokers, not with the partitions.
+// Owned by the node. Several shards share a fetcher for each leader, and another for topics with moldau.durable.acks.
+// So the records of one Produce request are replicated in one response, on whichever shards their partitions live.
 #pragma once
 
 #include <map>
@@ -27,12 +27,16 @@ class ReplicaFetchers final : public Subscriber {
   [[nodiscard]] runtime::task<void> stop();
 
  private:
+  using Source = std::pair<int32_t, bool>;  // a leader, and whether the topics have moldau.durable.acks
   struct OfShard {
-    std::map<std::pair<int32_t, bool>, std::unique_ptr<ReplicaFetcher>> fetchers;  // by leader and durability
-    std::unordered_map<PartitionKey, ReplicaFetcher*, PartitionKeyHash> places;
+    std::map<Source, std::unique_ptr<FollowedPartitions>> followed;
+    std::unordered_map<PartitionKey, FollowedPartitions*, PartitionKeyHash> places;
+    std::map<Source, std::unique_ptr<ReplicaFetcher>> fetchers;  // those whose connections are on this shard
     bool is_stopped = false;
   };
-  static ReplicaFetcher* take_out(OfShard& own, const PartitionKey& key);
+  static FollowedPartitions* take_out(OfShard& own, const PartitionKey& key);
+  [[nodiscard]] ReplicaShard& fetching_shard(const runtime::Shard& home, int32_t leader) const;
+  void request_exchange(runtime::Shard& home, Source source, FollowedPartitions& partitions);
 
   Replicas& replicas_;
   runtime::PerShard<OfShard> shards_;

@@ -127,6 +127,7 @@ void fill_replication(const Reader& read, ReplicationConfig& replication) {
   read("replica.fetch.min.bytes", replication.fetch_min_bytes);
   read("replica.fetch.max.bytes", replication.fetch_max_bytes);
   read("replica.fetch.response.max.bytes", replication.fetch_response_max_bytes);
+  read("num.replica.fetchers", replication.fetchers);
   read("replica.fetch.backoff.ms", replication.fetch_backoff_ms);
   read("replica.socket.timeout.ms", replication.socket_timeout_ms);
   read("replica.lag.time.max.ms", replication.lag_time_max_ms);

@@ -86,6 +86,7 @@ struct ReplicationConfig {
   int32_t fetch_min_bytes = 1;                  // replica.fetch.min.bytes
   int32_t fetch_max_bytes = 1048576;            // replica.fetch.max.bytes: for each partition
   int32_t fetch_response_max_bytes = 10485760;  // replica.fetch.response.max.bytes
+  int32_t fetchers = 1;                         // num.replica.fetchers
   int32_t fetch_backoff_ms = 1000;              // replica.fetch.backoff.ms
   int32_t socket_timeout_ms = 30000;            // replica.socket.timeout.ms
   int64_t lag_time_max_ms = 30000;              // replica.lag.time.max.ms
