@@ -17,6 +17,7 @@
 #include "broker/request_memory.h"
 #include "broker/unconfirmed_batches.h"
 #include "metadata/image.h"
+#include "replicas/fetch_watch.h"
 #include "runtime/network.h"
 #include "security/authorizer.h"
 #include "security/sasl_session.h"
@@ -54,6 +55,8 @@ struct ClientConnection {
   std::shared_ptr<ConnectionWatch> watch;
   RequestMemory::Holder* memory = nullptr;  // null: its requests are not counted
   UnconfirmedBatches unconfirmed_batches;
+  uint64_t follower_fetches = 0;  // so far; each ends the wait of those before it
+  std::weak_ptr<replicas::FetchWatch> waiting_fetch;
   bool is_forwarded = false;              // by a broker, in an Envelope
   bool needs_another_controller = false;  // this node does not decide what was asked last
   int64_t paused_until_us = 0;            // by a quota: the connection reads no further request before that

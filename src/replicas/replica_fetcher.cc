@@ -51,6 +51,8 @@ void ReplicaFetcher::request_exchange(Shard& home, FollowedPartitions& partition
     };
   entry->second.has_requested = true;
   changed_.notify_all();
+  if (std::exchange(may_interrupt_, false) && !MOLDAU_MUTANT("new-follower-waits-for-fetch"))
+    background_.spawn(interrupt());
 }
 
 task<void> ReplicaFetcher::stop() {
@@ -104,7 +106,10 @@ task<void> ReplicaFetcher::exchange() {
 task<void> ReplicaFetcher::fetch(FetchRequest request) {
   const metadata::ReplicationConfig& config = shard_.replicas.config.replication;
   expect_response();
+  may_interrupt_ = !is_exchange_requested();
+  if (may_interrupt_) request.max_wait_ms = config.fetch_wait_max_ms;
   auto reply = co_await connection_->call<FetchResponse>(std::move(request), config.fetch_wait_max_ms);
+  may_interrupt_ = false;
   if (stopping_) co_return;
   if (!reply) {
     disconnect(reply.error());
@@ -118,6 +123,13 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
   }
   reply_ = std::move(*reply);
   distribute(reply_->message);
+}
+
+// Producers of a partition that is not in the session yet would wait as long as the fetch does. Another fetch, without
+// partitions, ends that wait. Apache Kafka merely responds to it afterwards.
+task<void> ReplicaFetcher::interrupt() {
+  const auto connection = connection_;
+  (void)co_await connection->call<FetchResponse>(empty_request(), shard_.replicas.config.replication.fetch_wait_max_ms);
 }
 
 task<void> ReplicaFetcher::wait_for_work(int64_t timeout_ms) {
@@ -204,7 +216,6 @@ FetchRequest ReplicaFetcher::empty_request() const {
 FetchRequest ReplicaFetcher::next_request() const {
   const metadata::ReplicationConfig& config = shard_.replicas.config.replication;
   FetchRequest request = empty_request();
-  request.max_wait_ms = config.fetch_wait_max_ms;
   request.min_bytes = config.fetch_min_bytes;
   request.max_bytes = config.fetch_response_max_bytes;
   request.session_id = session_id_;

@@ -44,6 +44,7 @@ class ReplicaFetcher {
   runtime::task<void> run();
   runtime::task<void> exchange();
   runtime::task<void> fetch(protocol::FetchRequest request);
+  runtime::task<void> interrupt();
   runtime::task<void> wait_for_work(int64_t timeout_ms);
   [[nodiscard]] size_t total(size_t FetchExchange::* count) const;
   [[nodiscard]] bool is_exchange_requested() const;
@@ -67,6 +68,7 @@ class ReplicaFetcher {
   int32_t session_epoch_ = 0;  // of the next request; 0: a full one, which ends the session and starts another
   std::string last_problem_;   // empty while connected
   runtime::Signal changed_;
+  bool may_interrupt_ = false;  // a fetch is in flight, and may be waiting at the leader
   bool stopping_ = false;
   runtime::Scope background_;
 };

@@ -139,6 +139,7 @@ task<void> wait_for_change(RequestContext& context, const FetchContext& fetch, i
   if (connection.closed()) co_return;
   const auto watch = std::make_shared<replicas::FetchWatch>(context.shard.shard);
   fetch.session->queue.notify(watch);
+  context.connection.waiting_fetch = watch;
   connection.on_close(watch.get(), [waiter = watch.get()] { waiter->fire(); });
   co_await watch->wait_until(deadline_us);
   watch->abandon();
@@ -194,6 +195,8 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
                    .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes)};
   if (is_follower) {
     terms.follower = {replica_id, request.replica_state.replica_epoch};
+    ++context.connection.follower_fetches;  // see ReplicaFetcher::interrupt
+    if (const auto earlier = context.connection.waiting_fetch.lock()) earlier->fire();
   } else if (context.broker.config.replication.selects_by_rack) {
     terms.rack = request.rack_id;
     terms.listener = context.connection.listener_name;
@@ -206,6 +209,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   // What comes after the end of its login is not for this client.
   if (context.connection.sasl != nullptr) deadline_us = std::min(deadline_us, context.connection.sasl->expires_us());
 
+  const uint64_t follower_fetches = context.connection.follower_fetches;
   LastRead read;
   while (true) {
     const metadata::MetadataImagePtr image = context.image();
@@ -213,7 +217,8 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     read.items = fetch.unread(conditions_of(context, terms), may_wait);
     context.shard.partition_reads.add(read.items.size());
     read.results = co_await read_partitions(context.broker.replicas, read.items, *image, gate, terms);
-    if (!may_wait || is_satisfied(read.results, request.min_bytes)) break;
+    const bool is_interrupted = context.connection.follower_fetches != follower_fetches;
+    if (!may_wait || is_interrupted || is_satisfied(read.results, request.min_bytes)) break;
     read = {};
     keep_only_items(context, request, fetch);
     co_await wait_for_change(context, fetch, deadline_us);
