@@ -16,6 +16,7 @@ constexpr int16_t first_version_from_followers = 11;
 // The bytes that the partitions of one shard may still return.
 struct Budget {
   uint64_t bytes = 0;
+  uint64_t copied_bytes = 64 << 10;  // those that may take memory
   bool has_data = false;
 };
 
@@ -64,7 +65,14 @@ void take(FetchedPartition& result, replicas::ReadAnswer read, bool read_committ
   }
   result.file = std::move(read.file);
   result.position = read.position;
+  result.bytes = std::move(read.bytes);
   result.size_bytes = read.size_bytes;
+}
+
+void drop_records(FetchedPartition& result) {
+  result.file = nullptr;
+  result.bytes.clear();
+  result.size_bytes = 0;
 }
 
 // The replica from which a consumer of this rack should read (KIP-392): in sync, with the offset that it asks for, and
@@ -98,7 +106,8 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   replicas::ReadTerms terms{.last_fetched_epoch = item.last_fetched_epoch,
                             .read_committed = call.terms->read_committed,
                             .max_bytes = std::min(call.budget->bytes, item_max_bytes),
-                            .at_least_one = !call.budget->has_data};
+                            .at_least_one = !call.budget->has_data,
+                            .max_copied_bytes = call.budget->copied_bytes};
   if (call.terms->follower)
     terms.follower = {.broker = call.terms->follower->first,
                       .broker_epoch = call.terms->follower->second,
@@ -120,6 +129,7 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
     co_return call.refuse(is_from_broker ? read.error : partition.error_for_consumer(read.error));
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
+  call.budget->copied_bytes -= read.bytes.size();
   call.budget->has_data = call.budget->has_data || read.size_bytes > 0;
   if (read.is_idle && call.result->answer.preferred_read_replica < 0)
     item.idle = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
@@ -128,8 +138,7 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
     call.result->ends_wait = read.high_watermark != item.told_high_watermark;
   take(*call.result, std::move(read), call.terms->read_committed);
   if (call.result->answer.preferred_read_replica >= 0) {  // the consumer is to read there
-    call.result->file = nullptr;
-    call.result->size_bytes = 0;
+    drop_records(*call.result);
     call.result->ends_wait = true;
   }
 }
@@ -140,8 +149,7 @@ void keep_within(std::vector<FetchedPartition>& results, uint64_t budget_bytes) 
   for (FetchedPartition& result : results) {
     if (result.size_bytes == 0) continue;
     if (has_data && result.size_bytes > budget_bytes) {
-      result.file = nullptr;
-      result.size_bytes = 0;
+      drop_records(result);
       result.answer.aborted_transactions.reset();
       continue;
     }

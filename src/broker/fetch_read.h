@@ -1,5 +1,5 @@
-// Reads the partitions of a fetch, each on its home shard, within a common limit of bytes. Records are not copied: the
-// result refers to ranges of files.
+// Reads the partitions of a fetch, each on its home shard, within a common limit of bytes. The results refer to
+// ranges of files; only small batches that were just appended are copied.
 #pragma once
 
 #include <memory>
@@ -14,12 +14,13 @@
 
 namespace moldau::broker {
 
-// The answer of one partition. Its records are a range of a file.
+// The answer of one partition. Its records are a range of a file, or else `bytes`.
 struct FetchedPartition {
   protocol::FetchResponse::PartitionData answer;  // without records
   Uuid topic_id;                                  // of the partition that was read
   runtime::FilePtr file;
   uint64_t position = 0;
+  Bytes bytes;
   uint64_t size_bytes = 0;
   bool ends_wait = false;  // the reader must learn this at once: an error, a diverging epoch
 };

@@ -421,24 +421,30 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   // Another replica completes its log, and begins anew if this one begins behind it.
   const bool is_leaderless = terms.follower && leader_id_ == metadata::no_leader;
   if (is_leaderless) offset = std::max(offset, log->log_start_offset());
-  auto read = co_await log->read(offset, limit, terms.at_least_one, isolation);
-  if (!read) co_return ReadAnswer{.error = read.error().code};
+  if (auto tail = log->read_tail(offset, std::min(terms.max_bytes, terms.max_copied_bytes), isolation)) {
+    answer.size_bytes = tail->size();
+    answer.bytes = std::move(*tail);
+  } else {
+    auto read = co_await log->read(offset, limit, terms.at_least_one, isolation);
+    if (!read) co_return ReadAnswer{.error = read.error().code};
+    answer.aborted = std::move(read->aborted);
+    if (read->file && read->size_bytes > 0 && !read->is_first_batch_incomplete) {
+      answer.file = std::move(read->file);
+      answer.position = read->position;
+      answer.size_bytes = read->size_bytes;
+    }
+  }
   if (terms.follower && !is_leaderless) {
     // The follower's offset was checked against the log as it was in that epoch.
     if (!leads(LeaderEpoch(epoch))) co_return ReadAnswer{.error = ErrorCode::not_leader_or_follower};
     if (const ErrorCode error = note_fetch(*terms.follower, offset); error != ErrorCode::none)
       co_return ReadAnswer{.error = error};
   }
-  answer.is_idle = read->size_bytes == 0 && is_idle_at(offset, terms);
+  answer.is_idle = answer.size_bytes == 0 && is_idle_at(offset, terms);
   answer.high_watermark = log->high_watermark().value();
   answer.last_stable_offset = log->last_stable_offset().value();
   answer.log_start_offset = log->log_start_offset().value();
-  answer.aborted = std::move(read->aborted);
-  if (!read->file || read->size_bytes == 0 || read->is_first_batch_incomplete) co_return answer;
-  answer.file = std::move(read->file);
-  answer.position = read->position;
-  answer.size_bytes = read->size_bytes;
-  if (terms.follower && is_throttled_as_leader_)
+  if (terms.follower && is_throttled_as_leader_ && answer.size_bytes > 0)
     context_.throttle->record(answer.size_bytes, Shard::current().now_us());
   co_return answer;
 }
@@ -474,6 +480,7 @@ ErrorCode Partition::error_for_consumer(ErrorCode of_read) const {
 // --- watches ---
 
 void Partition::observe_log() {
+  log_->set_tail_cache(context_.tail_cache);
   log_->set_observer([this] { announce_changes(); });
   announce_changes();
 }

@@ -63,7 +63,8 @@ struct ReadTerms {
   int32_t last_fetched_epoch = -1;  // of the reader's last record (KIP-595); -1: not given
   bool read_committed = false;
   uint64_t max_bytes = 0;
-  bool at_least_one = false;  // one whole batch even if it is larger
+  bool at_least_one = false;      // one whole batch even if it is larger
+  uint64_t max_copied_bytes = 0;  // up to this size, the records may be returned as bytes
   std::optional<FollowerIdentity> follower;
 };
 
@@ -73,7 +74,7 @@ struct Divergence {
   int64_t end_offset = -1;
 };
 
-// The records at an offset, as a range of a file. If there is an error, all offsets are -1, as in Kafka.
+// The records at an offset, as a range of a file or as bytes. If there is an error, all offsets are -1, as in Kafka.
 struct ReadAnswer {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   int64_t high_watermark = -1;
@@ -81,8 +82,9 @@ struct ReadAnswer {
   int64_t log_start_offset = -1;
   std::optional<Divergence> divergence;
   std::vector<storage::AbortedRange> aborted;  // for read_committed
-  runtime::FilePtr file;                       // null if there is nothing to read
+  runtime::FilePtr file;                       // null if there are no records, or they are in `bytes`
   uint64_t position = 0;
+  Bytes bytes;
   uint64_t size_bytes = 0;
   // There are no records, and until the partition fires its watches, the same read has the same result and no effect.
   bool is_idle = false;

@@ -8,6 +8,7 @@
 #include "base/metrics.h"
 #include "replicas/replication_throttle.h"
 #include "replication/leader_replica.h"
+#include "storage/tail_cache.h"
 
 namespace moldau::replicas {
 
@@ -30,6 +31,7 @@ struct LeadershipContext {
   int64_t session_timeout_ms = 9'000;
   const replication::Brokers* brokers = nullptr;
   ReplicationThrottle* throttle = nullptr;                                // for what followers get; null: none
+  storage::TailCache* tail_cache = nullptr;                               // null: none
   std::function<void(Partition&, replication::IsrProposal)> propose_isr;  // answered by Partition::isr_answered()
 };
 

@@ -35,6 +35,7 @@ ReplicaShard::ReplicaShard(Replicas& owner, runtime::Shard& runtime_shard)
       open_files(owner.environment.files(), share_of_open_files(owner.environment)) {
   set_config(metadata::EffectiveConfig(owner.given_config));
   leadership.options = {.broker = owner.config.node_id.value(), .max_lag_ms = owner.config.replication.lag_time_max_ms};
+  leadership.tail_cache = &tail_cache;
   leadership.brokers = &brokers;
   leadership.throttle = &owner.leader_throttle;
   leadership.current_since_us = &owner.current_since_us;

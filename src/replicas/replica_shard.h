@@ -68,6 +68,7 @@ struct ReplicaShard {
   metadata::EffectiveConfig config{metadata::ConfigMap{}};
   metadata::TopicConfig topic_defaults;  // for settings that a topic does not override
   storage::ProducerStateConfig producers;
+  storage::TailCache tail_cache;
   storage::OpenFiles open_files;
   // Declared after open_files, because logs close their files there when they are destroyed.
   std::map<std::string, storage::GroupCommit> commits;  // by log directory

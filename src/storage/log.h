@@ -21,6 +21,7 @@
 #include "runtime/signal.h"
 #include "storage/log_state.h"
 #include "storage/log_types.h"
+#include "storage/tail_cache.h"
 
 namespace moldau::storage {
 
@@ -86,6 +87,14 @@ class Log {
   // if `min_one_batch`. offset_out_of_range below the log start and above the log end.
   runtime::task<log_result<ReadInfo>> read(Offset from, uint32_t max_bytes, bool min_one_batch,
                                            ReadIsolation isolation);
+  // From now on a leader's appends also go to `cache`, which must outlive them and all reads. Null: to none.
+  void set_tail_cache(TailCache* cache) {
+    tail_cache_ = cache;
+    tail_ = TailCache::Handle::none;
+  }
+  // A shortcut for readers that keep up: all that read() would return, which may be nothing, from memory. No aborted
+  // transaction overlaps it. Null: call read().
+  [[nodiscard]] std::optional<Bytes> read_tail(Offset from, size_t max_bytes, ReadIsolation isolation);
   // ListOffsets: the first record of this time or newer, or what a special timestamp names; null if there is none.
   // For latest_timestamp the log end; the caller knows about high watermark and isolation.
   runtime::task<log_result<std::optional<FoundOffset>>> offset_for_timestamp(int64_t timestamp_ms);
@@ -270,7 +279,10 @@ class Log {
     state_.options.health->note(error);
     return error;
   }
-  void set_end(Offset offset) { end_ = {offset, active().base_offset(), active().size_bytes()}; }
+  void set_end(Offset offset) {
+    end_ = {offset, active().base_offset(), active().size_bytes()};
+    tail_ = TailCache::Handle::none;
+  }
   void set_high_watermark(Place to);
   void follow_end_with_high_watermark() {
     if (high_watermark_.offset >= end_.offset) set_high_watermark(end_);
@@ -377,6 +389,8 @@ class Log {
   std::function<void()> observer_;
   LeaderEpoch leader_epoch_ = no_leader_epoch;  // the newest that begin_leader_epoch() was told of
   Place end_;
+  TailCache* tail_cache_ = nullptr;
+  TailCache::Handle tail_ = TailCache::Handle::none;  // the batch before `end_`, if it was the last change of that
   Place high_watermark_;
   std::optional<Offset> first_unstable_;
   Offset released_before_{0};

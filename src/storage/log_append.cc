@@ -243,7 +243,10 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   segment.note_own_append(segment.size_bytes() - static_cast<uint32_t>(prepared.bytes.size()), now_ms());
   if (records_end_ && !MOLDAU_MUTANT("end-not-recorded")) co_await state_.write_end(held, prepared.last_offset + 1);
   info.size_bytes = size_bytes;
+  const TailCache::Handle previous = tail_;
   set_end(prepared.last_offset + 1);
+  if (tail_cache_ != nullptr && origin != AppendOrigin::replication)
+    tail_ = tail_cache_->add(previous, prepared.bytes, prepared.first_offset, end_.offset, question.now_ms);
   for (const ProducerAppend& producer : prepared.producers) state_.producers.apply(producer, expiry_now_ms());
   for (const CompletedTransaction& completed : prepared.completed) {
     if (completed.is_aborted) {

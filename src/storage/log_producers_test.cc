@@ -218,5 +218,18 @@ TEST(LogProducers, a_truncation_into_a_batch_is_no_damage) {
   }
 }
 
+TEST(LogProducers, aborted_records_do_not_come_from_the_tail_cache) {
+  for (const bool commits : {true, false}) {
+    TailCache cache;
+    LogWorld world;
+    world.open();
+    world.log->set_tail_cache(&cache);
+    ASSERT_TRUE(append(world, batch_of_producer(3, 0, true)));
+    end_transaction(world, commits, 1);
+    world.log->update_high_watermark(Offset(4));
+    EXPECT_EQ(world.log->read_tail(Offset(0), 1000, ReadIsolation::committed).has_value(), commits);
+  }
+}
+
 }  // namespace
 }  // namespace moldau::storage::test

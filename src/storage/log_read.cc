@@ -55,6 +55,19 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
   }
 }
 
+std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation isolation) {
+  if (is_offline() || from < state_.log_start || from > end_.offset) return std::nullopt;
+  const Offset limit = reader_limit(isolation).offset;
+  if (from >= limit) return Bytes();
+  if (tail_ == TailCache::Handle::none || has_damage_) return std::nullopt;
+  // The tail lies in the active segment, and so do the markers of its transactions.
+  if (isolation == ReadIsolation::committed && active().transactions().may_have_entries() &&
+      !MOLDAU_MUTANT("tail-shows-aborted-records"))
+    return std::nullopt;
+  Bytes records = tail_cache_->read(tail_, from, limit, max_bytes, now_ms());
+  return records.empty() ? std::nullopt : std::optional(std::move(records));
+}
+
 // How far a reader may see; the place of it may not be known yet.
 Log::Place& Log::reader_limit(ReadIsolation isolation) {
   if (isolation == ReadIsolation::log_end) return end_;

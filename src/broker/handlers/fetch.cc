@@ -52,7 +52,7 @@ FetchResponse make_response(const FetchContext& fetch, LastRead& read, const Fet
     }
     result.answer.records = result.file != nullptr
                                 ? protocol::Records::deferred(static_cast<uint32_t>(result.size_bytes))
-                                : protocol::Records(ByteView());
+                                : protocol::Records(ByteView(result.bytes));
     topics.back().partitions.push_back(std::move(result.answer));
   };
   size_t next = 0;
