@@ -359,6 +359,19 @@ task<void> BrokerConnection::read_answers() {
   }
 }
 
+// Small reads go through a buffer, so that a small response takes one system call together with its size.
+task<runtime::io_result<size_t>> BrokerConnection::read_some(MutableByteView into) {
+  if (unread_.empty()) {
+    if (into.size() >= input_.size()) co_return co_await connection_->read(into);
+    MOLDAU_CO_TRY(const size_t received, co_await connection_->read(input_));
+    unread_ = ByteView(input_).first(received);
+  }
+  const size_t size = std::min(into.size(), unread_.size());
+  std::ranges::copy(unread_.first(size), into.begin());
+  unread_ = unread_.subspan(size);
+  co_return size;
+}
+
 task<client_result<Bytes>> BrokerConnection::read_frame() {
   Bytes frame(size_prefix);
   size_t filled = 0;
@@ -367,7 +380,7 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
   while (true) {
     while (filled < wanted) {
       if (frame.size() == filled) frame.resize(std::min(wanted, filled + read_step_bytes));
-      auto got = co_await connection_->read(MutableByteView(frame).subspan(filled));
+      auto got = co_await read_some(MutableByteView(frame).subspan(filled));
       if (!got || *got == 0) {
         co_return fail(Error{.kind = Error::Kind::disconnected,
                              .message = fmt::format("the connection to {} was lost: {}", address_,

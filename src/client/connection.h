@@ -90,6 +90,7 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   task<client_result<>> send(Bytes frame);
   task<void> read_answers();
   task<client_result<Bytes>> read_frame();
+  task<runtime::io_result<size_t>> read_some(MutableByteView into);
   void break_off(Error error);
   void limit_login(int64_t lifetime_ms);
 
@@ -99,6 +100,8 @@ class BrokerConnection : public std::enable_shared_from_this<BrokerConnection> {
   std::string address_;  // the same as text
   protocol::ApiVersionsResponse api_versions_;
   std::map<int16_t, protocol::VersionRange> offered_;
+  Bytes input_ = Bytes(8 << 10);
+  ByteView unread_;  // of `input_`
   int32_t next_correlation_id_ = 0;
   std::deque<Pending*> in_flight_;  // in the order in which they were sent
   runtime::Signal slot_free_;
