@@ -142,7 +142,7 @@ Plan draw_cluster_plan(uint64_t seed) {
   };
   Plan plan{.seed = seed};
   ClusterPlan& cluster = plan.cluster.emplace();
-  plan.shards = static_cast<int>(1 + random.below(2));
+  plan.shards = static_cast<int>(1 + random.below(3));
   plan.partitions = static_cast<int>(1 + random.below(3));
   plan.producers = static_cast<int>(1 + random.below(2));
   plan.consumers = static_cast<int>(1 + random.below(2));
@@ -189,6 +189,7 @@ Plan draw_cluster_plan(uint64_t seed) {
   cluster.stop_all_every_us = every(0.15, 3000, 10'000);
   cluster.swap_every_us = every(0.15, 3000, 8000);
   cluster.damage_every_us = every(0.35, 1000, 5000);
+  if (random.chance(0.3)) cluster.replica_fetchers = 2;
   // The promise is about the files of one node.
   if (cluster.damage_every_us > 0) cluster.wipe_every_us = cluster.blackout_every_us = 0;
   return plan;

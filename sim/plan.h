@@ -13,6 +13,7 @@ struct ClusterPlan {
   bool has_equal_nodes = false;       // each broker is a controller too; otherwise there is one controller
   int64_t session_timeout_ms = 2000;  // broker.session.timeout.ms
   int64_t max_lag_ms = 2000;          // replica.lag.time.max.ms
+  int replica_fetchers = 1;           // num.replica.fetchers
   int64_t balance_every_s = 300;      // leader.imbalance.check.interval.seconds
   // Brokers flush nothing before they acknowledge it: what a power cut takes from one, the others still have.
   bool relies_on_replicas = false;

@@ -159,6 +159,9 @@ class Scenario {
         return consume(environment, workload_, group, world_.random().next());
       });
     }
+    clients_.add("10.0.2.140", [this](Environment& environment) {
+      return audit_sessions(environment, workload_, world_.random().next());
+    });
     if (plan_.processors > 0) groups_.push_back("processors");
     for (int i = 0; i < plan_.processors; ++i)
       clients_.add(fmt::format("10.0.2.{}", 150 + i), [this](Environment& environment) {

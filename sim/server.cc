@@ -75,7 +75,7 @@ std::string cluster_properties(const Plan& plan, int id) {
   return common + roles +
          fmt::format("replica.lag.time.max.ms={}\nreplica.fetch.wait.max.ms={}\nreplica.socket.timeout.ms=3000\n",
                      cluster.max_lag_ms, std::min<int64_t>(cluster.max_lag_ms / 2, 500)) +
-         broker_properties(plan);
+         fmt::format("num.replica.fetchers={}\n", cluster.replica_fetchers) + broker_properties(plan);
 }
 
 metadata::LoadedConfig config_of(const Plan& plan, int id) {

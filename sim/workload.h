@@ -101,6 +101,7 @@ runtime::task<void> write_transactions(runtime::Environment& environment, Worklo
                                        std::string transactional_id, uint64_t seed);
 runtime::task<void> process(runtime::Environment& environment, Workload& workload, std::string group, uint64_t seed);
 runtime::task<void> consume(runtime::Environment& environment, Workload& workload, std::string group, uint64_t seed);
+runtime::task<void> audit_sessions(runtime::Environment& environment, Workload& workload, uint64_t seed);
 // `instance_id` is empty for a dynamic member.
 runtime::task<void> join_and_consume(runtime::Environment& environment, Workload& workload, std::string group,
                                      std::string instance_id, uint64_t seed);

@@ -1,0 +1,57 @@
+// A consumer that checks its fetch session against requests without one, which read every partition. If the session
+// says nothing of a change that these see both before and after it, the broker has missed a wake-up.
+#include "client/session_reader_for_test.h"
+#include "workload.h"
+
+namespace moldau::sim {
+
+using client::SessionReader;
+using protocol::ErrorCode;
+using runtime::task;
+
+// False: the session is lost.
+static task<bool> audit_fetch(SessionReader& reader, Workload& workload) {
+  const std::vector<SessionReader::Position> known = reader.positions;
+  SessionReader before = reader.sessionless();
+  SessionReader after = reader.sessionless();
+  if (!co_await before.fetch(0) || !co_await reader.fetch(0) || !co_await after.fetch(0)) co_return false;
+  for (size_t i = 0; i < known.size(); ++i) {
+    const SessionReader::Position& actual = before.positions[i];
+    if (actual.error != ErrorCode::none || known[i].error != ErrorCode::none) continue;
+    if (actual == after.positions[i] && actual != known[i] && reader.positions[i] == known[i])
+      workload.surprises.push_back(fmt::format(
+          "a fetch session stalls at offset {} of partition {} with log [{}, {}), although the log is [{}, {})",
+          known[i].offset, i, known[i].log_start_offset, known[i].high_watermark, actual.log_start_offset,
+          actual.high_watermark));
+  }
+  co_return true;
+}
+
+static task<void> audit_session(client::Cluster& cluster, Workload& workload, runtime::simulated::Random& random) {
+  const auto topic = co_await cluster.topic(topic_name);
+  const auto broker = co_await cluster.broker(static_cast<int32_t>(1 + random.below(workload.brokers.size())));
+  if (!topic || !broker) co_return;
+  SessionReader reader(*broker, **topic);
+  reader.request.isolation_level = static_cast<int8_t>(workload.isolation);
+  while (!workload.stopping && co_await (random.chance(0.3) ? audit_fetch(reader, workload) : reader.fetch(300))) {
+    for (int i = 0; SessionReader::Position & position : reader.positions) {
+      std::vector<client::OffsetQuery> start{{.partition = topic_partition(i++), .timestamp = client::earliest_offset}};
+      if (position.error != ErrorCode::offset_out_of_range) continue;
+      const auto found = co_await client::find_offsets(cluster, std::move(start));
+      if (found && !found->front().error) position.offset = found->front().offset;
+    }
+    if (random.chance(0.3)) co_await runtime::sleep_ms(random.between(1, 300));
+  }
+}
+
+task<void> audit_sessions(runtime::Environment& environment, Workload& workload, uint64_t seed) {
+  runtime::simulated::Random random(seed);
+  while (!workload.stopping) {
+    client::Cluster cluster(environment, cluster_options(workload));
+    co_await audit_session(cluster, workload, random);
+    co_await cluster.close();
+    co_await runtime::sleep_ms(100);
+  }
+}
+
+}  // namespace moldau::sim

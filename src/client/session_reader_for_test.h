@@ -1,0 +1,79 @@
+// For tests: a consumer that reads all partitions of a topic from one broker in a fetch session (KIP-227). Like real
+// clients, it names a partition only when its offset has changed.
+#pragma once
+
+#include <vector>
+
+#include "client/cluster.h"
+#include "client/fetched_records.h"
+#include "protocol/messages/fetch_request.h"
+
+namespace moldau::client {
+
+class SessionReader {
+ public:
+  // What the broker has said of a partition last.
+  struct Position {
+    int64_t offset = 0;
+    int64_t high_watermark = -1;
+    int64_t log_start_offset = -1;
+    int32_t preferred_replica = -1;
+    protocol::ErrorCode error = protocol::ErrorCode::none;
+    friend bool operator==(const Position&, const Position&) = default;
+  };
+
+  SessionReader(BrokerPtr broker, const TopicMetadata& topic)
+      : positions(topic.partitions.size()),
+        broker_(std::move(broker)),
+        topic_id_(topic.id),
+        named_offsets_(positions.size(), -1) {
+    request.min_bytes = 1;
+    request.session_epoch = 0;
+  }
+
+  // A reader at the same positions that uses no session.
+  [[nodiscard]] SessionReader sessionless() const {
+    SessionReader other = *this;
+    other.request.session_id = 0;
+    other.request.session_epoch = -1;
+    return other;
+  }
+
+  // Sends one request, and moves the positions past the records of the response. False: the session is lost.
+  task<bool> fetch(int32_t max_wait_ms) {
+    request.max_wait_ms = max_wait_ms;
+    request.topics.clear();
+    request.topics.emplace_back().topic_id = topic_id_;
+    for (size_t i = 0; i < positions.size(); ++i) {
+      if (std::exchange(named_offsets_[i], positions[i].offset) == positions[i].offset && request.session_epoch > 0)
+        continue;
+      auto& named = request.topics[0].partitions.emplace_back();
+      named.partition = static_cast<int32_t>(i);
+      named.fetch_offset = positions[i].offset;
+      named.partition_max_bytes = 1 << 20;
+    }
+    const auto reply = co_await broker_->call<protocol::FetchResponse>(request, max_wait_ms);
+    if (!reply || reply->message.error_code != protocol::ErrorCode::none) co_return false;
+    request.session_id = reply->message.session_id;
+    if (request.session_id != 0) ++request.session_epoch;
+    for (const auto& topic : reply->message.responses) {
+      for (const auto& data : topic.partitions) {
+        Position& position = positions.at(static_cast<size_t>(data.partition_index));
+        const int64_t next = read_fetched(data, {}, position.offset, Isolation::read_uncommitted).next_offset;
+        position = {std::max(position.offset, next), data.high_watermark, data.log_start_offset,
+                    data.preferred_read_replica, data.error_code};
+      }
+    }
+    co_return true;
+  }
+
+  protocol::FetchRequest request;   // for its limits, isolation level and rack
+  std::vector<Position> positions;  // by partition
+
+ private:
+  BrokerPtr broker_;
+  Uuid topic_id_;
+  std::vector<int64_t> named_offsets_;
+};
+
+}  // namespace moldau::client
