@@ -1,0 +1,168 @@
+// Fetches read only partitions that have changed, so every change must reach them. Here consumers and followers wait
+// for many simulated seconds, and a missed wake-up shows as a delay.
+#include "client/acls.h"
+#include "client/session_reader_for_test.h"
+#include "protocol/messages/create_acls_response.h"
+#include "protocol/messages/delete_records_request.h"
+#include "protocol/messages/delete_records_response.h"
+#include "server/orders_for_test.h"
+
+namespace moldau::server {
+namespace {
+
+using client::SessionReader;
+using protocol::ErrorCode;
+
+class FetchWakeUp : public testing::Test {
+ protected:
+  static constexpr int32_t long_wait_ms = 20'000;
+
+  void start(int brokers, const std::string& properties = "replica.fetch.wait.max.ms=20000\n",
+             TestCluster::Controllers controllers = TestCluster::Controllers::one) {
+    nodes.emplace(brokers, 1, properties, controllers);
+    nodes->world.wire().faults.slow = 0;
+    ASSERT_TRUE(nodes->run_until_ready());
+  }
+  static int64_t now_ms() { return runtime::Shard::current().now_ms(); }
+
+  // A session at the leader of partition 0, on a connection of its own, that has read everything.
+  static task<SessionReader> idle_reader(Cluster& own) {
+    co_await runtime::sleep_ms(1000);
+    const auto broker = co_await own.broker(co_await leader_of(own));
+    SessionReader reader(*broker, **co_await own.topic(topic));
+    for (int i = 0; i < 2; ++i) EXPECT_TRUE(co_await reader.fetch(0));
+    co_return reader;
+  }
+  // Starts a consumer that fetches until the test ends or partition 0 has an error, and tells its `positions`.
+  void follow(int32_t max_wait_ms = long_wait_ms) {
+    nodes->spawn_client([this, max_wait_ms](Cluster& cluster) { return keep_fetching(cluster, max_wait_ms); });
+    ASSERT_TRUE(nodes->world.run_until([this] { return !positions.empty(); }, 5 * TestCluster::second_us));
+  }
+  task<void> keep_fetching(Cluster& cluster, int32_t max_wait_ms) {
+    SessionReader reader = co_await idle_reader(cluster);
+    do {
+      positions = reader.positions;
+    } while (positions[0].error == ErrorCode::none && co_await reader.fetch(max_wait_ms));
+  }
+  void create(int16_t replicas, int32_t partitions = 1) {
+    nodes->run_client([=](Cluster& cluster) { return make_topic(cluster, replicas, partitions); });
+  }
+  [[nodiscard]] ErrorCode error_after(int64_t seconds) {
+    nodes->world.run_for(seconds * TestCluster::second_us);
+    return positions[0].error;
+  }
+
+  std::vector<SessionReader::Position> positions;
+  Sent sent;
+  std::optional<TestCluster> nodes;
+};
+
+TEST_F(FetchWakeUp, every_record_is_replicated_and_consumed_at_once) {
+  start(3);
+  create(3);
+  follow();
+  nodes->run_client([this](Cluster& cluster) -> task<void> {
+    for (int i = 0; i < 20; ++i) {
+      const int64_t began_ms = now_ms();
+      co_await produce(cluster, i, 1, sent, 50);
+      EXPECT_LT(now_ms() - began_ms, 1000);
+      EXPECT_EQ(positions[0].offset, i + 1);
+    }
+  });
+}
+
+TEST_F(FetchWakeUp, records_that_did_not_fit_come_with_the_next_responses) {
+  start(1);
+  create(1, 8);
+  nodes->run_client([this](Cluster& cluster) -> task<void> {
+    SessionReader reader = co_await idle_reader(cluster);
+    for (int32_t partition = 0; partition < 8; ++partition) co_await produce(cluster, 0, 1, sent, 0, partition);
+    reader.request.max_bytes = 1;
+    for (int i = 0; i < 8; ++i) EXPECT_TRUE(co_await reader.fetch(0));
+    for (const auto& position : reader.positions) EXPECT_EQ(position.offset, 1);
+  });
+}
+
+TEST_F(FetchWakeUp, a_new_partition_does_not_wait_for_the_fetch_of_the_others) {
+  start(3);
+  nodes->run_client([this](Cluster& cluster) -> task<void> {
+    EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "idle", .partitions = 6, .replication_factor = 3}));
+    co_await runtime::sleep_ms(3000);
+    const int64_t began_ms = now_ms();
+    co_await make_topic(cluster, 3);
+    co_await produce(cluster, 0, 1, sent);
+    EXPECT_LT(now_ms() - began_ms, 2000);
+  });
+}
+
+TEST_F(FetchWakeUp, a_new_log_start_reaches_followers_and_consumers) {
+  start(3, "");
+  create(3);
+  follow(500);
+  nodes->run_client([this](Cluster& cluster) -> task<void> {
+    co_await produce(cluster, 0, 2, sent, 2000);
+    protocol::DeleteRecordsRequest request;
+    request.timeout_ms = 2000;
+    request.topics.emplace_back().name = topic;
+    request.topics[0].partitions.emplace_back().offset = 1;
+    const auto leader = co_await cluster.broker(co_await leader_of(cluster));
+    const auto reply = co_await (*leader)->call<protocol::DeleteRecordsResponse>(request);
+    EXPECT_EQ(reply->message.topics.at(0).partitions.at(0).error_code, ErrorCode::none) << "it waits for the followers";
+    co_await runtime::sleep_ms(1000);
+    EXPECT_EQ(positions[0].log_start_offset, 1);
+  });
+}
+
+TEST_F(FetchWakeUp, followers_learn_the_high_watermark_of_the_last_record) {
+  start(3, "");
+  create(3);
+  nodes->run_client([this](Cluster& cluster) -> task<void> {
+    co_await produce(cluster, 0, 1, sent, 1000);
+    for (int32_t id = 1; id <= 3; ++id) {
+      SessionReader reader(*co_await cluster.broker(id), **co_await cluster.topic(topic));
+      EXPECT_TRUE(co_await reader.fetch(0));
+      EXPECT_EQ(reader.positions[0].high_watermark, 1) << "at broker " << id;
+    }
+  });
+}
+
+TEST_F(FetchWakeUp, a_consumer_learns_that_its_topic_was_deleted) {
+  start(1);
+  create(1);
+  follow();
+  nodes->run_client([](Cluster& cluster) -> task<void> { EXPECT_TRUE(co_await client::delete_topic(cluster, topic)); });
+  EXPECT_NE(error_after(1), ErrorCode::none);
+}
+
+TEST_F(FetchWakeUp, an_idle_consumer_learns_that_it_may_no_longer_read) {
+  start(1,
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found="
+        "true\n",
+        TestCluster::Controllers::every_broker);
+  create(1);
+  follow(500);
+  nodes->run_client([](Cluster& cluster) -> task<void> {
+    protocol::CreateAclsRequest request;  // only somebody else may read the topic
+    request.creations = {{.resource_type = 2,
+                          .resource_name = topic,
+                          .principal = "User:other",
+                          .host = "*",
+                          .operation = 3,
+                          .permission_type = 3}};
+    EXPECT_TRUE(co_await cluster.call_any<protocol::CreateAclsResponse>(request));
+  });
+  EXPECT_EQ(error_after(2), ErrorCode::topic_authorization_failed);
+}
+
+TEST_F(FetchWakeUp, without_controllers_an_idle_leader_serves_while_it_has_followers) {
+  start(2, "");
+  create(2);
+  follow(500);
+  nodes->kill(TestCluster::controller_id);
+  EXPECT_EQ(error_after(30), ErrorCode::none);
+  nodes->world.wire().block_both("10.0.0.1", "10.0.0.2");
+  EXPECT_EQ(error_after(12), ErrorCode::not_leader_or_follower);
+}
+
+}  // namespace
+}  // namespace moldau::server
