@@ -18,6 +18,12 @@ namespace {
 
 constexpr int default_zstd_level = 3;
 
+// The library omits this check if a frame ends with an empty block, except where it decompresses in a single pass, as
+// some consumers do.
+bool is_declared_size(size_t size, unsigned long long declared) {
+  return declared == ZSTD_CONTENTSIZE_UNKNOWN || declared == size;
+}
+
 class ZstdStream : public Decompressor {
  public:
   ZstdStream(ByteView compressed, size_t max_window_bytes)
@@ -35,6 +41,10 @@ class ZstdStream : public Decompressor {
       if (output_bytes_ > max_window_bytes_ && ZSTD_sizeof_DStream(stream_) > max_window_bytes_)
         return fail(CompressionError{"the zstd window is too large", true});
       if (rest_.empty() && is_between_frames_) return 0;
+      if (is_between_frames_) {
+        frame_start_ = output_bytes_;
+        declared_bytes_ = ZSTD_getFrameContentSize(rest_.data(), rest_.size());
+      }
       ZSTD_inBuffer in{rest_.data(), rest_.size(), 0};
       ZSTD_outBuffer out{to.data(), to.size(), 0};
       const size_t outcome = ZSTD_decompressStream(stream_, &out, &in);
@@ -45,6 +55,10 @@ class ZstdStream : public Decompressor {
       rest_ = rest_.subspan(in.pos);
       is_between_frames_ = outcome == 0;
       output_bytes_ += out.pos;
+      if (is_between_frames_ && !is_declared_size(output_bytes_ - frame_start_, declared_bytes_)) {
+        error_ = "a zstd frame does not have the size that it declares";
+        continue;
+      }
       if (out.pos > 0) return out.pos;
       if (in.pos == 0 && !is_between_frames_) error_ = "the zstd stream ends too early";
     }
@@ -54,6 +68,8 @@ class ZstdStream : public Decompressor {
   ByteView rest_;
   size_t max_window_bytes_;
   size_t output_bytes_ = 0;
+  size_t frame_start_ = 0;                 // in the output
+  unsigned long long declared_bytes_ = 0;  // by the current frame
   ZSTD_DStream* stream_;
   bool is_between_frames_ = true;
   const char* error_ = nullptr;
@@ -135,7 +151,8 @@ class ZstdFrame {
     rest_ = rest_.subspan(wanted);
     block_ = room.first(size);
     used_bytes_ += size;
-    return true;
+    output_bytes_ += size;
+    return !rest_.empty() || is_declared_size(output_bytes_, header_.frameContentSize);
   }
 
   ZSTD_DCtx* context() { return decoder_->context.get(); }
@@ -149,6 +166,7 @@ class ZstdFrame {
   MutableByteView other_half_;  // empty if the whole content has to fit into half_
   size_t used_bytes_ = 0;       // of half_
   ByteView block_;              // what has not been returned yet
+  size_t output_bytes_ = 0;
   bool has_begun_ = false;
 };
 

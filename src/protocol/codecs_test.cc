@@ -149,5 +149,11 @@ TEST(Codecs, zstd_tells_only_a_size_that_is_declared) {
   EXPECT_EQ(declared_zstd_bytes(bytes), 0U);
 }
 
+TEST(Codecs, zstd_refuses_a_frame_that_is_shorter_than_it_declares) {
+  const auto frame = [](std::string size) { return from_hex("28b52ffda0" + size + "28000068656c6c6f010000"); };
+  EXPECT_TRUE(decompress(Codec::zstd, frame("05000000"), 1 << 20).has_value());
+  EXPECT_FALSE(decompress(Codec::zstd, frame("00000200"), 1 << 20).has_value());
+}
+
 }  // namespace
 }  // namespace moldau::protocol
