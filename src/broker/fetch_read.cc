@@ -1,5 +1,6 @@
 #include "broker/fetch_read.h"
 
+#include "base/mutant.h"
 #include "broker/partition_requests.h"
 
 namespace moldau::broker {
@@ -136,6 +137,7 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   // Without a session nobody knows what the follower was told, and it would fetch in a tight loop.
   if (call.terms->follower && partition.has_follower_readers() && item.told_high_watermark >= 0)
     call.result->ends_wait = read.high_watermark != item.told_high_watermark;
+  call.result->is_throttled = call.terms->follower && partition.is_throttled_as_leader();
   take(*call.result, std::move(read), call.terms->read_committed);
   if (call.result->answer.preferred_read_replica >= 0) {  // the consumer is to read there
     drop_records(*call.result);
@@ -144,11 +146,13 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
 }
 
 // Every shard reads with the whole budget. Drops the records that exceed it in total, in the order of the items.
-void keep_within(std::vector<FetchedPartition>& results, uint64_t budget_bytes) {
+void keep_within(std::vector<FetchedPartition>& results, uint64_t budget_bytes,
+                 replicas::ReplicationThrottle& throttle) {
   bool has_data = false;
   for (FetchedPartition& result : results) {
     if (result.size_bytes == 0) continue;
     if (has_data && result.size_bytes > budget_bytes) {
+      if (result.is_throttled && !MOLDAU_MUTANT("unsent-records-throttled")) throttle.refund(result.size_bytes);
       drop_records(result);
       result.answer.aborted_transactions.reset();
       continue;
@@ -211,7 +215,7 @@ task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas
     }
   }
   if (!calls.empty()) co_await call_partitions(replicas, std::move(calls), terms.payer);
-  if (replicas.shards.size() > 1) keep_within(results, budget_bytes);
+  if (replicas.shards.size() > 1) keep_within(results, budget_bytes, replicas.leader_throttle);
   co_return results;
 }
 

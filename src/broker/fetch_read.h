@@ -22,7 +22,8 @@ struct FetchedPartition {
   uint64_t position = 0;
   Bytes bytes;
   uint64_t size_bytes = 0;
-  bool ends_wait = false;  // the reader must learn this at once: an error, a diverging epoch
+  bool is_throttled = false;  // the records count against the leader's replication throttle
+  bool ends_wait = false;     // the reader must learn this at once: an error, a diverging epoch
 };
 
 // Turns the result into an error.

@@ -18,6 +18,8 @@ class IoThrottle {
 
   // Returns the time at which the bytes, and all that were taken before, fit the rate; now_us without a limit.
   [[nodiscard]] int64_t take(uint64_t bytes, int64_t now_us);
+  // Undoes take() for bytes that were not transferred after all.
+  void refund(uint64_t bytes);
 
   // A pause that an I/O has earned.
   struct Pause {

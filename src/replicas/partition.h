@@ -139,6 +139,7 @@ class Partition final : public storage::CommitMember, public std::enable_shared_
   [[nodiscard]] int32_t min_insync_replicas() const { return min_insync_replicas_; }
   // Whether the topic's settings name this replica among those whose copying is throttled.
   void set_throttled(bool as_leader, bool as_follower);
+  [[nodiscard]] bool is_throttled_as_leader() const { return is_throttled_as_leader_; }
   [[nodiscard]] bool is_throttled_as_follower() const { return is_throttled_as_follower_; }
   // Whether records cannot be committed now, because too few replicas are in sync.
   [[nodiscard]] bool is_under_min_isr() const { return leading_ && leading_->is_under_min_isr(min_insync_replicas_); }

@@ -17,6 +17,7 @@ class ReplicationThrottle {
  public:
   void set_bytes_per_second(double rate) { rate_.set_bytes_per_second(rate); }
   void record(uint64_t bytes, int64_t now_us) { (void)rate_.take(bytes, now_us); }
+  void refund(uint64_t bytes) { rate_.refund(bytes); }
   // Whether replicas are to wait. A second's worth may be copied ahead, because a follower that got nothing asks again
   // only after replica.fetch.wait.max.ms.
   [[nodiscard]] bool is_exceeded(int64_t now_us) { return rate_.take(0, now_us) > now_us + 1'000'000; }

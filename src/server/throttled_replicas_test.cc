@@ -16,9 +16,9 @@ constexpr int64_t throttled_bytes_per_s = 100'000;
 constexpr int64_t throttled_copy_s = 20;  // how long the topic's records take at that rate
 
 // `side`: leader or follower.
-task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t replicas) {
+task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t replicas, int32_t partitions = 1) {
   EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "t",
-                                                      .partitions = 1,
+                                                      .partitions = partitions,
                                                       .replication_factor = replicas,
                                                       .configs = {{side + ".replication.throttled.replicas", "*"}}}));
   EXPECT_TRUE(co_await cluster.topic("t", true));
@@ -38,11 +38,11 @@ task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t repl
 }
 
 // With acks=all, in batches of half a second's worth.
-task<void> fill_throttled_topic(Cluster& cluster) {
+task<void> fill_throttled_topic(Cluster& cluster, int32_t partitions = 1) {
   client::Producer producer(cluster, {.linger_ms = 0});
   for (int i = 0; i < 2 * throttled_copy_s; ++i) {
     EXPECT_TRUE(
-        co_await producer.send({.topic = "t", .partition = 0, .value = Bytes(throttled_bytes_per_s / 2)},
+        co_await producer.send({.topic = "t", .partition = i % partitions, .value = Bytes(throttled_bytes_per_s / 2)},
                                [](const client::client_result<client::Delivery>& delivery) { EXPECT_TRUE(delivery); }));
     co_await producer.flush();
   }
@@ -51,7 +51,10 @@ task<void> fill_throttled_topic(Cluster& cluster) {
 
 task<size_t> replicas_in_sync(Cluster& cluster) {
   const auto topics = co_await cluster.all_topics();
-  co_return topics ? topics->at(0).partitions.at(0).isr.size() : 0;
+  if (!topics) co_return 0;
+  size_t fewest = SIZE_MAX;
+  for (const auto& partition : topics->at(0).partitions) fewest = std::min(fewest, partition.isr.size());
+  co_return fewest;
 }
 
 TEST(ThrottledReplicas, are_not_held_back_while_they_are_in_sync) {
@@ -84,6 +87,24 @@ TEST(ThrottledReplicas, a_new_one_is_copied_at_the_rate) {
           << side;
     });
   }
+}
+
+TEST(ThrottledReplicas, records_that_do_not_fit_into_a_response_do_not_count) {
+  TestCluster world(2, 1, "replica.fetch.response.max.bytes=1\n");
+  ASSERT_TRUE(world.run_until_ready());
+  world.run_client([&](Cluster& cluster) -> task<void> {
+    constexpr int32_t partitions = 4;  // on both shards
+    co_await make_throttled_topic(cluster, "leader", 1, partitions);
+    for (int32_t i = 0; i < partitions; ++i)
+      EXPECT_TRUE(co_await client::reassign(cluster, {{{"t", i}, std::vector{1}}}));
+    co_await runtime::sleep_ms(5000);
+    co_await fill_throttled_topic(cluster, partitions);
+    const int64_t began_ms = runtime::Shard::current().now_ms();
+    for (int32_t i = 0; i < partitions; ++i)
+      EXPECT_TRUE(co_await client::reassign(cluster, {{{"t", i}, std::vector{1, 2}}}));
+    while (co_await replicas_in_sync(cluster) < 2) co_await runtime::sleep_ms(100);
+    EXPECT_LT(runtime::Shard::current().now_ms() - began_ms, throttled_copy_s * 1000);
+  });
 }
 
 }  // namespace
