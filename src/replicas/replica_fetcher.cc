@@ -1,6 +1,7 @@
 #include "replicas/replica_fetcher.h"
 
 #include <algorithm>
+#include <random>
 
 #include "base/log.h"
 #include "base/mutant.h"
@@ -234,6 +235,12 @@ FetchRequest ReplicaFetcher::next_request() const {
     }
     for (const PartitionKey& key : member.exchange.forgotten)
       entry_of(request.forgotten_topics_data, forgotten_topics, key.topic_id).partitions.push_back(key.partition);
+  }
+  // The leader may have no room for a session, in which partitions take turns. A backlog must not starve the others.
+  if (session_epoch_ == 0 && !MOLDAU_MUTANT("sessionless-follower-starves")) {
+    std::minstd_rand random(static_cast<uint32_t>(shard_.replicas.environment.random()));
+    std::ranges::shuffle(request.topics, random);
+    for (auto& topic : request.topics) std::ranges::shuffle(topic.partitions, random);
   }
   return request;
 }

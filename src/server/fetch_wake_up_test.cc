@@ -164,5 +164,24 @@ TEST_F(FetchWakeUp, without_controllers_an_idle_leader_serves_while_it_has_follo
   EXPECT_EQ(error_after(12), ErrorCode::not_leader_or_follower);
 }
 
+TEST_F(FetchWakeUp, partitions_take_turns_in_the_fetches_of_a_follower_without_a_session) {
+  start(2, "max.incremental.fetch.session.cache.slots=0\nreplica.fetch.response.max.bytes=1\n");
+  create(2, 4);
+  nodes->world.run_for(TestCluster::second_us);
+  nodes->kill(2);
+  nodes->run_client([this](Cluster& cluster) -> task<void> {
+    co_await wait_for_isr(cluster, 1);
+    for (int32_t partition = 0; partition < 4; ++partition) co_await produce(cluster, 0, 200, sent, 0, partition);
+  });
+  nodes->start(2);
+  nodes->run_client([](Cluster& cluster) -> task<void> {
+    while (!co_await cluster.metadata(std::nullopt) || !co_await cluster.broker(2)) co_await runtime::sleep_ms(1);
+    SessionReader reader(*co_await cluster.broker(2), **co_await cluster.topic(topic));
+    constexpr auto offset = &SessionReader::Position::offset;
+    while (std::ranges::max(reader.positions, {}, offset).offset < 150) EXPECT_TRUE(co_await reader.fetch(0));
+    EXPECT_GT(std::ranges::min(reader.positions, {}, offset).offset, 0);
+  });
+}
+
 }  // namespace
 }  // namespace moldau::server
