@@ -43,6 +43,8 @@ ApiShard::ApiShard(replicas::ReplicaShard& of, SharedBuckets& buckets)
       fetch_sessions(session_slots(of.replicas), of.replicas.environment.random(), SessionMemory::of(memory_plan)),
       partition_reads(of.metrics.counter("moldau_fetch_partition_reads_total",
                                          "Reads of a partition for a Fetch request, with or without records.")),
+      max_fetched_files(std::max<size_t>(
+          of.replicas.environment.descriptor_limit() / 16 / of.replicas.environment.shards().size(), 16)),
       share_sessions(share_session_slots(of.replicas), of.shard.index(), SessionMemory::of(memory_plan)),
       metered_clients(buckets, of.replicas.given_config, of.metrics) {}
 

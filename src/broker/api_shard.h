@@ -41,6 +41,9 @@ class ApiShard {
   runtime::Mutex regex_matching;  // see match_names.h
   FetchSessionCache fetch_sessions;
   Counter& partition_reads;  // by fetches
+  // That one response keeps open on one shard. Several readers may catch up on more partitions than there are
+  // descriptors.
+  const size_t max_fetched_files;
   ShareSessions share_sessions;
   NotableWriters notable_writers;
   MeteredClients metered_clients;

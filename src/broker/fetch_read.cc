@@ -17,6 +17,7 @@ constexpr int16_t first_version_from_followers = 11;
 // The bytes that the partitions of one shard may still return.
 struct Budget {
   uint64_t bytes = 0;
+  size_t files = 0;                  // which the response keeps open
   uint64_t copied_bytes = 64 << 10;  // those that may take memory
   bool has_data = false;
 };
@@ -130,13 +131,17 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
     co_return call.refuse(is_from_broker ? read.error : partition.error_for_consumer(read.error));
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
+  if (read.file != nullptr && --call.budget->files == 0) {
+    call.budget->bytes = 0;
+    call.result->ends_wait = true;
+  }
   call.budget->copied_bytes -= read.bytes.size();
   call.budget->has_data = call.budget->has_data || read.size_bytes > 0;
   if (read.is_idle && call.result->answer.preferred_read_replica < 0)
     item.idle = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
   // Without a session nobody knows what the follower was told, and it would fetch in a tight loop.
   if (call.terms->follower && partition.has_follower_readers() && item.told_high_watermark >= 0)
-    call.result->ends_wait = read.high_watermark != item.told_high_watermark;
+    call.result->ends_wait |= read.high_watermark != item.told_high_watermark;
   call.result->is_throttled = call.terms->follower && partition.is_throttled_as_leader();
   take(*call.result, std::move(read), call.terms->read_committed);
   if (call.result->answer.preferred_read_replica >= 0) {  // the consumer is to read there
@@ -189,7 +194,7 @@ task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas
                                                     const FetchTerms& terms) {
   const auto budget_bytes = static_cast<uint64_t>(std::max(terms.max_bytes, 0));
   std::vector<FetchedPartition> results(items.size());
-  std::vector<Budget> budgets(replicas.shards.size(), {.bytes = budget_bytes});
+  std::vector<Budget> budgets(replicas.shards.size(), {.bytes = budget_bytes, .files = terms.max_files});
   std::vector<FetchCall> calls;
   calls.reserve(results.size());
   const bool by_id = terms.version >= first_fetch_read_version_by_id;

@@ -38,6 +38,7 @@ struct FetchTerms {
   std::optional<std::pair<int32_t, int64_t>> follower;
   std::string rack;                  // of a consumer (KIP-392); empty if it did not say
   std::string listener;              // of a consumer: a replica that it is sent to must have it
+  size_t max_files = SIZE_MAX;       // of each shard
   MeteredClientPtr payer = nullptr;  // whom the time for reading is charged to
 };
 

@@ -85,7 +85,7 @@ task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& requ
   info.log_end_offset = end_.offset;
   Place& known_limit = reader_limit(request.isolation);
   Place limit = known_limit;
-  if (request.from >= limit.offset) co_return info;
+  if (request.from >= limit.offset || (request.max_bytes == 0 && !request.min_one_batch)) co_return info;
   if (limit.segment_base == no_offset) {
     auto resolved = co_await resolve(limit);
     if (!resolved) co_return fail(noted(std::move(resolved.error())));

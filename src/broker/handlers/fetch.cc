@@ -192,7 +192,8 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
                    .read_committed = request.isolation_level == 1,
                    .is_debugging = request.replica_id == replicas::debugging_consumer_id ||
                                    request.replica_state.replica_id == replicas::debugging_consumer_id,
-                   .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes)};
+                   .max_bytes = std::min(request.max_bytes, context.broker.config.fetch.fetch_max_bytes),
+                   .max_files = context.shard.max_fetched_files};
   if (is_follower) {
     terms.follower = {replica_id, request.replica_state.replica_epoch};
     ++context.connection.follower_fetches;  // see ReplicaFetcher::interrupt

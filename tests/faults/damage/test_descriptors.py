@@ -1,17 +1,26 @@
 """A node under a hard limit of open files that is far below the number of its segments."""
+import struct
+
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from tests.harness import raw
 from tests.harness.checks import TIMEOUT, check, equal, eventually
+from tests.harness.requests import array, ask, error_of_list_offsets, string
 
 LIMIT, TOPICS, PARTITIONS = 256, 6, 50
+FETCH = 1
+
+
+def limit_descriptors(node):
+    unlimited = node.command
+    node.command = lambda: ["prlimit", f"--nofile={LIMIT}:{LIMIT}", *unlimited()]
 
 
 def test_many_partitions(world):
     """300 partitions under `ulimit -n 256` are written and read, and the node starts again."""
     node = world.new_node()
-    unlimited = node.command
-    node.command = lambda: ["prlimit", f"--nofile={LIMIT}:{LIMIT}", *unlimited()]
+    limit_descriptors(node)
     with node:
         node.start()
         servers = {"bootstrap.servers": node.bootstrap, "log_level": 0}
@@ -34,3 +43,25 @@ def test_many_partitions(world):
         equal([m.error() for m in read if m.error()], [], "errors of the reader")
         consumer.close()
         node.stop()
+
+
+def test_one_fetch_of_more_partitions_than_descriptors(world):
+    """The response has records of some partitions, and an error for none."""
+    node, count = world.new_node(), TOPICS * PARTITIONS
+    limit_descriptors(node)
+    world.node = node
+    node.start()
+    world.create("wide", count)
+    for partition in range(count):
+        equal(raw.produce(node.port, "wide", raw.batch(), partition).error, 0, "the error of a record")
+    node.stop()  # so that no record is in memory
+    node.start()
+    eventually(lambda: not any(error_of_list_offsets(node.port, "wide", p, -1) for p in range(count)), "the node serves the topic")
+    topic = string("wide") + array([struct.pack(">iqi", partition, 0, 1000) for partition in range(count)])
+    response = ask(node.port, FETCH, 4, struct.pack(">iiiib", -1, 0, 1, 1 << 20, 0) + array([topic]))
+    at, results = 12 + len(string("wide")), set()
+    while at < len(response):
+        error, size = struct.unpack_from(">4xh20xi", response, at)
+        results.add((error, size > 0))
+        at += 30 + max(size, 0)
+    equal(results, {(0, True), (0, False)}, "the errors, and whether there are records")
