@@ -35,12 +35,12 @@ FetchQueue::~FetchQueue() {
 
 void FetchQueue::add(FetchItem& item) {
   if (item.rank == 0) move_to_end(item);
-  item.idle.reset();
+  item.is_idle = false;
   if (!std::exchange(item.is_queued, true)) items_.push_back(&item);
 }
 
 void FetchQueue::remove_idle() {
-  for (FetchItem* item : items_) item->is_queued = !item->idle;
+  for (FetchItem* item : items_) item->is_queued = !item->is_idle;
   std::erase_if(items_, [](const FetchItem* item) { return !item->is_queued; });
 }
 
@@ -54,7 +54,8 @@ std::vector<FetchItem*> FetchQueue::unread(bool watches) {
   std::vector<FetchItem*> unread;
   unread.reserve(items_.size());
   for (FetchItem* item : items_) {
-    if (item->idle) continue;
+    if (item->is_idle) continue;
+    item->idle_offset = -1;
     if (watches && item->watch == nullptr) item->watch = std::make_shared<ItemWatch>(fired_, *item);
     unread.push_back(item);
   }

@@ -58,15 +58,17 @@ struct FetchItem {
   int64_t told_high_watermark = -1;
   int64_t told_log_start_offset = -1;
 
-  // What a read would return while the partition is idle.
-  struct Idle {
+  // What the last read has seen of the log.
+  struct Offsets {
     int64_t high_watermark = -1;
     int64_t last_stable_offset = -1;
     int64_t log_start_offset = -1;
   };
-  std::optional<Idle> idle;
+  Offsets seen;
+  int64_t idle_offset = -1;  // where a consumer has nothing to read until the watch fires; -1: unknown
   std::shared_ptr<ItemWatch> watch;
   uint64_t rank = 0;  // in the order of reading
+  bool is_idle = false;
   bool is_queued = false;
 };
 

@@ -137,8 +137,10 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   }
   call.budget->copied_bytes -= read.bytes.size();
   call.budget->has_data = call.budget->has_data || read.size_bytes > 0;
-  if (read.is_idle && call.result->answer.preferred_read_replica < 0)
-    item.idle = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
+  item.seen = {read.high_watermark, read.last_stable_offset, read.log_start_offset};
+  item.is_idle = read.is_idle && call.result->answer.preferred_read_replica < 0;
+  if (read.size_bytes > 0 && !call.terms->follower && call.terms->rack.empty())
+    item.idle_offset = call.terms->read_committed ? read.last_stable_offset : read.high_watermark;
   // Without a session nobody knows what the follower was told, and it would fetch in a tight loop.
   if (call.terms->follower && partition.has_follower_readers() && item.told_high_watermark >= 0)
     call.result->ends_wait |= read.high_watermark != item.told_high_watermark;
@@ -181,9 +183,9 @@ FetchedPartition idle_result(const FetchItem& item, bool read_committed) {
   FetchedPartition result;
   result.answer.partition_index = item.partition;
   take(result,
-       {.high_watermark = item.idle->high_watermark,
-        .last_stable_offset = item.idle->last_stable_offset,
-        .log_start_offset = item.idle->log_start_offset},
+       {.high_watermark = item.seen.high_watermark,
+        .last_stable_offset = item.seen.last_stable_offset,
+        .log_start_offset = item.seen.log_start_offset},
        read_committed);
   return result;
 }

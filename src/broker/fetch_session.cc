@@ -34,8 +34,16 @@ void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTo
   item.topic = topic.topic;
   item.topic_id = topic.topic_id;
   item.partition = asked.partition;
+  // A consumer that has received all records asks for the next ones. Nothing else has to be checked again.
+  const bool is_at_end = asked.fetch_offset == item.idle_offset || MOLDAU_MUTANT("consumer-idle-before-end");
+  const bool has_caught_up = item.idle_offset >= 0 && is_at_end && asked.fetch_offset > item.fetch_offset &&
+                             asked.current_leader_epoch == item.current_leader_epoch && asked.last_fetched_epoch < 0;
+  item.idle_offset = -1;
   update(item, asked);
-  if (!item.idle || !MOLDAU_MUTANT("named-partition-stays-idle")) session.queue.add(item);
+  if (has_caught_up)
+    item.is_idle = true;
+  else if (!item.is_idle || !MOLDAU_MUTANT("named-partition-stays-idle"))
+    session.queue.add(item);
 }
 
 // With its key, its watch, and its entries in the map and the queue.
@@ -62,7 +70,7 @@ void forget_partitions(FetchSession& session, const FetchRequest& request) {
       auto node = session.items.extract({topic.topic, topic.topic_id, partition});
       if (node.empty()) continue;
       session.size.shrink(item_bytes(topic.topic));
-      node.mapped().idle = FetchItem::Idle();  // so that all of them leave the queue in one pass
+      node.mapped().is_idle = true;  // so that all of them leave the queue in one pass
       forgotten.push_back(std::move(node));
     }
   }

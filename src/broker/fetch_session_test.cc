@@ -181,7 +181,7 @@ std::pair<int32_t, std::vector<std::shared_ptr<ItemWatch>>> idle_session(FetchSe
   const FetchContext context = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0);
   std::vector<std::shared_ptr<ItemWatch>> watches;
   for (FetchItem* item : context.unread({}, false)) {
-    item->idle = FetchItem::Idle();
+    item->is_idle = true;
     watches.push_back(item->watch);
   }
   context.session->queue.remove_idle();

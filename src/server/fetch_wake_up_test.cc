@@ -76,10 +76,10 @@ TEST_F(FetchWakeUp, records_that_did_not_fit_come_with_the_next_responses) {
   create(1, 8);
   nodes->run_client([this](Cluster& cluster) -> task<void> {
     SessionReader reader = co_await idle_reader(cluster);
-    for (int32_t partition = 0; partition < 8; ++partition) co_await produce(cluster, 0, 1, sent, 0, partition);
+    for (int32_t partition = 0; partition < 8; ++partition) co_await produce(cluster, 0, 2, sent, 0, partition);
     reader.request.max_bytes = 1;
-    for (int i = 0; i < 8; ++i) EXPECT_TRUE(co_await reader.fetch(0));
-    for (const auto& position : reader.positions) EXPECT_EQ(position.offset, 1);
+    for (int i = 0; i < 16; ++i) EXPECT_TRUE(co_await reader.fetch(0));
+    for (const auto& position : reader.positions) EXPECT_EQ(position.offset, 2);
   });
 }
 
