@@ -221,7 +221,7 @@ task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas
                        .image = &image});
     }
   }
-  if (!calls.empty()) co_await call_partitions(replicas, std::move(calls), terms.payer);
+  co_await call_partitions(replicas, std::move(calls), terms.payer);
   if (replicas.shards.size() > 1) keep_within(results, budget_bytes, replicas.leader_throttle);
   co_return results;
 }

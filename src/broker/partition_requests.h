@@ -126,22 +126,21 @@ runtime::task<void> call_partitions_here(replicas::ReplicaShard& shard, const st
 template <AsksPartition Call>
 runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Call> calls,
                                     MeteredClientPtr payer = nullptr) {
-  std::vector<bool> is_home(replicas.shards.size(), false);
-  for (const Call& call : calls) {
-    const replicas::ReplicaShard& home = replicas.home_of(call.key.topic_id, call.key.partition);
-    is_home[static_cast<size_t>(home.shard.index())] = true;
+  const auto home_of = [&](const Call& call) { return &replicas.home_of(call.key.topic_id, call.key.partition); };
+  const auto call_there = [&, here = &runtime::Shard::current()](replicas::ReplicaShard& shard) {
+    auto answers = call_partitions_here(shard, calls);
+    const bool is_timed = payer != nullptr && payer->time.bucket != nullptr;
+    return is_timed && &shard.shard != here ? charge_time(payer, std::move(answers)) : std::move(answers);
+  };
+  if (calls.empty()) co_return;
+  if (std::ranges::adjacent_find(calls, std::not_equal_to(), home_of) == calls.end()) {
+    replicas::ReplicaShard& home = *home_of(calls.front());
+    if (&home.shard == &runtime::Shard::current()) co_return co_await call_there(home);
+    co_return co_await runtime::call_on(home.shard, [&] { return call_there(home); });
   }
-  const auto here = static_cast<size_t>(runtime::Shard::current().index());
-  if (is_home[here] && std::ranges::count(is_home, true) == 1)
-    co_return co_await call_partitions_here(replicas.shards.at(here), calls);
-  co_await replicas.shards.on_some([&](size_t shard) { return is_home[shard]; },
-                                   [&](replicas::ReplicaShard& shard) {
-                                     auto answers = call_partitions_here(shard, calls);
-                                     const bool is_timed = payer != nullptr && payer->time.bucket != nullptr;
-                                     const bool is_elsewhere = static_cast<size_t>(shard.shard.index()) != here;
-                                     return is_timed && is_elsewhere ? charge_time(payer, std::move(answers))
-                                                                     : std::move(answers);
-                                   });
+  std::vector<bool> is_home(replicas.shards.size(), false);
+  for (const Call& call : calls) is_home[static_cast<size_t>(home_of(call)->shard.index())] = true;
+  co_await replicas.shards.on_some([&](size_t shard) { return is_home[shard]; }, call_there);
 }
 
 }  // namespace moldau::broker

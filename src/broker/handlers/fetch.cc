@@ -217,7 +217,8 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     const bool may_wait = shard.now_us() < deadline_us && !fetch.is_empty() && !context.connection.watch->closed();
     read.items = fetch.unread(conditions_of(context, terms), may_wait);
     context.shard.partition_reads.add(read.items.size());
-    read.results = co_await read_partitions(context.broker.replicas, read.items, *image, gate, terms);
+    if (!read.items.empty())
+      read.results = co_await read_partitions(context.broker.replicas, read.items, *image, gate, terms);
     const bool is_interrupted = context.connection.follower_fetches != follower_fetches;
     if (!may_wait || is_interrupted || is_satisfied(read.results, request.min_bytes)) break;
     read = {};

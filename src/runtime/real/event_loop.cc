@@ -56,7 +56,7 @@ void EventLoop::remove_guest(EventShard& guest) {
 }
 
 void EventLoop::Guest::on_events(uint32_t) {
-  epoll_event events[events_at_once];
+  [[clang::uninitialized]] epoll_event events[events_at_once];
   record_events(events, epoll_wait(shard.epoll_.get(), events, events_at_once, 0));
 }
 
@@ -106,7 +106,7 @@ void EventLoop::wait(int64_t deadline_us) {
     }
     deadline_us = std::min(deadline_us, shard->timers_.next_deadline_us());
   }
-  epoll_event events[events_at_once];
+  [[clang::uninitialized]] epoll_event events[events_at_once];
   const int count = wait_for_events(home_.epoll_.get(), events, deadline_us, monotonic_us());
   for (EventShard* shard : shards_) shard->asleep_.store(false, std::memory_order_relaxed);
   record_events(events, count);

@@ -176,7 +176,7 @@ Socket::Step Socket::send_some(Cursor& cursor) {
 
 // Sends bytes and small file ranges, from the cursor up to the next large range, in one call.
 Socket::Step Socket::send_gathered(Cursor& cursor) {
-  iovec vectors[vectors_per_send];
+  [[clang::uninitialized]] iovec vectors[vectors_per_send];
   size_t count = 0;
   uint64_t offset = cursor.offset;
   MutableByteView scratch;
@@ -219,7 +219,9 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
   message.msg_iov = vectors;
   message.msg_iovlen = count;
   ssize_t sent = 0;
-  do sent = sendmsg(descriptor_.get(), &message, flags);
+  do
+    sent = count == 1 ? send(descriptor_.get(), vectors[0].iov_base, vectors[0].iov_len, flags)
+                      : sendmsg(descriptor_.get(), &message, flags);
   while (sent < 0 && errno == EINTR);
   if (sent < 0) return send_failed(errno);
   cursor.advance(static_cast<uint64_t>(sent));
