@@ -183,5 +183,27 @@ TEST_F(FetchWakeUp, partitions_take_turns_in_the_fetches_of_a_follower_without_a
   });
 }
 
+TEST_F(FetchWakeUp, an_idle_follower_fetches_what_a_repair_has_truncated) {
+  nodes.emplace(2);
+  ASSERT_TRUE(nodes->world.run_until([this] { return nodes->starting_node(1) && nodes->starting_node(2); },
+                                     TestCluster::second_us));
+  const std::array brokers{nodes->starting_node(1), nodes->starting_node(2)};
+  ASSERT_TRUE(nodes->run_until_ready());
+  create(2);
+  int32_t follower = 0;
+  Uuid id;
+  nodes->run_client([&](Cluster& cluster) -> task<void> {
+    co_await produce(cluster, 0, 1, sent, 2000);
+    follower = 3 - co_await leader_of(cluster);
+    id = (*co_await cluster.topic(topic))->id;
+  });
+  replicas::ReplicaShard& home = brokers.at(static_cast<size_t>(follower - 1))->broker().replicas.home_of(id, 0);
+  storage::Log& log = home.find(id, 0)->log();
+  home.shard.post([&] { log.note_damage({.from = Offset(0)}, "a test says so"); });
+  for (const int64_t end : {0, 1})
+    EXPECT_TRUE(
+        nodes->world.run_until([&] { return log.log_end_offset() == Offset(end); }, 60 * TestCluster::second_us));
+}
+
 }  // namespace
 }  // namespace moldau::server
