@@ -36,7 +36,7 @@ FollowedPartitions::FollowedPartitions(ReplicaShard& shard, int32_t leader, bool
       is_durable_(is_durable),
       request_exchange_(std::move(request_exchange)),
       bytes_in_(shard.metrics.shared_counter("moldau_replica_received_bytes_total",
-                                             "Bytes copied from the leaders of partitions.", {})) {}
+                                             "Bytes replicated from the leaders of partitions.", {})) {}
 
 // --- which partitions ---
 
@@ -44,47 +44,47 @@ void FollowedPartitions::add(Partition& partition) {
   const PartitionKey key{partition.topic_id(), partition.index()};
   const LeaderEpoch epoch(partition.leader_epoch());
   remove(key);
-  copies_.emplace(key, Copy{.partition = partition.shared_from_this(),
-                            .replica = replication::FollowerReplica(
-                                {.max_backoff_ms = shard_.replicas.config.replication.fetch_backoff_ms}, epoch),
-                            .watch = std::make_shared<Watch>(*this, key)});
+  followers_.emplace(key, Follower{.partition = partition.shared_from_this(),
+                                   .replica = replication::FollowerReplica(
+                                       {.max_backoff_ms = shard_.replicas.config.replication.fetch_backoff_ms}, epoch),
+                                   .watch = std::make_shared<Watch>(*this, key)});
   added_.emplace_back(key, epoch);
   request_exchange();
 }
 
 void FollowedPartitions::remove(const PartitionKey& key) {
-  const auto found = copies_.find(key);
-  if (found == copies_.end()) return;
-  Copy& copy = found->second;
-  leave_session(copy);
-  copy.watch->abandon();
-  if (copy.pause != runtime::no_timer) shard_.shard.cancel(copy.pause);
-  copies_.erase(found);
+  const auto found = followers_.find(key);
+  if (found == followers_.end()) return;
+  Follower& follower = found->second;
+  leave_session(follower);
+  follower.watch->abandon();
+  if (follower.pause != runtime::no_timer) shard_.shard.cancel(follower.pause);
+  followers_.erase(found);
   has_removed_ = true;
   request_exchange();
 }
 
-FollowedPartitions::Copy* FollowedPartitions::find(const PartitionKey& key, LeaderEpoch epoch) {
-  const auto found = copies_.find(key);
-  return found == copies_.end() || found->second.replica.leader_epoch() != epoch ? nullptr : &found->second;
+FollowedPartitions::Follower* FollowedPartitions::find(const PartitionKey& key, LeaderEpoch epoch) {
+  const auto found = followers_.find(key);
+  return found == followers_.end() || found->second.replica.leader_epoch() != epoch ? nullptr : &found->second;
 }
 
 task<void> FollowedPartitions::settle() { const runtime::Mutex::Held held = co_await working_.lock(); }
 
 void FollowedPartitions::stop() {
   request_exchange_ = nullptr;
-  while (!copies_.empty()) remove(PartitionKey(copies_.begin()->first));
+  while (!followers_.empty()) remove(PartitionKey(followers_.begin()->first));
 }
 
 // --- changes ---
 
 void FollowedPartitions::Watch::fire() {
   is_armed = false;
-  if (!MOLDAU_MUTANT("follower-ignores-own-log")) owner.note_change(owner.copies_.at(key));
+  if (!MOLDAU_MUTANT("follower-ignores-own-log")) owner.note_change(owner.followers_.at(key));
 }
 
-void FollowedPartitions::note_change(Copy& copy) {
-  if (!std::exchange(copy.is_changed, true)) changed_.push_back(copy.watch->key);
+void FollowedPartitions::note_change(Follower& follower) {
+  if (!std::exchange(follower.is_changed, true)) changed_.push_back(follower.watch->key);
   request_exchange();
 }
 
@@ -92,17 +92,17 @@ void FollowedPartitions::request_exchange() {
   if (!std::exchange(expects_exchange_, true) && request_exchange_) request_exchange_(*this);
 }
 
-void FollowedPartitions::pause_until(Copy& copy, int64_t until_ms) {
-  if (copy.pause != runtime::no_timer) shard_.shard.cancel(copy.pause);
-  copy.pause = shard_.shard.call_at(until_ms * 1000, [this, &copy] {
-    copy.pause = runtime::no_timer;
-    if (!MOLDAU_MUTANT("paused-follower-forgotten")) note_change(copy);
+void FollowedPartitions::pause_until(Follower& follower, int64_t until_ms) {
+  if (follower.pause != runtime::no_timer) shard_.shard.cancel(follower.pause);
+  follower.pause = shard_.shard.call_at(until_ms * 1000, [this, &follower] {
+    follower.pause = runtime::no_timer;
+    if (!MOLDAU_MUTANT("paused-follower-forgotten")) note_change(follower);
   });
 }
 
 void FollowedPartitions::pause(const PartitionKey& key, LeaderEpoch epoch, ErrorCode reason) {
-  if (Copy* copy = find(key, epoch))
-    pause_until(*copy, copy->replica.back_off(reason, Shard::current().now_ms()).until_ms);
+  if (Follower* follower = find(key, epoch))
+    pause_until(*follower, follower->replica.back_off(reason, Shard::current().now_ms()).until_ms);
 }
 
 // --- the exchange ---
@@ -135,126 +135,128 @@ task<void> FollowedPartitions::make_durable(const FetchExchange& exchange) {
 task<void> FollowedPartitions::enter_added() {
   for (const auto& [key, epoch] : std::exchange(added_, {})) {
     const runtime::Mutex::Held working = co_await working_.lock();
-    const Copy* copy = find(key, epoch);
-    if (copy == nullptr) continue;
-    const std::shared_ptr<storage::Log> log = copy->partition->shared_log();
+    const Follower* follower = find(key, epoch);
+    if (follower == nullptr) continue;
+    const std::shared_ptr<storage::Log> log = follower->partition->shared_log();
     const runtime::Mutex::Held last_write = co_await log->hold_changes();
-    if (Copy* entered = find(key, epoch)) note_change(*entered);
+    if (Follower* entered = find(key, epoch)) note_change(*entered);
   }
 }
 
-void FollowedPartitions::leave_session(Copy& copy) {
-  if (!std::exchange(copy.in_session, std::nullopt)) return;
+void FollowedPartitions::leave_session(Follower& follower) {
+  if (!std::exchange(follower.in_session, std::nullopt)) return;
   --in_session_count_;
-  forgotten_.push_back(copy.watch->key);
+  forgotten_.push_back(follower.watch->key);
 }
 
 void FollowedPartitions::list_changes(FetchExchange& exchange) {
   if (exchange.is_full) {
-    for (auto& [key, copy] : copies_) {
-      leave_session(copy);
-      note_change(copy);
-      if (!exchange.failure.empty()) copy.partition->note_stall(exchange.failure, Shard::current().now_ms());
+    for (auto& [key, follower] : followers_) {
+      leave_session(follower);
+      note_change(follower);
+      if (!exchange.failure.empty()) follower.partition->note_stall(exchange.failure, Shard::current().now_ms());
     }
     forgotten_.clear();
   }
   const size_t count = changed_.size();  // list_change() may add some for the next exchange
   for (size_t i = 0; i < count; ++i)
-    if (const auto found = copies_.find(changed_[i]); found != copies_.end()) list_change(found->second, exchange);
+    if (const auto found = followers_.find(changed_[i]); found != followers_.end())
+      list_change(found->second, exchange);
   changed_.erase(changed_.begin(), changed_.begin() + static_cast<ptrdiff_t>(count));
   for (const PartitionKey& key : std::exchange(forgotten_, {}))
-    if (const auto found = copies_.find(key); found == copies_.end() || !found->second.in_session)
+    if (const auto found = followers_.find(key); found == followers_.end() || !found->second.in_session)
       exchange.forgotten.push_back(key);
-  exchange.followed_count = copies_.size();
+  exchange.followed_count = followers_.size();
   exchange.in_session_count = in_session_count_;
   exchange.has_removed = std::exchange(has_removed_, false);
   exchange.has_more = !changed_.empty();
 }
 
 // A partition that is paused leaves the session; otherwise the leader would send the same records again and again.
-void FollowedPartitions::list_change(Copy& copy, FetchExchange& exchange) {
-  copy.is_changed = false;
-  if (!std::exchange(copy.watch->is_armed, true)) copy.partition->add_watch(copy.watch, true);
-  const bool is_throttled = copy.partition->is_throttled_as_follower() && !copy.is_caught_up;
+void FollowedPartitions::list_change(Follower& follower, FetchExchange& exchange) {
+  follower.is_changed = false;
+  if (!std::exchange(follower.watch->is_armed, true)) follower.partition->add_watch(follower.watch, true);
+  const bool is_throttled = follower.partition->is_throttled_as_follower() && !follower.is_caught_up;
   const bool must_wait = (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
-                         copy.partition->log().damage().needs_truncation();  // which the ShardRepairer does
-  if (must_wait && copy.pause == runtime::no_timer) pause_until(copy, Shard::current().now_ms() + throttle_pause_ms);
-  if (copy.awaits_metadata || copy.pause != runtime::no_timer) return leave_session(copy);
-  if (is_throttled) note_change(copy);  // the records of other partitions may exceed the throttle
-  const replication::FetchPosition position = copy.replica.next_fetch(view_of(copy.partition->log()));
-  if (copy.in_session == position) return;
-  if (!std::exchange(copy.in_session, position)) ++in_session_count_;
-  exchange.positions.emplace_back(copy.watch->key, position);
+                         follower.partition->log().damage().needs_truncation();  // which the ShardRepairer does
+  if (must_wait && follower.pause == runtime::no_timer)
+    pause_until(follower, Shard::current().now_ms() + throttle_pause_ms);
+  if (follower.awaits_metadata || follower.pause != runtime::no_timer) return leave_session(follower);
+  if (is_throttled) note_change(follower);  // the records of other partitions may exceed the throttle
+  const replication::FetchPosition position = follower.replica.next_fetch(view_of(follower.partition->log()));
+  if (follower.in_session == position) return;
+  if (!std::exchange(follower.in_session, position)) ++in_session_count_;
+  exchange.positions.emplace_back(follower.watch->key, position);
 }
 
 // --- responses ---
 
-task<void> FollowedPartitions::take_partition(PartitionKey key, const FetchResponse::PartitionData& answer) {
+task<void> FollowedPartitions::take_partition(PartitionKey key, const FetchResponse::PartitionData& response) {
   const runtime::Mutex::Held working = co_await working_.lock();
-  auto found = copies_.find(key);
-  if (found == copies_.end()) co_return;
+  auto found = followers_.find(key);
+  if (found == followers_.end()) co_return;
   const std::shared_ptr<Partition> partition = found->second.partition;
   const runtime::Mutex::Held same_log = co_await partition->hold_appends();  // a move does not swap it meanwhile
-  found = copies_.find(key);
-  if (found == copies_.end() || found->second.partition != partition || !found->second.in_session) co_return;
-  Copy& copy = found->second;
-  note_change(copy);
-  const ByteView records = answer.records.bytes;
-  if (copy.partition->log().damage().needs_truncation()) co_return;
-  replication::FetchAnswer fetched{.asked = *copy.in_session,
-                                   .error = answer.error_code,
-                                   .high_watermark = Offset(answer.high_watermark),
-                                   .log_start = Offset(answer.log_start_offset)};
-  if (answer.diverging_epoch.epoch >= 0)
+  found = followers_.find(key);
+  if (found == followers_.end() || found->second.partition != partition || !found->second.in_session) co_return;
+  Follower& follower = found->second;
+  note_change(follower);
+  const ByteView records = response.records.bytes;
+  if (follower.partition->log().damage().needs_truncation()) co_return;
+  replication::FetchAnswer fetched{.asked = *follower.in_session,
+                                   .error = response.error_code,
+                                   .high_watermark = Offset(response.high_watermark),
+                                   .log_start = Offset(response.log_start_offset)};
+  if (response.diverging_epoch.epoch >= 0)
     fetched.diverging_epoch =
-        EpochEnd{LeaderEpoch(answer.diverging_epoch.epoch), Offset(answer.diverging_epoch.end_offset)};
+        EpochEnd{LeaderEpoch(response.diverging_epoch.epoch), Offset(response.diverging_epoch.end_offset)};
   if (records.size() >= sizeof(int64_t)) fetched.first_batch = Offset(load_be<int64_t>(records.data()));
-  const LeaderEpoch epoch = copy.replica.leader_epoch();
-  const Step step = copy.replica.on_answer(fetched, view_of(partition->log()), Shard::current().now_ms());
+  const LeaderEpoch epoch = follower.replica.leader_epoch();
+  const Step step = follower.replica.on_answer(fetched, view_of(partition->log()), Shard::current().now_ms());
   if (partition->is_throttled_as_follower())
     shard_.replicas.follower_throttle.record(records.size(), Shard::current().now_us());
-  if (std::holds_alternative<replication::Append>(step) && has_missed_compaction(copy, records)) {
+  if (std::holds_alternative<replication::Append>(step) && has_missed_compaction(follower, records)) {
     co_return partition->log().note_damage(
         {.from = Offset(0)},
         "the leader has compacted records that this replica lacks, and may have removed tombstones or transaction "
         "markers among them (delete.retention.ms)");
   }
   co_await do_step(key, partition, epoch, step, records);
-  if (Copy* same = find(key, epoch))
+  if (Follower* same = find(key, epoch))
     same->is_caught_up =
-        answer.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;
+        response.error_code == ErrorCode::none && partition->log().log_end_offset() >= fetched.high_watermark;
   if (std::holds_alternative<replication::Append>(step)) co_await note_caught_up(key, partition, epoch);
 }
 
 // A tombstone or a marker that this log lacks was written after it last was caught up, and stays for
 // delete.retention.ms.
-bool FollowedPartitions::has_missed_compaction(Copy& copy, ByteView records) const {
-  storage::Log& log = copy.partition->log();
+bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView records) const {
+  storage::Log& log = follower.partition->log();
   if (!log.config().is_compacted || MOLDAU_MUTANT("missed-tombstones-ignored")) return false;
   if (log.log_start_offset() == log.log_end_offset()) {
     log.note_caught_up();
-    copy.is_from_start = true;
+    follower.is_from_start = true;
   }
   // A log that takes longer than that to replicate from its start must get to the end all the same.
-  return !log.was_recently_caught_up() && !copy.is_from_start && has_gaps(records, log.log_end_offset());
+  return !log.was_recently_caught_up() && !follower.is_from_start && has_gaps(records, log.log_end_offset());
 }
 
 task<void> FollowedPartitions::note_caught_up(PartitionKey key, std::shared_ptr<Partition> partition,
                                               LeaderEpoch epoch) {
-  Copy* copy = find(key, epoch);
-  if (copy == nullptr || !copy->is_caught_up) co_return;
-  copy->is_from_start = false;
+  Follower* follower = find(key, epoch);
+  if (follower == nullptr || !follower->is_caught_up) co_return;
+  follower->is_from_start = false;
   partition->log().note_caught_up();
   if (!partition->log().damage().is_incomplete) co_return;
   // The high watermark of a new leader may be out of date. Its log holds all that is committed.
-  if (!copy->complete_at) {
+  if (!follower->complete_at) {
     const std::optional<Offset> end = co_await leader_offset(*partition, storage::latest_timestamp);
-    if (copy = find(key, epoch); copy == nullptr) co_return;
-    copy->complete_at = end;
+    if (follower = find(key, epoch); follower == nullptr) co_return;
+    follower->complete_at = end;
     if (!end) co_return pause(key, epoch, ErrorCode::offset_not_available);
   }
-  if (partition->log().log_end_offset() < *copy->complete_at) co_return;
-  copy->complete_at.reset();
+  if (partition->log().log_end_offset() < *follower->complete_at) co_return;
+  follower->complete_at.reset();
   partition->log().note_complete();
   log_info("{}-{}: has caught up with node {} after damage", partition->topic(), partition->index(), leader_);
 }
@@ -266,32 +268,33 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
     done = co_await append(*partition, epoch, *append_step, records);
   } else if (const auto* truncate_step = std::get_if<replication::Truncate>(&step)) {
     done = co_await truncate(*partition, epoch, *truncate_step);
-  } else if (const auto* anew = std::get_if<replication::StartAnew>(&step)) {
+  } else if (const auto* full = std::get_if<replication::TruncateFully>(&step)) {
     log_warning("{}-{}: the log of the leader, node {}, starts at offset {}; truncating fully and fetching from there",
-                partition->topic(), partition->index(), leader_, anew->at);
+                partition->topic(), partition->index(), leader_, full->at);
     const runtime::Mutex::Held truncating = co_await partition->begin_truncation();
-    done = co_await partition->shared_log()->truncate_fully_and_start_at(anew->at, epoch);
+    done = co_await partition->shared_log()->truncate_fully_and_start_at(full->at, epoch);
   } else if (std::holds_alternative<replication::AskForOffsets>(step)) {
     co_await ask_for_offsets(key, partition, epoch);
   } else if (const auto* pause_step = std::get_if<replication::BackOff>(&step)) {
-    if (Copy* copy = find(key, epoch)) pause_until(*copy, pause_step->until_ms);
+    if (Follower* follower = find(key, epoch)) pause_until(*follower, pause_step->until_ms);
     partition->note_stall(fmt::format("it responds \"{}\" for offset {}", protocol::error_message(pause_step->reason),
                                       partition->log().log_end_offset()),
                           Shard::current().now_ms());
     if (pause_step->reason == ErrorCode::offset_moved_to_tiered_storage)
-      log_error("cannot copy {}-{}: its leader has moved records to tiered storage, which is not supported",
+      log_error("cannot replicate {}-{}: its leader has moved records to tiered storage, which is not supported",
                 partition->topic(), partition->index());
   } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
-    if (Copy* copy = find(key, epoch)) copy->awaits_metadata = true;
+    if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }
-  // The log refuses a leader that was replaced meanwhile; then there is another copy, or none.
+  // The log refuses a leader that was replaced meanwhile; then there is another follower, or none.
   if (done && std::holds_alternative<replication::Append>(step)) partition->end_stall();
   if (done || done.error().code == ErrorCode::not_leader_or_follower) co_return;
   partition->note_stall(done.error().message, Shard::current().now_ms());
-  Copy* copy = find(key, epoch);
+  Follower* follower = find(key, epoch);
   const bool is_known = !partition->log().health()->has_room();  // a full directory is reported once, not per partition
-  if (copy != nullptr && !is_known && std::exchange(copy->last_problem, done.error().message) != done.error().message)
-    log_error("cannot copy {}-{} from node {}; trying again: {}", partition->topic(), partition->index(), leader_,
+  if (follower != nullptr && !is_known &&
+      std::exchange(follower->last_problem, done.error().message) != done.error().message)
+    log_error("cannot replicate {}-{} from node {}; trying again: {}", partition->topic(), partition->index(), leader_,
               done.error().message);
   pause(key, epoch, done.error().code);
 }
@@ -300,9 +303,9 @@ task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch 
                                               ByteView records) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
   MOLDAU_ASSERT_MSG(!log->damage().needs_truncation(), "a damaged log confirms nothing to its leader");
-  if (step.start_anew_at) {
+  if (step.truncate_fully_at) {
     const runtime::Mutex::Held truncating = co_await partition.begin_truncation();
-    MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.start_anew_at, epoch));
+    MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.truncate_fully_at, epoch));
   }
   if (!records.empty()) {
     // The last room is for the node itself: its metadata, and the state of groups and transactions.
@@ -392,10 +395,11 @@ task<void> FollowedPartitions::ask_for_offsets(PartitionKey key, std::shared_ptr
                                                LeaderEpoch epoch) {
   const auto start = co_await leader_offset(*partition, storage::earliest_timestamp);
   const auto end = start ? co_await leader_offset(*partition, storage::latest_timestamp) : std::nullopt;
-  Copy* copy = find(key, epoch);
-  if (copy == nullptr) co_return;
+  Follower* follower = find(key, epoch);
+  if (follower == nullptr) co_return;
   if (!end) co_return pause(key, epoch, ErrorCode::offset_out_of_range);
-  const Step step = copy->replica.on_leader_offsets(*start, *end, view_of(partition->log()), Shard::current().now_ms());
+  const Step step =
+      follower->replica.on_leader_offsets(*start, *end, view_of(partition->log()), Shard::current().now_ms());
   co_await do_step(key, std::move(partition), epoch, step, {});
 }
 

@@ -66,7 +66,7 @@ class FollowedPartitions {
     PartitionKey key;
     bool is_armed = false;
   };
-  struct Copy {
+  struct Follower {
     std::shared_ptr<Partition> partition;
     replication::FollowerReplica replica;
     std::shared_ptr<Watch> watch;
@@ -76,21 +76,21 @@ class FollowedPartitions {
     bool is_caught_up = false;                             // with the leader's high watermark, at the last response
     std::optional<Offset> complete_at;                     // the leader's log end, which an incomplete log has to reach
     bool is_from_start = false;                            // the log was empty, and has not caught up since
-    std::string last_problem;                              // of this node's log; it is said once
+    std::string last_problem;                              // of this node's log; logged once
     std::optional<replication::FetchPosition> in_session;  // as the leader's session has it; null: it has none
   };
 
-  [[nodiscard]] Copy* find(const PartitionKey& key, LeaderEpoch epoch);
-  void note_change(Copy& copy);
+  [[nodiscard]] Follower* find(const PartitionKey& key, LeaderEpoch epoch);
+  void note_change(Follower& follower);
   void request_exchange();
-  void pause_until(Copy& copy, int64_t until_ms);
+  void pause_until(Follower& follower, int64_t until_ms);
   void pause(const PartitionKey& key, LeaderEpoch epoch, protocol::ErrorCode reason);
   runtime::task<void> enter_added();
-  void leave_session(Copy& copy);
+  void leave_session(Follower& follower);
   void list_changes(FetchExchange& exchange);
-  void list_change(Copy& copy, FetchExchange& exchange);
+  void list_change(Follower& follower, FetchExchange& exchange);
   runtime::task<void> make_durable(const FetchExchange& exchange);
-  runtime::task<void> take_partition(PartitionKey key, const protocol::FetchResponse::PartitionData& answer);
+  runtime::task<void> take_partition(PartitionKey key, const protocol::FetchResponse::PartitionData& response);
   runtime::task<void> do_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
                               replication::Step step, ByteView records);
   [[nodiscard]] runtime::task<storage::log_result<>> append(Partition& partition, LeaderEpoch epoch,
@@ -98,7 +98,7 @@ class FollowedPartitions {
   [[nodiscard]] runtime::task<storage::log_result<>> truncate(Partition& partition, LeaderEpoch epoch,
                                                               const replication::Truncate& step);
   [[nodiscard]] bool is_known_committed(const Partition& partition, Offset offset) const;
-  [[nodiscard]] bool has_missed_compaction(Copy& copy, ByteView records) const;
+  [[nodiscard]] bool has_missed_compaction(Follower& follower, ByteView records) const;
   runtime::task<void> note_caught_up(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);
   runtime::task<void> ask_for_offsets(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch);
   [[nodiscard]] runtime::task<std::optional<Offset>> leader_offset(const Partition& partition, int64_t timestamp);
@@ -107,7 +107,7 @@ class FollowedPartitions {
   int32_t leader_;
   bool is_durable_;
   std::function<void(FollowedPartitions&)> request_exchange_;  // null once stopped
-  std::unordered_map<PartitionKey, Copy, PartitionKeyHash> copies_;
+  std::unordered_map<PartitionKey, Follower, PartitionKeyHash> followers_;
   std::vector<std::pair<PartitionKey, LeaderEpoch>> added_;  // and not entered yet
   std::vector<PartitionKey> changed_;                        // since the last exchange
   std::vector<PartitionKey> forgotten_;                      // have left the session since the last exchange

@@ -42,13 +42,14 @@ Step FollowerReplica::on_answer(const FetchAnswer& answer, const LogView& log, i
   Append step{.leader_high_watermark = answer.high_watermark, .leader_log_start = answer.log_start};
   // A leader's log may start in the middle of a batch, which the answer holds whole.
   const bool has_nothing_left = log.start == log.end || log.end <= answer.log_start;
-  if (has_nothing_left && answer.first_batch && *answer.first_batch < log.end) step.start_anew_at = answer.first_batch;
+  if (has_nothing_left && answer.first_batch && *answer.first_batch < log.end)
+    step.truncate_fully_at = answer.first_batch;
   return step;
 }
 
 Step FollowerReplica::on_leader_offsets(Offset leader_start, Offset leader_end, const LogView& log, int64_t now_ms) {
   if (leader_end < log.end) return truncate(leader_end, log);
-  if (leader_start > log.end) return StartAnew{leader_start};
+  if (leader_start > log.end) return TruncateFully{leader_start};
   return back_off(ErrorCode::offset_out_of_range, now_ms);  // the leader's log has moved meanwhile
 }
 

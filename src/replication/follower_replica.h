@@ -53,7 +53,7 @@ struct Ignore {};
 // Write the records, if there are any. Then set the high watermark, and raise the log start to the leader's.
 struct Append {
   // First remove everything and go on here, where the first batch begins: the leader's log starts inside of that batch.
-  std::optional<Offset> start_anew_at;
+  std::optional<Offset> truncate_fully_at;
   Offset leader_high_watermark;
   Offset leader_log_start;
   // The follower's high watermark once `log` has the records. It never falls, although a new leader may know less.
@@ -68,7 +68,7 @@ struct Truncate {
   int64_t committed_lost = 0;  // records below the high watermark; above 0 only after an unclean election
 };
 // Remove everything and go on at `at`: the leader has already deleted what would come next.
-struct StartAnew {
+struct TruncateFully {
   Offset at;
 };
 // The log ends outside of the leader's. Ask it for its log start and log end (ListOffsets), and pass them to
@@ -83,7 +83,7 @@ struct BackOff {
 // Stop fetching: the leader has a newer epoch, and the metadata will tell which.
 struct AwaitMetadata {};
 
-using Step = std::variant<Ignore, Append, Truncate, StartAnew, AskForOffsets, BackOff, AwaitMetadata>;
+using Step = std::variant<Ignore, Append, Truncate, TruncateFully, AskForOffsets, BackOff, AwaitMetadata>;
 
 struct FollowerOptions {
   int64_t max_backoff_ms = 1000;  // replica.fetch.backoff.ms; the first pauses are shorter
@@ -96,7 +96,7 @@ class FollowerReplica {
   [[nodiscard]] LeaderEpoch leader_epoch() const { return leader_epoch_; }
   [[nodiscard]] FetchPosition next_fetch(const LogView& log) const;
   [[nodiscard]] Step on_answer(const FetchAnswer& answer, const LogView& log, int64_t now_ms);
-  // The leader's log start and log end, as ListOffsets gives them to a replica. Truncate, StartAnew or BackOff.
+  // The leader's log start and log end, as ListOffsets gives them to a replica. Truncate, TruncateFully or BackOff.
   [[nodiscard]] Step on_leader_offsets(Offset leader_start, Offset leader_end, const LogView& log, int64_t now_ms);
   // When to fetch again after an error, also of the connection or of the follower's own log. The pauses grow until a
   // fetch succeeds.

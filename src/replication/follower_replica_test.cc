@@ -59,12 +59,12 @@ TEST_F(FollowerReplicaTest, accepts_a_batch_in_which_the_leaders_log_starts) {
   FetchAnswer records = answer();
   records.first_batch = Offset(27);
   records.log_start = Offset(30);
-  EXPECT_EQ(step<Append>(records).start_anew_at, Offset(27)) << "the leader has deleted all that is here";
+  EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "the leader has deleted all that is here";
   records.log_start = Offset(12);
   start_ = end_;
-  EXPECT_EQ(step<Append>(records).start_anew_at, Offset(27)) << "nothing is here";
+  EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "nothing is here";
   records.first_batch = Offset(30);
-  EXPECT_EQ(step<Append>(records).start_anew_at, std::nullopt);
+  EXPECT_EQ(step<Append>(records).truncate_fully_at, std::nullopt);
 }
 
 TEST_F(FollowerReplicaTest, truncates_to_where_both_logs_end_an_epoch) {
@@ -93,8 +93,8 @@ TEST_F(FollowerReplicaTest, asks_for_the_leaders_offsets_when_it_is_out_of_range
   EXPECT_EQ(std::get<Truncate>(behind).to, Offset(24));
   EXPECT_EQ(std::get<Truncate>(behind).committed_lost, 1);
   const Step ahead = follower_.on_leader_offsets(Offset(31), Offset(50), log(), 1000);
-  ASSERT_TRUE(std::holds_alternative<StartAnew>(ahead));
-  EXPECT_EQ(std::get<StartAnew>(ahead).at, Offset(31));
+  ASSERT_TRUE(std::holds_alternative<TruncateFully>(ahead));
+  EXPECT_EQ(std::get<TruncateFully>(ahead).at, Offset(31));
   EXPECT_TRUE(std::holds_alternative<BackOff>(follower_.on_leader_offsets(Offset(30), Offset(30), log(), 1000)));
 }
 

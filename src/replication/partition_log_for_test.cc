@@ -138,7 +138,7 @@ void PartitionForTest::take(Broker& broker, const Step& step, const std::vector<
     if (truncate->to < broker.log.end()) ++coverage_.truncations;
     broker.log.truncate(truncate->to);
     check_candidates(truncate->to);
-  } else if (const auto* start = std::get_if<StartAnew>(&step)) {
+  } else if (const auto* start = std::get_if<TruncateFully>(&step)) {
     tell("{} starts anew at {}", broker.id, start->at);
     ++coverage_.new_beginnings;
     broker.log.start_anew(start->at);
@@ -154,7 +154,7 @@ void PartitionForTest::take(Broker& broker, const Step& step, const std::vector<
 
 void PartitionForTest::take(Broker& broker, const Append& step, const std::vector<Record>& records) {
   ReplicaLog& log = broker.log;
-  if (step.start_anew_at) log.start_anew(*step.start_anew_at);
+  if (step.truncate_fully_at) log.start_anew(*step.truncate_fully_at);
   check(records.empty() || records.front().batch == log.end(), "the records do not continue the log", broker,
         log.end());
   for (const Record& record : records) log.append(record);
