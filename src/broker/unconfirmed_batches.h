@@ -5,11 +5,16 @@
 // out of order for ever, and librdkafka reports such a batch as delivered. Both come on the same connection, so the
 // connection remembers the first, and the log takes the second only from a producer that it knows.
 //
+// Nor should the second get OUT_OF_ORDER_SEQUENCE_NUMBER if the producer will retry the first. librdkafka would bump
+// its epoch and resend all unacknowledged batches, also those that are in the log. So it gets the error of the first.
+//
 // Owned by a ClientConnection, on its shard.
 #pragma once
 
 #include <cstdint>
 #include <map>
+
+#include "protocol/error_code.h"
 
 namespace moldau::broker {
 
@@ -22,21 +27,32 @@ class UnconfirmedBatches {
   [[nodiscard]] bool arrive(Key key, int32_t first_sequence, int64_t now_us) {
     if (now_us >= forget_us_ || first_.size() >= max_keys) forget_old(now_us);
     First& first = first_.try_emplace(key, First{first_sequence, now_us}).first->second;
-    if (first_sequence <= first.sequence) first = {first_sequence, now_us};
+    if (first_sequence <= first.sequence) {
+      first.sequence = first_sequence;
+      first.arrived_us = now_us;
+    }
     return first_sequence > first.sequence;
   }
-  [[nodiscard]] size_t size_bytes() const { return first_.size() * 64; }
-  // A batch of this key was appended, so the log knows the producer.
-  void confirm(Key key) { first_.erase(key); }
+  [[nodiscard]] size_t size_bytes() const { return first_.size() * 80; }
+  // Notes the result of a batch, and returns the error for its response.
+  [[nodiscard]] protocol::ErrorCode complete(Key key, int32_t first_sequence, protocol::ErrorCode error,
+                                             int64_t now_us);
 
  private:
   static constexpr size_t max_keys = 10'000;
   // Longer than clients wait for a response. Since then the batch may have gone to another leader.
   static constexpr int64_t kept_us = 60'000'000;
 
+  // The last batch that got a retriable error.
+  struct Rejection {
+    int32_t sequence = -1;
+    protocol::ErrorCode error = protocol::ErrorCode::none;
+    int8_t in_flight = 0;  // how many batches may still have been sent before the producer knew
+  };
   struct First {
     int32_t sequence;
     int64_t arrived_us;
+    Rejection rejection;
   };
 
   void forget_old(int64_t now_us) {

@@ -81,6 +81,12 @@ UnconfirmedBatches::Key key_of(const ProduceRequest::TopicProduceData& topic, in
   return std::hash<std::string_view>()(as_text(std::as_bytes(std::span(parts))));
 }
 
+struct SequencedBatch {
+  UnconfirmedBatches::Key key;
+  int32_t first_sequence;
+  ProduceResponse::PartitionProduceResponse* result;
+};
+
 bool has_transactional_batch(const ProduceRequest& request) {
   for (const auto& topic : request.topic_data)
     if (std::ranges::any_of(topic.partition_data, [](const auto& data) { return is_transactional(data.records); }))
@@ -235,7 +241,7 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   response.responses.resize(request.topic_data.size());
   std::vector<ProduceCall> calls;
   UnconfirmedBatches& unconfirmed = context.connection.unconfirmed_batches;
-  std::vector<std::pair<UnconfirmedBatches::Key, const ProduceResponse::PartitionProduceResponse*>> sequenced;
+  std::vector<SequencedBatch> sequenced;
   for (size_t i = 0; i < request.topic_data.size(); ++i) {
     const auto& asked = request.topic_data[i];
     auto& answered = response.responses[i];
@@ -255,8 +261,8 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
       answer.index = data.index;
       bool follows_unconfirmed = false;
       if (const auto batch = sequenced_batch(data.records)) {
-        sequenced.emplace_back(key_of(asked, data.index, *batch), &answer);
-        follows_unconfirmed = unconfirmed.arrive(sequenced.back().first, batch->base_sequence, context.received_us);
+        sequenced.emplace_back(key_of(asked, data.index, *batch), batch->base_sequence, &answer);
+        follows_unconfirmed = unconfirmed.arrive(sequenced.back().key, batch->base_sequence, context.received_us);
       }
       const std::optional<ErrorCode> error = topic ? refusal_of(*topic, data, terms) : topic.error();
       if (error == ErrorCode::invalid_topic_exception)
@@ -280,8 +286,8 @@ task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) 
   terms.max_record_errors = max_record_errors / std::max<size_t>(calls.size(), 1);
   if (context.payer != nullptr) response.throttle_time_ms = charge_bytes(context);
   co_await call_partitions(context.broker.replicas, std::move(calls), context.payer);
-  for (const auto& [key, answer] : sequenced)
-    if (answer->error_code == ErrorCode::none) unconfirmed.confirm(key);
+  for (const auto& [key, first_sequence, result] : sequenced)
+    result->error_code = unconfirmed.complete(key, first_sequence, result->error_code, context.received_us);
   add_leader_hints(context, response);
   co_return request.acks == 0 ? no_reply(response) : make_reply(context, response);
 }
