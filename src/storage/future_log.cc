@@ -137,6 +137,7 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::func
   MOLDAU_CO_CHECK(co_await future.rename_directory(partition_directory_name(current.topic(), current.partition())));
   if (!MOLDAU_MUTANT("future-replica-name-unsynced")) MOLDAU_CO_CHECK(co_await future.sync_name());
   future.update_config(current.config());
+  if (!MOLDAU_MUTANT("move-voids-verifications")) future.take_verifications_of(current);
   current.close_to_changes();
   swap();
   co_return true;

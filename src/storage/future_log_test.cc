@@ -86,6 +86,14 @@ struct Directories {
       ++acknowledged;
     }
   }
+  // Transactions begin also while appends wait for the swap.
+  task<void> verify_until_moved() const {
+    for (int64_t id = 100; !is_moved; ++id) {
+      const uint64_t guard = current->start_verification(ProducerId(id), 0, ProducerEpoch(0), false);
+      co_await runtime::sleep_ms(1);
+      EXPECT_TRUE(current->is_verified(ProducerId(id), guard));
+    }
+  }
   task<void> move() {
     EXPECT_TRUE(co_await align_future(*current, *future));
     Bytes buffer;
@@ -155,6 +163,7 @@ TEST(FutureLog, takes_the_place_of_a_log_that_is_appended_to) {
       EXPECT_TRUE(co_await world_of.current->delete_records_before(Offset(2)));
       runtime::Scope tasks;
       tasks.spawn(world_of.append_until_moved(40));
+      tasks.spawn(world_of.verify_until_moved());
       tasks.spawn(world_of.move());
       co_await tasks.join();
       EXPECT_EQ(world_of.current->directory(), "/b/t-0");

@@ -78,6 +78,8 @@ class Log {
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const {
     return state_.producers.is_verified(id, guard);
   }
+  // For a log that replaces `current` at this moment: the guards of that one stay valid.
+  void take_verifications_of(const Log& current) { state_.producers.take_verifications_of(current.producers()); }
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const {
     return state_.producers.has_ongoing_transaction(id, epoch);
   }

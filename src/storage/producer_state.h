@@ -49,6 +49,10 @@ class ProducerState {
   uint64_t start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch, bool supports_epoch_bump,
                               int64_t now_ms);
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const;
+  void take_verifications_of(const ProducerState& other) {
+    verifications_ = other.verifications_;
+    last_guard_ = other.last_guard_;
+  }
   void clear_verification(ProducerId id) { verifications_.erase(id); }
 
   // Those that wrote at `since` or later are taken to have done so now.
