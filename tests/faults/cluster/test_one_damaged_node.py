@@ -8,6 +8,7 @@ import signal
 import struct
 import subprocess
 import threading
+import time
 
 import pytest
 from confluent_kafka import Producer
@@ -19,6 +20,8 @@ TOPIC = "kept"
 PARTITION, METADATA = f"{TOPIC}-0", "__cluster_metadata-0"
 BASE_OFFSET, LEADER_EPOCH = 0, 12  # positions in a batch
 VICTIM = 3
+# Until a batch is this old, readers may get it from memory or without verification (docs/internals/scrubbing.md).
+UNVERIFIED_SECONDS = 0.3
 PROPERTIES = {"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "500", "replica.lag.time.max.ms": "3000",
               "replica.high.watermark.checkpoint.interval.ms": "200"}
 
@@ -51,10 +54,11 @@ class Scene:
                         "-X", "batch.num.messages=5"], input="\n".join(values), text=True, check=True, timeout=TIMEOUT)
         self.written += values
 
-    def read(self):
+    def check_records(self):
+        """Checks that a consumer reads all that was written, at the right offsets."""
         done = subprocess.run(["kcat", "-C", "-b", self.sound[0].bootstrap, "-t", TOPIC, "-p", "0", "-o", "beginning", "-e", "-q",
                                "-X", "check.crcs=true", "-f", r"%o %s\n"], capture_output=True, text=True, timeout=TIMEOUT)
-        return done.stdout.splitlines()
+        equal(done.stdout.splitlines(), [f"{offset} {value}" for offset, value in enumerate(self.written)], "what a consumer reads")
 
     def segments(self, folder):
         return sorted((self.victim.data / folder).glob("*.log"))
@@ -146,7 +150,8 @@ def test_one_damaged_node(world, damage, when):
 
     damage(scene)
     if when == "running":
-        scene.read()  # a reader finds it
+        time.sleep(UNVERIFIED_SECONDS)
+        scene.check_records()  # a reader finds it
     else:
         victim.launch()
     cluster.run(scene.sound)
@@ -158,7 +163,7 @@ def test_one_damaged_node(world, damage, when):
         equal(victim.end(signal.SIGKILL, TIMEOUT), 1, f"the exit code of a node that stays out, which said:\n{victim.said()}")
 
     scene.write(5)
-    equal(scene.read(), [f"{offset} {value}" for offset, value in enumerate(scene.written)], "what a consumer reads")
+    scene.check_records()
     settle(scene.what_is_open)
     check(when != "stopped" or "meanwhile" in cluster.look(scene.sound[0]).topics, "the topic that was created meanwhile is there")
     epochs = {batch.leader_epoch for node in scene.sound for log in (PARTITION, METADATA) for batch in batches(node.data / log)}
@@ -193,5 +198,5 @@ def test_damage_between_the_appends_of_a_busy_leader(world, damage):
         done.set()
         writer.join()
     equal(producer.flush(TIMEOUT), 0, "records without a response")
-    equal(scene.read(), [f"{offset} {value}" for offset, value in enumerate(scene.written)], "what a consumer reads")
+    scene.check_records()
     settle(scene.what_is_open)
