@@ -125,7 +125,8 @@ Answer<protocol::UpdateFeaturesResponse> Controller::handle(const UpdateFeatures
   FeatureLevels proposed = now.features;
   for (const auto& one : request.feature_updates) {
     updates.push_back({one.feature, one.max_version_level, upgrade_type_of(one, context.version)});
-    if (one.feature == metadata::kraft_version_feature) continue;
+    // An unknown feature fails the request below, and no other feature depends on it.
+    if (one.feature == metadata::kraft_version_feature || metadata::find_feature(one.feature) == nullptr) continue;
     if (one.max_version_level > 0) {
       proposed.insert_or_assign(one.feature, one.max_version_level);
     } else {
