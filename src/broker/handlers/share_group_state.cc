@@ -25,6 +25,7 @@ static task<Reply> serve_share_state(RequestContext& context, Gate<api> gate) {
     auto& result = response.results.emplace_back();
     result.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
+      if (context.shard.shard.is_turn_long()) co_await runtime::yield();
       share::StateAnswer answer{.error = protocol::ErrorCode::cluster_authorization_failed, .message = {}, .state = {}};
       if (access)
         answer = co_await context.broker.shares.ask_here(
