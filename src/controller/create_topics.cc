@@ -9,7 +9,9 @@
 #include "controller/min_insync_rules.h"
 #include "controller/partition_assignment.h"
 #include "metadata/config/broker_layers.h"
+#include "metadata/config/config_checks.h"
 #include "metadata/config/schedule_rules.h"
+#include "metadata/config/topic_defaults.h"
 #include "metadata/snapshot_records.h"
 #include "metadata/topic_collision.h"
 #include "protocol/topic_name.h"
@@ -175,12 +177,13 @@ Answer<CreateTopicsResponse> Controller::handle(const CreateTopicsRequest& reque
   for (const CreatableTopic& topic : request.topics) ++times_named[topic.name];
 
   MutationQuota quota = mutation_quota(context, 6);
-  metadata::ScheduleRules schedules(
-      now, metadata::broker_layers(*options_.config.fixed, now, options_.config.node_id).effective);
+  const metadata::TopicConfig defaults =
+      metadata::topic_defaults(metadata::broker_layers(*options_.config.fixed, now, options_.config.node_id).effective);
+  metadata::ScheduleRules schedules(now, defaults);
   const auto create = [&](const CreatableTopic& topic) -> result<TopicResult, ApiError> {
     if (auto error = check_name(now, topic.name)) return fail(std::move(*error));
     MOLDAU_TRY(metadata::ConfigMap configs, wanted_configs(topic));
-    if (auto error = metadata::check_new_topic(configs, options_.config, now)) return fail(std::move(*error));
+    if (auto error = metadata::check_topic_configs(configs, defaults); !error.is_none()) return fail(std::move(error));
     MOLDAU_TRY(const auto partitions, partitions_of(now, topic, metadata::is_schedule_topic(configs), options_));
     if (auto error = schedules.complete(topic.name, partitions.size(), configs); !error.is_none())
       return fail(std::move(error));

@@ -11,6 +11,7 @@
 #include "metadata/config/config_checks.h"
 #include "metadata/config/config_tables.h"
 #include "metadata/config/schedule_rules.h"
+#include "metadata/config/topic_defaults.h"
 #include "protocol/topic_name.h"
 
 namespace moldau::metadata {
@@ -103,7 +104,8 @@ class Alteration {
       : context_(context),
         image_(image),
         layers_(broker_layers(*context.fixed, image, context.node_id)),
-        schedules_(image, layers_.effective) {
+        topic_defaults_(topic_defaults(layers_.effective)),
+        schedules_(image, topic_defaults_) {
     MOLDAU_ASSERT(context.fixed);
   }
 
@@ -236,7 +238,7 @@ class Alteration {
         if (resource.name.empty()) return invalid_request("Default topic resources are not allowed.");
         if (auto problem = protocol::invalid_topic_name(resource.name))
           return {ErrorCode::invalid_topic_exception, std::move(*problem)};
-        if (auto error = check_topic_configs(next, layers_.effective); !error.is_none()) return error;
+        if (auto error = check_topic_configs(next, topic_defaults_); !error.is_none()) return error;
         if (!image_.find_topic(resource.name))
           return {ErrorCode::unknown_topic_or_partition, fmt::format("The topic '{}' does not exist.", resource.name)};
         return {};
@@ -264,6 +266,7 @@ class Alteration {
   const ConfigContext& context_;
   const MetadataImage& image_;
   BrokerLayers layers_;
+  TopicConfig topic_defaults_;
   ScheduleRules schedules_;
 };
 
@@ -347,15 +350,6 @@ AlteredConfigs<protocol::IncrementalAlterConfigsResponse> incremental_alter_conf
 AlteredConfigs<protocol::AlterConfigsResponse> alter_configs(const protocol::AlterConfigsRequest& request,
                                                              const ConfigContext& context, const MetadataImage& image) {
   return alter<protocol::AlterConfigsResponse>(request, true, context, image);
-}
-
-std::optional<ApiError> check_new_topic(const ConfigMap& overrides, const ConfigContext& context,
-                                        const MetadataImage& image) {
-  MOLDAU_ASSERT(context.fixed);
-  const auto layers = broker_layers(*context.fixed, image, context.node_id);
-  auto error = check_topic_configs(overrides, layers.effective);
-  if (error.is_none()) return std::nullopt;
-  return error;
 }
 
 }  // namespace moldau::metadata

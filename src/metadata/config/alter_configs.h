@@ -35,8 +35,4 @@ struct AlteredConfigs {
                                                                            const ConfigContext& context,
                                                                            const MetadataImage& image);
 
-// Why a topic cannot have these overrides; null if it can.
-[[nodiscard]] std::optional<ApiError> check_new_topic(const ConfigMap& overrides, const ConfigContext& context,
-                                                      const MetadataImage& image);
-
 }  // namespace moldau::metadata

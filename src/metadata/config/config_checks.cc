@@ -121,12 +121,12 @@ bool is_pattern(std::string_view text) { return compile_client_regex(text) != nu
 
 }  // namespace
 
-ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker) {
+ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defaults) {
   for (const std::string_view key : retired_topic_keys)
     if (overrides.contains(key))
       return invalid_config(fmt::format("{} no longer exists. {}", key, retired_keys_advice));
   if (auto error = check_each(overrides, ConfigTable::topic, "topic"); !error.is_none()) return error;
-  const auto config = topic_config(topic_defaults(broker), overrides);
+  const auto config = topic_config(defaults, overrides);
   if (config.min_compaction_lag_ms > config.max_compaction_lag_ms)
     return invalid_config(
         fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",

@@ -5,11 +5,12 @@
 
 #include "metadata/api_error.h"
 #include "metadata/config/broker_layers.h"
+#include "metadata/config/topic_config.h"
 
 namespace moldau::metadata {
 
-// All overrides of a topic, existing and new. INVALID_CONFIG. `broker` is the effective configuration.
-[[nodiscard]] ApiError check_topic_configs(const ConfigMap& overrides, const ConfigMap& broker);
+// All overrides of a topic, existing and new. INVALID_CONFIG. `defaults` is from topic_defaults().
+[[nodiscard]] ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defaults);
 
 // All dynamic values of one broker, or of all if `of_one_broker` is false, as far as no broker's file matters.
 // INVALID_REQUEST.

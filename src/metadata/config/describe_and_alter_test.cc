@@ -8,6 +8,7 @@
 #include "metadata/config/config_checks.h"
 #include "metadata/config/describe_configs.h"
 #include "metadata/config/load_node_config.h"
+#include "metadata/config/topic_defaults.h"
 #include "metadata/delta.h"
 
 namespace moldau::metadata {
@@ -356,12 +357,12 @@ TEST(AlterConfigs, the_log_level_goes_to_the_caller_and_not_into_records) {
             ErrorCode::invalid_config);
 }
 
-TEST(CheckNewTopic, says_what_is_wrong_with_the_overrides) {
+TEST(NewTopic, has_its_overrides_checked_and_all_settings_described) {
   auto cluster = fresh_cluster();
-  EXPECT_EQ(check_new_topic({{"retention.ms", "5"}}, cluster.context(), *cluster.image), std::nullopt);
-  const auto error = check_new_topic({{"retention.ms", "x"}}, cluster.context(), *cluster.image);
-  ASSERT_TRUE(error);
-  EXPECT_EQ(error->code, ErrorCode::invalid_config);
+  const TopicConfig defaults = topic_defaults({{"log.cleaner.max.compaction.lag.ms", "10"}});
+  EXPECT_TRUE(check_topic_configs({{"min.compaction.lag.ms", "10"}}, defaults).is_none());
+  EXPECT_EQ(check_topic_configs({{"min.compaction.lag.ms", "11"}}, defaults).code, ErrorCode::invalid_config);
+  EXPECT_EQ(check_topic_configs({{"retention.ms", "x"}}, defaults).code, ErrorCode::invalid_config);
   const auto configs = describe_new_topic({{"retention.ms", "5"}}, cluster.context(), *cluster.image);
   EXPECT_EQ(configs.size(), 37U);
 }

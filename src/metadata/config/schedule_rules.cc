@@ -80,8 +80,8 @@ ConfigMap settings_kept_if_omitted(const ConfigMap& overrides) {
   return kept;
 }
 
-ScheduleRules::ScheduleRules(const MetadataImage& image, const ConfigMap& broker)
-    : image_(image), defaults_(topic_defaults(broker)) {}
+ScheduleRules::ScheduleRules(const MetadataImage& image, const TopicConfig& defaults)
+    : image_(image), defaults_(defaults) {}
 
 ApiError ScheduleRules::complete(const std::string& topic, size_t partitions, ConfigMap& overrides) const {
   const TopicConfig before = topic_config(defaults_, overrides_of(topic));

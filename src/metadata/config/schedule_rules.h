@@ -36,8 +36,8 @@ inline constexpr std::string_view schedules_feature = "moldau.schedules";
 // Judges the topics of one request, each as if those accepted before it were in the image.
 class ScheduleRules {
  public:
-  // `broker` is the effective configuration.
-  ScheduleRules(const MetadataImage& image, const ConfigMap& broker);
+  // `defaults` is from topic_defaults().
+  ScheduleRules(const MetadataImage& image, const TopicConfig& defaults);
 
   // Checks all overrides that a new or existing topic is to have, and adds the implied ones. They must have passed
   // check_topic_configs(). INVALID_CONFIG.
