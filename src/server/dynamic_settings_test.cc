@@ -69,6 +69,24 @@ TEST(DynamicSettings, producers_of_open_logs_expire_by_the_new_time) {
       2, {"producer.id.expiration.check.interval.ms=1000"});
 }
 
+// The controller decides on topics. The broker decides on its logger and on repeated resources, and does so first.
+TEST(DynamicSettings, results_are_in_the_order_of_the_request) {
+  with_broker([](TestBroker& broker) -> task<void> {
+    using metadata::ResourceType;
+    const std::vector<std::string> names = {"z", "1", "repeated", "repeated", "a"};
+    protocol::IncrementalAlterConfigsRequest request;
+    for (const std::string& name : names) {
+      auto& resource = request.resources.emplace_back();
+      resource.resource_type = static_cast<int8_t>(name == "1" ? ResourceType::broker_logger : ResourceType::topic);
+      resource.resource_name = name;
+    }
+    const auto response = co_await broker.ask<protocol::IncrementalAlterConfigsResponse>(request);
+    std::vector<std::string> result_names;
+    for (const auto& result : response.responses) result_names.push_back(result.resource_name);
+    EXPECT_EQ(result_names, names);
+  });
+}
+
 TEST(DynamicSettings, the_verification_of_transactions_can_be_turned_off) {
   with_broker([](TestBroker& broker) -> task<void> {
     co_await create_topic_t(broker);

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 #include <vector>
@@ -221,7 +222,12 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
     response.throttle_time_ms = decided.throttle_time_ms;
     std::ranges::move(decided.responses, std::back_inserter(response.responses));
   }
-  std::ranges::sort(response.responses, {}, [&](const auto& result) { return order[config_key_of(result)]; });
+  std::multimap<size_t, typename Response::AlterConfigsResourceResponse> sorted;
+  for (auto& result : response.responses) {
+    const size_t position = order[config_key_of(result)];
+    sorted.emplace(position, std::move(result));
+  }
+  std::ranges::move(sorted | std::views::values, response.responses.begin());
   co_return make_reply(context, response);
 }
 
