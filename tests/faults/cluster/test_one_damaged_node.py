@@ -54,9 +54,11 @@ class Scene:
                         "-X", "batch.num.messages=5"], input="\n".join(values), text=True, check=True, timeout=TIMEOUT)
         self.written += values
 
-    def check_records(self):
+    def check_records(self, may_fail_over=False):
         """Checks that a consumer reads all that was written, at the right offsets."""
-        done = subprocess.run(["kcat", "-C", "-b", self.sound[0].bootstrap, "-t", TOPIC, "-p", "0", "-o", "beginning", "-e", "-q",
+        # A new leader's high watermark lags until its followers have fetched, and kcat would take it for the end.
+        until = f"-c{len(self.written)}" if may_fail_over else "-e"
+        done = subprocess.run(["kcat", "-C", "-b", self.sound[0].bootstrap, "-t", TOPIC, "-p", "0", "-o", "beginning", until, "-q",
                                "-X", "check.crcs=true", "-f", r"%o %s\n"], capture_output=True, text=True, timeout=TIMEOUT)
         equal(done.stdout.splitlines(), [f"{offset} {value}" for offset, value in enumerate(self.written)], "what a consumer reads")
 
@@ -151,7 +153,7 @@ def test_one_damaged_node(world, damage, when):
     damage(scene)
     if when == "running":
         time.sleep(UNVERIFIED_SECONDS)
-        scene.check_records()  # a reader finds it
+        scene.check_records(may_fail_over=True)  # a reader finds it
     else:
         victim.launch()
     cluster.run(scene.sound)
@@ -198,5 +200,6 @@ def test_damage_between_the_appends_of_a_busy_leader(world, damage):
         done.set()
         writer.join()
     equal(producer.flush(TIMEOUT), 0, "records without a response")
-    scene.check_records()
+    scene.check_records(may_fail_over=True)
     settle(scene.what_is_open)
+    scene.check_records()  # and no more than those
