@@ -104,6 +104,17 @@ TEST(UpdateFeatures, old_versions_return_a_result_per_feature) {
   EXPECT_EQ(response.results[0].feature, "streams.version");
 }
 
+TEST(UpdateFeatures, only_the_last_update_of_a_repeated_feature_counts) {
+  World world;
+  protocol::UpdateFeaturesRequest request;
+  request.feature_updates.push_back({"streams.version", 0, true, 1, {}});
+  request.feature_updates.push_back({"streams.version", 1, false, 1, {}});
+  const auto response = world.send(request, 0).response;
+  EXPECT_EQ(response.error_code, ErrorCode::none);
+  EXPECT_EQ(response.results.size(), 2U);
+  EXPECT_EQ(world.image().feature_level("streams.version"), 1);
+}
+
 TEST(ProducerIds, are_allocated_in_disjoint_blocks) {
   World world;
   protocol::AllocateProducerIdsRequest request;

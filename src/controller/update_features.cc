@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/mutant.h"
@@ -122,8 +123,10 @@ Answer<protocol::UpdateFeaturesResponse> Controller::handle(const UpdateFeatures
   answer.response.error_message = std::nullopt;
 
   std::vector<Update> updates;
+  std::map<std::string_view, size_t> last_index;  // as in Kafka, only a feature's last update counts
   FeatureLevels proposed = now.features;
   for (const auto& one : request.feature_updates) {
+    last_index[one.feature] = updates.size();
     updates.push_back({one.feature, one.max_version_level, upgrade_type_of(one, context.version)});
     // An unknown feature fails the request below, and no other feature depends on it.
     if (one.feature == metadata::kraft_version_feature || metadata::find_feature(one.feature) == nullptr) continue;
@@ -135,6 +138,8 @@ Answer<protocol::UpdateFeaturesResponse> Controller::handle(const UpdateFeatures
   }
 
   for (const Update& update : updates) {
+    if (context.version <= 1) answer.response.results.push_back({update.feature, ErrorCode::none, std::nullopt, {}});
+    if (&update != &updates[last_index.at(update.feature)]) continue;
     std::optional<ApiError> error = check_update(now, update, proposed, options_.node_id);
     if (!error) error = check_kraft_upgrade(update, context);
     if (error) {
@@ -145,7 +150,6 @@ Answer<protocol::UpdateFeaturesResponse> Controller::handle(const UpdateFeatures
       answer.response.results.clear();
       return answer;
     }
-    if (context.version <= 1) answer.response.results.push_back({update.feature, ErrorCode::none, std::nullopt, {}});
     if (update.level == now.feature_level(update.feature)) continue;
     protocol::FeatureLevelRecord record;
     record.name = update.feature;
