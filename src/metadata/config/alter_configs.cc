@@ -97,7 +97,7 @@ MetadataRecord config_record(const ConfigResource& resource, std::string name, s
   return {std::move(record), 0};
 }
 
-// One request's view of the cluster. Broker layers are made once, when first needed.
+// One request's view of the cluster. Broker layers and topic defaults are derived once.
 class Alteration {
  public:
   Alteration(const ConfigContext& context, const MetadataImage& image)
@@ -183,8 +183,6 @@ class Alteration {
     if (next) level = std::move(next);
     return {};
   }
-
-  [[nodiscard]] const ConfigMap& effective() const { return layers_.effective; }
 
  private:
   // An implied setting replaces what `records` say about its key.
