@@ -1,12 +1,17 @@
 cmake_minimum_required(VERSION 3.25)
-project(moldau VERSION 0.2.0 LANGUAGES CXX C)
 
-if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  message(FATAL_ERROR "Moldau builds with clang-19: g++ 12 destroys objects twice in coroutine calls "
-                      "such as co_await f([o]{...}). Use ./dev build, or set CXX=clang++-19.")
+# The default compiler of several distributions is a GCC that is too old, so prefer clang-19 unless one is specified.
+if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX} AND NOT DEFINED CMAKE_TOOLCHAIN_FILE)
+  find_program(CMAKE_CXX_COMPILER NAMES clang++-19 c++ clang++)
 endif()
+set(CMAKE_BUILD_TYPE Release CACHE STRING "Release, RelWithDebInfo or Debug")
+set(CMAKE_CXX_FLAGS_RELEASE -O2 CACHE STRING "Compiler flags of the Release build type")
+
+project(moldau VERSION 0.2.0 LANGUAGES CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
+include(platform)
+include(ccache)
 include(options)
 include(dependencies)
 include(precompiled)
@@ -14,12 +19,18 @@ include(unity)
 include(cold)
 include(modules)
 include(protocol)
-enable_testing()
 configure_file(cmake/version.h.in generated/base/version.h)
 
+enable_testing()
 add_subdirectory(src)
-foreach(folder sim tests bench)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
-    add_subdirectory(${folder})
-  endif()
-endforeach()
+if(BUILD_TESTING)
+  add_subdirectory(sim)
+  add_subdirectory(tests)
+  add_subdirectory(bench)
+endif()
+
+include(GNUInstallDirs)
+set_target_properties(moldau PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)  # for libraries outside the system's directories
+install(TARGETS moldau)
+install(FILES README.md CHANGELOG.md LICENSE SECURITY.md packaging/server.properties TYPE DOC)
+install(DIRECTORY docs TYPE DOC)

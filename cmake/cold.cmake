@@ -39,7 +39,7 @@ endfunction()
 # moldau_link_hot_first(PROGRAM MODULES...): links the objects of a node's folders, and of MODULES, before all others. The linker takes
 # each inline function and template from the first object that has it, and hot code must not call the copy of a cold source.
 function(moldau_link_hot_first program)
-  if(NOT CMAKE_BUILD_TYPE MATCHES "Rel")
+  if(NOT CMAKE_BUILD_TYPE MATCHES "Rel" OR NOT TARGET ${program})
     return()
   endif()
   foreach(module base protocol runtime tls storage client raft metadata quotas replication groups transactions share delivery

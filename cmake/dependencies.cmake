@@ -1,6 +1,6 @@
-# Libraries of Debian 12 that Moldau stands on. `./dev` installs what is missing.
+# Third-party libraries. docs/building.md lists their packages.
 set(MOLDAU_STATIC_LIBRARIES "" CACHE PATH
-    "Link everything but the C library statically; packaging/static_libraries made this folder")
+    "Link everything but the C library statically; the output directory of packaging/static_libraries")
 if(MOLDAU_STATIC_LIBRARIES)
   set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
   set(CMAKE_LIBRARY_PATH ${MOLDAU_STATIC_LIBRARIES})
@@ -15,9 +15,17 @@ find_package(spdlog REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
-find_package(GTest REQUIRED)
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json url)
 find_package(prometheus-cpp CONFIG REQUIRED)
+find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
+if(BUILD_TESTING)
+  find_package(GTest REQUIRED)
+endif()
+
+if(NOT SPDLOG_FMT_EXTERNAL AND NOT SPDLOG_FMT_EXTERNAL_HO)
+  message(FATAL_ERROR "spdlog ${spdlog_VERSION} in ${spdlog_DIR} bundles a copy of fmt that conflicts with fmt ${fmt_VERSION}. "
+                      "Install one built with SPDLOG_FMT_EXTERNAL, such as Debian's, or conda-forge's 'spdlog>=1.15'.")
+endif()
 
 # Debian's packages of these have no CMake configuration.
 function(moldau_system_library name header library)
@@ -31,10 +39,29 @@ moldau_system_library(moldau_isal isa-l.h isal)
 moldau_system_library(moldau_zstd zstd.h zstd)
 moldau_system_library(moldau_lz4 lz4frame.h lz4)
 moldau_system_library(moldau_snappy snappy.h snappy)
-moldau_system_library(moldau_re2 re2/re2.h re2)
 moldau_system_library(moldau_xxhash xxhash.h xxhash)
 
-# The headers and their settings stay as they are, so that the compiler cache of the release build serves this one too.
+# Releases of RE2 since 2023 depend on Abseil, which their CMake configuration links.
+find_package(re2 CONFIG QUIET)
+if(re2_FOUND)
+  add_library(moldau_re2 ALIAS re2::re2)
+else()
+  moldau_system_library(moldau_re2 re2/re2.h re2)
+endif()
+
+# Only the headers of these are needed: protozero is header-only, and the others are loaded at run time. The links let a
+# toolchain with its own C library use the system's copy without seeing the rest of /usr/include.
+file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/include)
+foreach(header protozero/pbf_reader.hpp curl/curl.h gssapi/gssapi_ext.h)
+  get_filename_component(library ${header} DIRECTORY)
+  find_path(moldau_${library}_include ${header} REQUIRED)
+  if(NOT moldau_${library}_include IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)
+    file(CREATE_LINK ${moldau_${library}_include}/${library} ${CMAKE_BINARY_DIR}/include/${library} SYMBOLIC)
+    target_include_directories(moldau_options SYSTEM INTERFACE ${CMAKE_BINARY_DIR}/include)
+  endif()
+endforeach()
+
+# Replace only the library files, and keep the headers and definitions of the system's packages.
 if(MOLDAU_STATIC_LIBRARIES)
   foreach(library fmt::fmt=fmt spdlog::spdlog=spdlog prometheus-cpp::core=prometheus-cpp-core)
     string(REPLACE "=" ";" library ${library})

@@ -1,4 +1,15 @@
-# Compiler flags of every target: C++23, warnings as errors, hardening, and the sanitizer that MOLDAU_SANITIZE names.
+# Build options, and the compiler and linker flags of every target (moldau_options). The defaults suit someone who only
+# wants the program; CMakePresets.json has the developers' values.
+include(CheckCXXCompilerFlag)
+include(CheckLinkerFlag)
+
+option(BUILD_TESTING "Build the unit tests, the simulator and the fuzzers" OFF)
+option(CMAKE_UNITY_BUILD "Compile several sources as one translation unit (cmake/unity.cmake)" ON)
+option(MOLDAU_WERROR "Treat compiler warnings as errors" OFF)
+option(MOLDAU_LINE_TABLES "Emit line tables for debuggers and profilers; adds a tenth to the build time" OFF)
+option(MOLDAU_MUTANTS "Compile the injected bugs of base/mutant.h, which only test programs can enable" ${BUILD_TESTING})
+set(MOLDAU_SANITIZE "" CACHE STRING "Sanitizers: empty, 'address,undefined' or 'thread'")
+
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -6,47 +17,49 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
-# What one clone has compiled serves every other clone of this machine. Sources with a precompiled header are cached only
-# if ccache may take the header's macros as given and knows the header by its text (precompiled.cmake).
-if(CMAKE_CXX_COMPILER_LAUNCHER STREQUAL "ccache")
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_PCH_EXTSUM=1 ${CMAKE_SOURCE_DIR}/tools/cached_compile)
-endif()
-
-set(MOLDAU_SANITIZE "" CACHE STRING "Sanitizers of this build: empty, 'address,undefined' or 'thread'")
-
-# A sanitizer finds what these stop, and compiling both costs more than either.
-if(NOT MOLDAU_SANITIZE)
-  set(moldau_hardening -fstack-protector-strong -fstack-clash-protection -fcf-protection -ftrivial-auto-var-init=zero)
-endif()
-
 add_library(moldau_options INTERFACE)
-target_compile_options(moldau_options INTERFACE
-  -Wall -Wextra -Wpedantic -Werror -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wimplicit-fallthrough
-  -Wno-missing-field-initializers
-  ${moldau_hardening}
-  -fno-omit-frame-pointer
-  -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)  # assertions name no folder of this clone, so the compiler cache serves others
-option(MOLDAU_LINE_TABLES "Let debuggers and profilers show source lines; it costs a tenth of the build's time" ON)
-if(MOLDAU_LINE_TABLES)
-  target_compile_options(moldau_options INTERFACE -gline-tables-only)
-endif()
-if(CMAKE_UNITY_BUILD)
-  # A local may have the name of something in a source that only this build puts in front of it.
-  target_compile_options(moldau_options INTERFACE -Wno-shadow)
-endif()
-target_compile_definitions(moldau_options INTERFACE _GLIBCXX_ASSERTIONS)
-option(MOLDAU_MUTANTS "Compile the planted faults of base/mutant.h, which only test programs can switch on" ON)
-if(MOLDAU_MUTANTS)
-  target_compile_definitions(moldau_options INTERFACE MOLDAU_MUTANTS)
-endif()
-if(CMAKE_BUILD_TYPE MATCHES "Rel" AND NOT MOLDAU_SANITIZE)
-  target_compile_definitions(moldau_options INTERFACE _FORTIFY_SOURCE=3)
-endif()
-target_link_options(moldau_options INTERFACE -fuse-ld=lld -Wl,-z,relro,-z,now -Wl,--gc-sections)
 target_include_directories(moldau_options INTERFACE ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/generated)
+target_compile_definitions(moldau_options INTERFACE _GLIBCXX_ASSERTIONS $<$<BOOL:${MOLDAU_MUTANTS}>:MOLDAU_MUTANTS>)
+target_compile_options(moldau_options INTERFACE
+  -Wall -Wextra -Wpedantic -Wnon-virtual-dtor -Woverloaded-virtual -Wimplicit-fallthrough -Wno-missing-field-initializers
+  $<$<BOOL:${MOLDAU_WERROR}>:-Werror>
+  $<$<BOOL:${MOLDAU_LINE_TABLES}>:-g1>
+  -fsigned-char  # the same behavior on arm64, where char is unsigned by default
+  -fno-omit-frame-pointer
+  -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)  # relative paths in assertions, so that clones share cached objects
+target_link_options(moldau_options INTERFACE -Wl,-z,relro,-z,now -Wl,--gc-sections)
+
+if(moldau_is_clang)
+  # In a unity build, a local variable may shadow a name from an unrelated source.
+  if(NOT CMAKE_UNITY_BUILD)
+    target_compile_options(moldau_options INTERFACE -Wshadow)
+  endif()
+  check_linker_flag(CXX -fuse-ld=lld moldau_has_lld)
+  if(moldau_has_lld)
+    target_link_options(moldau_options INTERFACE -fuse-ld=lld)
+  endif()
+else()
+  # Without this flag, which only -O2 implies, GCC does not compile symmetric transfer between coroutines to a tail call,
+  # and a loop that awaits tasks overflows the stack.
+  target_compile_options(moldau_options INTERFACE -foptimize-sibling-calls)
+  target_compile_options(moldau_options INTERFACE -Wno-attributes=clang:: -Wno-subobject-linkage -Wno-dangling-else)
+endif()
+
 if(MOLDAU_SANITIZE)
-  # Without null, because the address sanitizer stops there as well, and vptr, which wants the types of every object.
+  # AddressSanitizer already catches null dereferences, and the vptr check needs type information for every object.
   target_compile_options(moldau_options INTERFACE -fsanitize=${MOLDAU_SANITIZE} -fno-sanitize=null,vptr -fno-sanitize-recover=all)
   target_link_options(moldau_options INTERFACE -fsanitize=${MOLDAU_SANITIZE})
+else()
+  # Hardening, as far as the target supports it: -fcf-protection is for x86-64, -mbranch-protection for arm64.
+  foreach(flag -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero -fcf-protection
+               -mbranch-protection=standard)
+    string(MAKE_C_IDENTIFIER moldau_has${flag} is_supported)
+    check_cxx_compiler_flag(${flag} ${is_supported})
+    if(${is_supported})
+      target_compile_options(moldau_options INTERFACE ${flag})
+    endif()
+  endforeach()
+  if(CMAKE_BUILD_TYPE MATCHES "Rel")
+    target_compile_options(moldau_options INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3)
+  endif()
 endif()

@@ -1,6 +1,6 @@
 # The headers of other people that nearly every source includes, parsed once a build instead of once a source: a sixth of a
 # release build's time and half of a sanitizer build's. The debug build has none, and sees that every source includes what it uses.
-option(MOLDAU_PRECOMPILED "Precompile the standard library's, fmt's and GoogleTest's headers" ON)
+option(MOLDAU_PRECOMPILED "Precompile the standard library's, fmt's and GoogleTest's headers (Clang only)" OFF)
 
 set(moldau_precompiled_headers
   <algorithm> <array> <atomic> <bit> <chrono> <coroutine> <deque> <expected> <functional> <map> <memory> <mutex>
@@ -22,7 +22,7 @@ endif()
 
 # moldau_precompile(TARGET KIND): TARGET uses the headers of its kind: hot, cold, hot_test or cold_test.
 function(moldau_precompile target kind)
-  if(NOT MOLDAU_PRECOMPILED)
+  if(NOT MOLDAU_PRECOMPILED OR NOT moldau_is_clang)
     return()
   endif()
   set(owner moldau_precompiled_${kind})

@@ -1,5 +1,4 @@
 # The messages of the protocol, generated from schema/ while building.
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 
 # Sets moldau_message_sources, moldau_record_json_sources and moldau_message_json_sources. The generator leaves a file alone that would not change,
 # so a changed schema rebuilds what includes its header and no more.
@@ -23,7 +22,7 @@ function(moldau_generated_messages)
 
   add_custom_command(
     OUTPUT ${headers} ${sources} ${record_json_sources} ${json_sources}
-    COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tools/generate_protocol.py ${schema} ${out}
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/generate_protocol.py ${schema} ${out}
     DEPENDS ${schemas} ${generator} ${schema}/apis.table ${schema}/errors.table
             ${CMAKE_SOURCE_DIR}/tools/generate_protocol.py
     COMMENT "Generating the protocol's messages"
@@ -44,7 +43,7 @@ function(moldau_protocol_json)
 endfunction()
 
 function(moldau_json_library name uses)
-  add_library(${name} STATIC ${ARGN})
+  add_library(${name} STATIC EXCLUDE_FROM_ALL ${ARGN})
   moldau_compile(${name} cold ${ARGN})
   target_link_libraries(${name} PUBLIC ${uses} Boost::json)
   add_dependencies(${name} moldau_messages)

@@ -1,5 +1,7 @@
 #include "checker/observed_log.h"
 
+#include <fmt/ranges.h>
+
 namespace moldau::sim {
 
 namespace {

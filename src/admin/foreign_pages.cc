@@ -1,6 +1,6 @@
 #include "admin/foreign_pages.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace moldau::admin {
 

@@ -1,6 +1,6 @@
 #include "admin/shard_watch.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "base/log.h"
 

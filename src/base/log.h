@@ -4,7 +4,7 @@
 // everything that a client can trigger, so that it cannot fill the disk.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdint>
 #include <functional>

@@ -3,7 +3,7 @@
 // Conversion from and to the plain integer is explicit, and only numbers of the same type compare.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

@@ -1,7 +1,7 @@
 #include "base/readable.h"
 
 #include <fmt/chrono.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <array>
 

@@ -1,7 +1,7 @@
 // Decodes requests and encodes responses, for all handlers.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "broker/description_turns.h"
 #include "broker/request.h"

@@ -2,7 +2,7 @@
 //
 // Records are printed on a thread of their own, because whoever reads the output may be slow (`| less`), and the member
 // keeps its place in the group meanwhile. Their offsets are committed once the output is flushed.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -1,7 +1,7 @@
 // `moldau dev`: a throw-away broker for a test suite, on a free port, with its data in memory. It ends with the process
 // that has started it.
 #include <fcntl.h>
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <sys/file.h>
 #include <unistd.h>
 

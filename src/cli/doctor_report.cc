@@ -1,6 +1,6 @@
 #include "cli/doctor_report.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <boost/json/array.hpp>

@@ -1,6 +1,6 @@
 #include "cli/group_output.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "cli/log_check.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

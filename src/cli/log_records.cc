@@ -1,6 +1,6 @@
 #include "cli/log_records.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <string>
 

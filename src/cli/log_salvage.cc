@@ -1,5 +1,5 @@
 // `moldau log salvage` and `moldau log repair-index`: recover a damaged partition while no node uses it.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

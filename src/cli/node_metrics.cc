@@ -1,6 +1,6 @@
 #include "cli/node_metrics.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <chrono>

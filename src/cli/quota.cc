@@ -1,6 +1,6 @@
 #include "cli/quota.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

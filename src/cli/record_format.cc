@@ -1,6 +1,6 @@
 #include "cli/record_format.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>

@@ -1,6 +1,6 @@
 #include "cli/replica_moves.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>

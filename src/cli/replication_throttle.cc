@@ -1,6 +1,6 @@
 #include "cli/replication_throttle.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 // them again. Therefore transactions are small, and each record is checked before it is written.
 #include "cli/resend_dead_letters.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "cli/seek_plan.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <boost/json/object.hpp>

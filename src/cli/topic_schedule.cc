@@ -1,6 +1,6 @@
 #include "cli/topic_schedule.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <boost/json/array.hpp>
 

@@ -1,6 +1,6 @@
 // Transactions that are open in a partition, but not at their coordinator: nothing will ever end them. Consumers of
 // committed records stop in front of them, and compaction does too.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <boost/json/array.hpp>

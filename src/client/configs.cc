@@ -1,6 +1,6 @@
 #include "client/configs.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 

@@ -1,6 +1,6 @@
 #include "client/dead_letter.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <charconv>
 #include <map>

@@ -1,6 +1,6 @@
 #include "client/error.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace moldau::client {
 

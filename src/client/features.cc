@@ -1,6 +1,6 @@
 #include "client/features.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"

@@ -1,6 +1,6 @@
 #include "client/fetched_records.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <set>

@@ -1,6 +1,6 @@
 #include "client/group_membership.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -1,6 +1,6 @@
 #include "client/offsets.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <map>
 

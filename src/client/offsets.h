@@ -2,7 +2,7 @@
 // (ListOffsets).
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <compare>
 #include <optional>

@@ -1,6 +1,6 @@
 #include "client/scram_users.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "protocol/messages/alter_user_scram_credentials_request.h"
 #include "protocol/messages/alter_user_scram_credentials_response.h"

@@ -1,6 +1,6 @@
 #include "client/topics.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "protocol/messages/create_partitions_request.h"
 #include "protocol/messages/create_partitions_response.h"

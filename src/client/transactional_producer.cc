@@ -1,6 +1,6 @@
 #include "client/transactional_producer.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

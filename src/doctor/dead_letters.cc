@@ -1,5 +1,5 @@
 // Records that share groups have given up, and groups that do not keep what they give up.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

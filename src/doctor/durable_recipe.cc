@@ -1,6 +1,6 @@
 #include "doctor/durable_recipe.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -1,5 +1,5 @@
 // A partition that takes far more than its share of a topic's records, so that more consumers do not help.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

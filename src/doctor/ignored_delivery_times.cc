@@ -1,5 +1,5 @@
 // Headers and settings that ask for delivery times or priorities where they have no effect.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <optional>
 #include <utility>

@@ -1,5 +1,5 @@
 // Groups that read late, or so late that retention deletes what they have not read.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

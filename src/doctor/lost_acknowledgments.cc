@@ -1,5 +1,5 @@
 // Topics whose acknowledged records a single failure may take.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -1,5 +1,5 @@
 // Brokers that reject new clients for lack of memory. Those only see errors that they retry.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "doctor/detectors.h"
 

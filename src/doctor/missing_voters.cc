@@ -1,5 +1,5 @@
 // A metadata quorum that survives fewer losses than its operator expects. Clients notice nothing until the next one.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <string>

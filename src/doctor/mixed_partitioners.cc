@@ -1,5 +1,5 @@
 // Keys that live in several partitions, because clients with different hashes write them: their records have no order.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cmath>

@@ -1,5 +1,5 @@
 // Records larger than Kafka's default settings allow: somebody has raised the limits for them.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -1,5 +1,5 @@
 // A record that a group cannot get past.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "doctor/detectors.h"
 #include "doctor/standstill.h"

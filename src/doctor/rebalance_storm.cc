@@ -1,5 +1,5 @@
 // A group that rebalances again and again: meanwhile its members read little or nothing.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>

@@ -1,6 +1,6 @@
 #include "doctor/schedule_settings.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "client/dead_letter.h"
 #include "delivery/record_times.h"

@@ -1,5 +1,5 @@
 // Schedule topics whose due records are not delivered. Records that only wait for their time are no finding.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>

@@ -1,5 +1,5 @@
 // Replicas that are offline or stay outside the ISR although their broker runs.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <map>
 #include <string>

@@ -1,5 +1,5 @@
 // Brokers that are down or do not answer, and partitions that refuse clients because of it.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -1,6 +1,7 @@
 // Prints the state of a shard that a restart must restore from the log.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/crc32c.h"
 #include "groups/coordinator_shard.h"

@@ -1,6 +1,7 @@
 // Replays logs and snapshots written by Apache Kafka 4.3.1 and 4.4.0, and compares them with what clients of that node
 // saw (tests/data/vectors/metadata).
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>

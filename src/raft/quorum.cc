@@ -1,6 +1,7 @@
 #include "raft/quorum.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 #include "runtime/io_error.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cerrno>
 #include <cstring>

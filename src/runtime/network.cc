@@ -1,6 +1,6 @@
 #include "runtime/network.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 namespace moldau::runtime {
 

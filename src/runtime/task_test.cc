@@ -29,6 +29,20 @@ TEST(Task, returns_its_value_to_the_awaiting_coroutine) {
   EXPECT_EQ(scope.running(), 0);
 }
 
+task<int> sum_of_tasks(int count) {
+  int sum = 0;
+  for (int i = 0; i < count; ++i) sum += co_await forty_two();
+  co_return sum;
+}
+
+// Overflows the stack unless the compiler turns symmetric transfer into a tail call (cmake/options.cmake).
+TEST(Task, awaiting_in_a_loop_does_not_grow_the_stack) {
+  int sum = 0;
+  Scope scope;
+  scope.spawn(store(sum_of_tasks(1'000'000), sum));
+  EXPECT_EQ(sum, 42'000'000);
+}
+
 TEST(Task, that_is_ready_needs_no_frame) {
   int seen = 0;
   Scope scope;

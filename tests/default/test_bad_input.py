@@ -1,4 +1,5 @@
 """Input that no Kafka client sends: other protocols, malformed frames and invalid batches. Moldau must react like Apache Kafka."""
+import os
 import re
 import struct
 import time
@@ -43,7 +44,7 @@ def refused(world):
 
 def resident_bytes(world):
     pages = open(f"/proc/{world.node.process.pid}/statm").read().split()[1]
-    return int(pages) * 4096
+    return int(pages) * os.sysconf("SC_PAGESIZE")
 
 
 def test_hostile_frames(world):

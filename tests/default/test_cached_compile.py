@@ -1,4 +1,4 @@
-"""tools/cached_compile, as cmake/options.cmake calls it, in a small project whose header is edited during a build."""
+"""tools/cached_compile, as cmake/ccache.cmake calls it, in a small project whose header is edited during a build."""
 import shutil
 import subprocess
 
@@ -9,7 +9,7 @@ from tests.harness.node import ROOT
 FILES = {
     "CMakeLists.txt": """cmake_minimum_required(VERSION 3.25)
 project(small CXX)
-include(cmake/options.cmake)
+include(cmake/ccache.cmake)
 add_executable(program main.cc)
 """,
     "main.cc": '#include "value.h"\nint main() { return value; }\n',

@@ -1,5 +1,7 @@
 // StreamsGroupHeartbeat and StreamsGroupDescribe (KIP-1071). There is no plugin for descriptions of topologies
 // (KIP-1331).
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <iterator>
 

@@ -1,7 +1,7 @@
 // Lists the dead letters of a topic, and sends them back. Each answer is bounded in size and time.
 #include "cli/dead_letters.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <boost/json/array.hpp>
 

@@ -1,6 +1,6 @@
 #include "cli/console/question.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>

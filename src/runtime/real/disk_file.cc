@@ -99,7 +99,7 @@ bool DiskFile::is_cached(uint64_t position, uint64_t size_bytes) const {
   if (mount_.in_memory) return true;
   const auto cached = cached_pages(position, size_bytes);
   if (!cached) return true;  // then sendfile may wait
-  const uint64_t page = 4096;
+  static const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   const uint64_t end = position + size_bytes;
   if (*cached < (end + page - 1) / page - position / page) return false;
   // A page counts from when the system begins to read it. It reads ahead in order: the last page tells.

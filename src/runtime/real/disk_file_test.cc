@@ -90,7 +90,8 @@ TEST(DiskFile, a_read_that_is_made_once_leaves_the_page_cache_as_it_was) {
     if (can_tell) EXPECT_EQ(disk_file.cached_pages(0, contents.size()), 0U);
     EXPECT_EQ(*co_await file->read_at(512 << 10, back), back.size());
     EXPECT_EQ(*co_await file->read_once_at(512 << 10, back), back.size());
-    if (can_tell) EXPECT_GE(*disk_file.cached_pages(512 << 10, back.size()), back.size() / 4096);
+    if (can_tell)
+      EXPECT_GE(*disk_file.cached_pages(512 << 10, back.size()), back.size() / static_cast<size_t>(getpagesize()));
   });
 }
 

@@ -1,6 +1,6 @@
 #include "check_vectors/json_lines.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>

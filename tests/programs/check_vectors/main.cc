@@ -1,5 +1,5 @@
 // check_vectors DIR: see tests/programs/check_vectors/README.md.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <filesystem>

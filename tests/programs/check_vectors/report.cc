@@ -1,6 +1,6 @@
 #include "check_vectors/report.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <cstdlib>
 #include <fstream>

@@ -1,6 +1,6 @@
 // moldau_node: `moldau server` with its console, but without the other commands. Test suites use it in sanitizer
 // builds, which then need not compile those and the JSON code of every message.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "cli/commands.h"
 #include "cli/secure_node.h"
