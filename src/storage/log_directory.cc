@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <boost/json/parse.hpp>
 #include <cerrno>
-#include <charconv>
 
 #include "base/log.h"
 #include "base/mutant.h"
@@ -23,14 +23,11 @@ constexpr std::string_view remote_index_cache = "remote-log-index-cache";
 
 // The number after "brokerEpoch" in {"version":0,"brokerEpoch":19}. Older Kafka leaves an empty file.
 std::optional<int64_t> broker_epoch_in(std::string_view text) {
-  constexpr std::string_view key = "\"brokerEpoch\"";
-  size_t at = text.find(key);
-  if (at == std::string_view::npos) return std::nullopt;
-  at = text.find_first_not_of(" \t\r\n:", at + key.size());
-  if (at == std::string_view::npos) return std::nullopt;
-  int64_t epoch = -1;
-  const auto [end, error] = std::from_chars(text.data() + at, text.data() + text.size(), epoch);
-  return error == std::errc{} && epoch >= 0 ? std::optional(epoch) : std::nullopt;
+  boost::system::error_code error;
+  const boost::json::value marker = boost::json::parse(text, error);
+  const boost::json::value* epoch = error ? nullptr : marker.find_pointer("/brokerEpoch", error);
+  if (epoch == nullptr || !epoch->is_int64() || epoch->get_int64() < 0) return std::nullopt;
+  return epoch->get_int64();
 }
 
 }  // namespace
