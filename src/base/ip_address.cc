@@ -1,5 +1,7 @@
 #include "base/ip_address.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -10,65 +12,20 @@ namespace {
 constexpr size_t ipv4_bytes = 4;
 constexpr size_t ipv6_bytes = 16;
 
-std::optional<uint32_t> parse_number(std::string_view text, int base, uint32_t max) {
-  uint32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (text.empty() || error != std::errc{} || end != text.data() + text.size() || value > max) return std::nullopt;
-  return value;
-}
+bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
-// Takes the text up to the next `separator`, and the separator.
-std::string_view take_part(std::string_view& text, char separator) {
-  const size_t end = std::min(text.find(separator), text.size());
-  const std::string_view part = text.substr(0, end);
-  text.remove_prefix(std::min(end + 1, text.size()));
-  return part;
-}
-
-// Bytes that are read one after the other, up to 16.
-struct Collected {
-  std::array<std::byte, ipv6_bytes> bytes{};
+// Copies `text` into `out` as a C string, without the leading zeros of each part. inet_pton rejects "010.0.0.1", but a
+// DENY ACL that is stored in this form must still match 10.0.0.1. Returns false if `text` cannot be an address.
+bool normalize_address(std::string_view text, std::span<char> out) {
   size_t size = 0;
-
-  bool add(uint32_t byte) {
-    if (size == bytes.size()) return false;
-    bytes[size++] = static_cast<std::byte>(byte);
-    return true;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const bool starts_part = size == 0 || out[size - 1] == '.' || out[size - 1] == ':';
+    if (starts_part && text[i] == '0' && i + 1 < text.size() && is_digit(text[i + 1])) continue;
+    if (text[i] == '\0' || size + 1 == out.size()) return false;
+    out[size++] = text[i];
   }
-};
-
-bool read_ipv4(std::string_view text, Collected& into) {
-  const size_t begin = into.size;
-  while (!text.empty() && into.size < begin + ipv4_bytes) {
-    const auto part = parse_number(take_part(text, '.'), 10, 255);
-    if (!part || !into.add(*part)) return false;
-  }
-  return into.size == begin + ipv4_bytes && text.empty();
-}
-
-// Groups of 16 bits; the last 32 bits may be an IPv4 address.
-bool read_groups(std::string_view text, Collected& into) {
-  while (!text.empty()) {
-    if (text.find(':') == std::string_view::npos && text.find('.') != std::string_view::npos)
-      return read_ipv4(text, into);
-    const auto group = parse_number(take_part(text, ':'), 16, 0xffff);
-    if (!group || !into.add(*group >> 8) || !into.add(*group & 0xff)) return false;
-  }
+  out[size] = '\0';
   return true;
-}
-
-std::optional<IpAddress> parse_ipv6(std::string_view text) {
-  const size_t gap = text.find("::");
-  Collected before;
-  Collected after;
-  if (!read_groups(text.substr(0, gap), before)) return std::nullopt;
-  if (gap == std::string_view::npos) {
-    if (before.size != ipv6_bytes) return std::nullopt;
-  } else if (!read_groups(text.substr(gap + 2), after) || before.size + after.size >= ipv6_bytes) {
-    return std::nullopt;
-  }
-  std::copy_n(after.bytes.begin(), after.size, before.bytes.end() - static_cast<ptrdiff_t>(after.size));
-  return IpAddress{before.bytes, ipv6_bytes};
 }
 
 }  // namespace
@@ -87,11 +44,11 @@ IpAddress IpAddress::unmapped() const {
 }
 
 std::optional<IpAddress> parse_ip_address(std::string_view text) {
-  text = text.substr(0, text.find('%'));
-  if (text.find(':') != std::string_view::npos) return parse_ipv6(text);
-  Collected ipv4;
-  if (!read_ipv4(text, ipv4)) return std::nullopt;
-  return IpAddress{ipv4.bytes, ipv4_bytes};
+  char normalized[INET6_ADDRSTRLEN];
+  if (!normalize_address(text.substr(0, text.find('%')), normalized)) return std::nullopt;
+  if (IpAddress ipv4{.size = ipv4_bytes}; inet_pton(AF_INET, normalized, ipv4.bytes.data()) == 1) return ipv4;
+  if (IpAddress ipv6{.size = ipv6_bytes}; inet_pton(AF_INET6, normalized, ipv6.bytes.data()) == 1) return ipv6;
+  return std::nullopt;
 }
 
 bool Subnet::contains(const IpAddress& other) const {
@@ -108,9 +65,10 @@ std::optional<Subnet> parse_subnet(std::string_view text) {
   if (slash == std::string_view::npos) return std::nullopt;
   const auto address = parse_ip_address(text.substr(0, slash));
   if (!address) return std::nullopt;
-  const auto bits = parse_number(text.substr(slash + 1), 10, address->size * 8U);
-  if (!bits) return std::nullopt;
-  return Subnet{*address, static_cast<uint8_t>(*bits)};
+  uint8_t bits = 0;
+  const auto [end, error] = std::from_chars(text.data() + slash + 1, text.data() + text.size(), bits);
+  if (error != std::errc{} || end != text.data() + text.size() || bits > address->size * 8) return std::nullopt;
+  return Subnet{*address, bits};
 }
 
 }  // namespace moldau

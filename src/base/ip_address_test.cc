@@ -33,5 +33,16 @@ TEST(IpAddress, in_ipv6_form_stands_for_an_ipv4_address) {
   EXPECT_EQ(parse_ip_address("::fffe:10.0.0.1")->unmapped(), parse_ip_address("::fffe:10.0.0.1"));
 }
 
+TEST(IpAddress, leading_zeros_are_decimal) {
+  EXPECT_TRUE(is_in("10.0.100.9", "010.000.100.009/32"));
+  EXPECT_TRUE(is_in("a00:a::", "0a00:000a::0000/128"));
+}
+
+TEST(IpAddress, rejects_embedded_nul_and_oversized_input) {
+  EXPECT_FALSE(parse_ip_address(std::string("10.0.0.1") + '\0'));
+  EXPECT_FALSE(parse_ip_address(std::string(100, '1')));
+  EXPECT_TRUE(parse_ip_address("ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255"));
+}
+
 }  // namespace
 }  // namespace moldau

@@ -2,14 +2,13 @@
 
 #include <algorithm>
 
+#include "base/ip_address.h"
 #include "metadata/config/config_value.h"
 
 namespace moldau::metadata {
 namespace {
 
 bool is_alphanumeric(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
-
-bool is_hexadecimal(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'); }
 
 }  // namespace
 
@@ -39,23 +38,8 @@ std::optional<IdHostPort> parse_voter(std::string_view text) {
   return IdHostPort{static_cast<int32_t>(*id), std::move(*address)};
 }
 
-bool is_ipv4(std::string_view host) {
-  int parts = 0;
-  while (parts < 4) {
-    const auto dot = host.find('.');
-    const auto part = host.substr(0, dot);
-    if (part.empty() || part.size() > 3 || !parse_integer(part, 0, 255)) return false;
-    ++parts;
-    if (dot == std::string_view::npos) return parts == 4;
-    host.remove_prefix(dot + 1);
-  }
-  return false;
-}
+bool is_ipv4(std::string_view host) { return !host.contains(':') && !host.contains('%') && parse_ip_address(host); }
 
-bool is_ipv6(std::string_view host) {
-  host = host.substr(0, host.find('%'));
-  return host.find(':') != std::string_view::npos &&
-         std::ranges::all_of(host, [](char c) { return is_hexadecimal(c) || c == ':' || c == '.'; });
-}
+bool is_ipv6(std::string_view host) { return host.contains(':') && parse_ip_address(host); }
 
 }  // namespace moldau::metadata

@@ -24,7 +24,7 @@ struct IdHostPort {
 [[nodiscard]] std::optional<HostPort> parse_host_port(std::string_view text);
 [[nodiscard]] std::optional<IdHostPort> parse_voter(std::string_view text);
 
-// Dotted decimal, or anything with a colon and only hexadecimal digits, dots and a zone.
+// Whether `host` is an address literal. An IPv6 address may have a zone (%eth0).
 [[nodiscard]] bool is_ipv4(std::string_view host);
 [[nodiscard]] bool is_ipv6(std::string_view host);
 
