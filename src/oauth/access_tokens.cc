@@ -7,6 +7,8 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/system/error_code.hpp>
+#include <boost/url/encode.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 #include <utility>
 
 #include "base/base64.h"
@@ -26,15 +28,8 @@ constexpr uint64_t max_file_bytes = 1 << 20;
 
 // For a form: application/x-www-form-urlencoded.
 std::string encoded(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    const bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (is_plain || std::string_view("-_.*").contains(c))
-      out += c;
-    else
-      out += c == ' ' ? "+" : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return out;
+  static constexpr auto unreserved = boost::urls::unreserved_chars - '~' + '*';
+  return boost::urls::encode(text, unreserved, boost::urls::encoding_opts(/*space_as_plus_=*/true));
 }
 
 std::optional<boost::json::object> parse_object(std::string_view text) {

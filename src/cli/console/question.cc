@@ -3,39 +3,23 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/url/pct_string_view.hpp>
 #include <charconv>
+#include <ranges>
 
 namespace moldau::cli::console {
 
-static int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  const char lower = static_cast<char>(c | 0x20);
-  return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
-// %41 -> A. Malformed escapes stay as they are.
+// A component with a malformed escape is taken literally. Components are decoded one by one because
+// boost::urls::parse_origin_form rejects characters that browsers send unescaped, such as |.
 static std::string decode_percent(std::string_view text, bool plus_is_space) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const int high = text[i] == '%' && i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
-    const int low = high >= 0 ? hex_digit(text[i + 2]) : -1;
-    if (low >= 0) {
-      decoded += static_cast<char>(high * 16 + low);
-      i += 2;
-    } else {
-      decoded += plus_is_space && text[i] == '+' ? ' ' : text[i];
-    }
-  }
-  return decoded;
+  const auto encoded = boost::urls::make_pct_string_view(text);
+  return encoded ? encoded->decode(boost::urls::encoding_opts(plus_is_space)) : std::string(text);
 }
 
-template <class Take>
-static void for_each_part(std::string_view text, char separator, Take take) {
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(separator), text.size());
-    if (end > 0) take(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
+static auto nonempty_parts(std::string_view text, char separator) {
+  return text | std::views::split(separator) |
+         std::views::transform([](auto part) { return std::string_view(part.begin(), part.end()); }) |
+         std::views::filter([](std::string_view part) { return !part.empty(); });
 }
 
 std::optional<Question> read_question(std::string_view method, std::string_view target) {
@@ -44,13 +28,13 @@ std::optional<Question> read_question(std::string_view method, std::string_view 
   target.remove_prefix(prefix.size());
   Question question{.method = std::string(method)};
   const size_t mark = std::min(target.find('?'), target.size());
-  for_each_part(target.substr(0, mark), '/',
-                [&](std::string_view part) { question.path.push_back(decode_percent(part, false)); });
-  for_each_part(target.substr(std::min(mark + 1, target.size())), '&', [&](std::string_view part) {
+  for (const std::string_view part : nonempty_parts(target.substr(0, mark), '/'))
+    question.path.push_back(decode_percent(part, false));
+  for (const std::string_view part : nonempty_parts(target.substr(std::min(mark + 1, target.size())), '&')) {
     const size_t equals = std::min(part.find('='), part.size());
     question.query.insert_or_assign(decode_percent(part.substr(0, equals), true),
                                     decode_percent(part.substr(std::min(equals + 1, part.size())), true));
-  });
+  }
   return question;
 }
 
