@@ -14,7 +14,8 @@ task<void> consume(runtime::Environment& environment, Workload& workload, std::s
   while (!workload.stopping) {
     Cluster cluster(environment, cluster_options(workload));
     if (reader.next.empty())  // start at the committed offsets
-      for (const auto& [partition, offset] : co_await ask_committed(cluster, workload, group))
+      for (const auto committed_offsets = co_await ask_committed(cluster, workload, group);
+           const auto& [partition, offset] : committed_offsets)
         reader.next[partition] = std::max<int64_t>(offset, 0);
     client::Fetcher fetcher = make_fetcher(cluster, workload, reader);
     while (!workload.stopping && !reader.next.empty()) {

@@ -79,7 +79,8 @@ task<std::map<int32_t, std::vector<int32_t>>> find_leaders(Cluster& cluster) {
 
 // Followers may still be copying, so the sizes are those of the leaders.
 task<bool> read_sizes(Cluster& cluster, Workload& workload, State& state) {
-  for (const auto& [leader, partitions] : co_await find_leaders(cluster)) {
+  const auto leaders = co_await find_leaders(cluster);
+  for (const auto& [leader, partitions] : leaders) {
     const auto broker = co_await cluster.broker(leader);
     if (!broker) co_return false;
     protocol::DescribeLogDirsRequest request;
@@ -106,7 +107,8 @@ task<bool> read_sizes(Cluster& cluster, Workload& workload, State& state) {
 
 // Each partition's leader knows its producers.
 task<bool> read_producers(Cluster& cluster, State& state) {
-  for (const auto& [leader, partitions] : co_await find_leaders(cluster)) {
+  const auto leaders = co_await find_leaders(cluster);
+  for (const auto& [leader, partitions] : leaders) {
     const auto broker = co_await cluster.broker(leader);
     if (!broker) co_return false;
     protocol::DescribeProducersRequest request;

@@ -6,7 +6,7 @@ static constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefgh
 static constexpr size_t text_length = 22;
 
 std::string Uuid::to_string() const {
-  using Wide = unsigned __int128;
+  using Wide = __uint128_t;
   Wide bits =
       static_cast<Wide>(static_cast<uint64_t>(most_significant)) << 64 | static_cast<uint64_t>(least_significant);
   std::string text(text_length, 'A');
@@ -23,7 +23,7 @@ std::optional<Uuid> Uuid::parse(std::string_view text) {
   if (text.size() > 24) return std::nullopt;
   while (text.size() > text_length && text.back() == '=') text.remove_suffix(1);
   if (text.size() != text_length) return std::nullopt;
-  using Wide = unsigned __int128;
+  using Wide = __uint128_t;
   Wide bits = 0;
   for (size_t i = 0; i < text_length; ++i) {
     const size_t sextet = alphabet.find(text[i]);

@@ -406,12 +406,12 @@ task<void> config_story(TestBroker& broker) {
   change.name = "retention.ms";
   change.value = "1000";
   std::vector<ErrorCode> described;
-  for (const auto& one : (co_await broker.ask<DescribeConfigsResponse>(describing)).results)
-    described.push_back(one.error_code);
+  const auto described_configs = co_await broker.ask<DescribeConfigsResponse>(describing);
+  for (const auto& one : described_configs.results) described.push_back(one.error_code);
   EXPECT_THAT(described, ElementsAre(ErrorCode::none, denied_cluster, denied_topic, denied_group));
   std::vector<ErrorCode> altered;
-  for (const auto& one : (co_await broker.ask<IncrementalAlterConfigsResponse>(altering)).responses)
-    altered.push_back(one.error_code);
+  const auto alter_response = co_await broker.ask<IncrementalAlterConfigsResponse>(altering);
+  for (const auto& one : alter_response.responses) altered.push_back(one.error_code);
   EXPECT_THAT(altered, ElementsAre(denied_cluster, denied_topic, ErrorCode::none, denied_group));
 }
 TEST(PartialAccess, settings_need_access_to_their_resource) { with_broker(config_story); }
@@ -434,8 +434,8 @@ task<void> repeated_story(TestBroker& broker) {
     change.value = "1000";
   }
   std::vector<ErrorCode> altered;
-  for (const auto& one : (co_await broker.ask<IncrementalAlterConfigsResponse>(altering)).responses)
-    altered.push_back(one.error_code);
+  const auto alter_response = co_await broker.ask<IncrementalAlterConfigsResponse>(altering);
+  for (const auto& one : alter_response.responses) altered.push_back(one.error_code);
   EXPECT_THAT(altered, ElementsAre(ErrorCode::invalid_request, ErrorCode::invalid_request));
 }
 TEST(PartialAccess, a_resource_that_is_named_twice_needs_no_access_because_nothing_changes) {

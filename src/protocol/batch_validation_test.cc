@@ -92,11 +92,11 @@ TEST(BatchValidation, a_compacted_topic_refuses_records_without_a_key) {
 
 TEST(BatchValidation, timestamps_must_be_within_the_topics_bounds) {
   const ValidationSettings settings{.timestamp_before_max_ms = 1000, .timestamp_after_max_ms = 100};
-  for (const auto [timestamp_ms, is_taken] : {std::pair{clock_ms - 1000, true},
-                                              {clock_ms - 1001, false},
-                                              {clock_ms + 100, true},
-                                              {clock_ms + 101, false},
-                                              {no_timestamp_ms, true}}) {
+  for (const auto& [timestamp_ms, is_taken] : {std::pair{clock_ms - 1000, true},
+                                               {clock_ms - 1001, false},
+                                               {clock_ms + 100, true},
+                                               {clock_ms + 101, false},
+                                               {no_timestamp_ms, true}}) {
     BatchBuilder builder({});
     builder.append(timestamp_ms, std::nullopt, std::nullopt);
     Bytes batch = builder.finish();

@@ -38,7 +38,8 @@ task<ErrorCode> try_to_create(TestBroker& broker, std::string topic) {
 task<std::string> cordoned(TestBroker& broker, int16_t version = 5) {
   protocol::DescribeLogDirsRequest request;
   std::string paths;
-  for (const auto& directory : (co_await broker.ask<protocol::DescribeLogDirsResponse>(request, version)).results)
+  const auto log_dirs = co_await broker.ask<protocol::DescribeLogDirsResponse>(request, version);
+  for (const auto& directory : log_dirs.results)
     if (directory.is_cordoned) paths += directory.log_dir;
   co_return paths;
 }

@@ -115,7 +115,8 @@ task<LogPtr> DirectorySet::one_of_two(ReplicaShard& shard, const WantedLog& want
 task<log_result<LogPtr>> DirectorySet::open_found(ReplicaShard& shard, const WantedLog& wanted,
                                                   const std::string& name) {
   LogPtr taken;
-  for (LogDir* directory : co_await holders_of(name)) {
+  const auto holders = co_await holders_of(name);
+  for (LogDir* directory : holders) {
     auto log = co_await open_in(shard, wanted, *directory, name);
     if (!log && log.error().code == ErrorCode::inconsistent_topic_id) continue;
     if (!log) {

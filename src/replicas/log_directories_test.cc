@@ -48,7 +48,8 @@ TEST(LogDirectories, a_failed_one_takes_only_its_own_partitions_offline_and_the_
     EXPECT_EQ(offline, 2);
     protocol::DescribeLogDirsRequest request;
     request.topics.reset();
-    for (const auto& directory : (co_await broker.ask<protocol::DescribeLogDirsResponse>(request)).results)
+    const auto log_dirs = co_await broker.ask<protocol::DescribeLogDirsResponse>(request);
+    for (const auto& directory : log_dirs.results)
       EXPECT_EQ(directory.error_code, directory.log_dir == "/b" ? ErrorCode::kafka_storage_error : ErrorCode::none);
     co_await create(broker, "later", 4);
     for (int32_t i = 0; i < 4; ++i) EXPECT_EQ(directory_of(broker, "later", i), "/a");

@@ -57,8 +57,8 @@ std::vector<std::string> names_of_nodes(const std::vector<std::string>& override
   runtime::simulated::World world(1);
   runtime::simulated::Node& machine = world.add_node("10.0.0.1");
   world.boot(machine, [&](runtime::Environment& environment) -> runtime::task<void> {
-    for (const security::Principal& each : co_await node_principals(environment, config.node.network, config.given))
-      names.push_back(each.name);
+    const auto principals = co_await node_principals(environment, config.node.network, config.given);
+    for (const security::Principal& each : principals) names.push_back(each.name);
   });
   EXPECT_TRUE(world.run_until([&] { return !machine.is_running(); }, 60'000'000));
   return names;

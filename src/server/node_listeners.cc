@@ -93,8 +93,8 @@ task<void> NodeListeners::reconcile() {
                     "--set or --unset",
                     wanted.error(), config_.node_id));
   }
-  for (std::string& failure : co_await security_.update(configured_.endpoints, configured_.config))
-    problems.push_back(std::move(failure));
+  auto update_failures = co_await security_.update(configured_.endpoints, configured_.config);
+  for (std::string& failure : update_failures) problems.push_back(std::move(failure));
   for (const ListenerEndpoint& listener : configured_.endpoints)
     if (const Done opened = co_await listen(listener); !opened) problems.push_back(opened.error());
   publish(std::move(problems));

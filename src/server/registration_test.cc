@@ -44,8 +44,8 @@ task<void> ask_the_controller(TestBroker& broker) {
   protocol::ApiVersionsRequest which;
   which.client_software_name = which.client_software_version = "test";
   std::set<int16_t> offered;
-  for (const auto& api : (co_await broker.ask<protocol::ApiVersionsResponse>(which)).api_keys)
-    offered.insert(api.api_key);
+  const auto api_versions = co_await broker.ask<protocol::ApiVersionsResponse>(which);
+  for (const auto& api : api_versions.api_keys) offered.insert(api.api_key);
   EXPECT_TRUE(offered.contains(static_cast<int16_t>(protocol::ApiKey::describe_quorum)));
   EXPECT_FALSE(offered.contains(static_cast<int16_t>(protocol::ApiKey::produce)))
       << "a controller has no partitions for producers";

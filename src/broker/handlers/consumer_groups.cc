@@ -120,8 +120,9 @@ task<Reply> handle_consumer_group_describe(RequestContext& context, Gate<ApiKey:
     return groups::Request(std::move(part));
   };
   protocol::ResponseBudget budget(context.shard.descriptions);
-  for (auto& part : co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget),
-                                                                  request.group_ids, part_of)) {
+  auto parts =
+      co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget), request.group_ids, part_of);
+  for (auto& part : parts) {
     if (!part.answer)
       for (const std::string& group_id : part.groups) refuse(group_id, part.answer.error(), std::nullopt);
     else

@@ -24,8 +24,9 @@ runtime::task<Reply> handle_delete_groups(RequestContext& context, Gate<ApiKey::
     part.groups_names = ids;
     return groups::Request(std::move(part));
   };
-  for (auto& part :
-       co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context), request.groups_names, part_of)) {
+  auto parts =
+      co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context), request.groups_names, part_of);
+  for (auto& part : parts) {
     if (part.answer)
       std::ranges::move(std::get<DeleteGroupsResponse>(*part.answer).results, std::back_inserter(response.results));
     else

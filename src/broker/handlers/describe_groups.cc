@@ -27,8 +27,9 @@ runtime::task<Reply> handle_describe_groups(RequestContext& context, Gate<ApiKey
     return groups::Request(std::move(part));
   };
   protocol::ResponseBudget budget(context.shard.descriptions);
-  for (auto& part :
-       co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget), request.groups, part_of)) {
+  auto parts =
+      co_await context.broker.groups.ask_for_groups(sifted.kept, call_of(context, &budget), request.groups, part_of);
+  for (auto& part : parts) {
     if (part.answer)
       std::ranges::move(std::get<DescribeGroupsResponse>(*part.answer).groups, std::back_inserter(response.groups));
     else

@@ -122,8 +122,9 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
   if (request.lists_notable_writers) {
     response.memory_alarm = static_cast<int8_t>(context.broker.replicas.environment.memory_alarm());
     response.notable_writers.emplace();
-    for (const auto& writers :
-         co_await context.broker.shards.on_all([](const ApiShard& shard) { return shard.notable_writers.all(); }))
+    const auto writers_by_shard =
+        co_await context.broker.shards.on_all([](const ApiShard& shard) { return shard.notable_writers.all(); });
+    for (const auto& writers : writers_by_shard)
       for (const NotableWriter& writer : writers)
         if (gate.may<Operation::read, security::ResourceType::topic>(writer.topic, false))
           response.notable_writers->push_back(writer);

@@ -1,5 +1,7 @@
 #include "runtime/real/event_loop.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
 
@@ -13,6 +15,7 @@ constexpr int64_t long_turn_us = 10'000;
 constexpr int64_t complaint_interval_us = 1'000'000;
 constexpr int max_rounds_per_turn = 32;
 constexpr int events_at_once = 128;
+constexpr long epoll_pwait2_call = 441;  // on x86-64 and arm64; glibc has no wrapper before 2.35
 
 // Waits for events until deadline_us; INT64_MAX waits indefinitely, a deadline up to now_us does not wait.
 int wait_for_events(int epoll, epoll_event* events, int64_t deadline_us, int64_t now_us) {
@@ -22,7 +25,8 @@ int wait_for_events(int epoll, epoll_event* events, int64_t deadline_us, int64_t
   static std::atomic<bool> has_pwait2{true};
   if (has_pwait2.load(std::memory_order_relaxed)) {
     const timespec timeout{.tv_sec = wait_us / 1'000'000, .tv_nsec = wait_us % 1'000'000 * 1000};
-    const int count = epoll_pwait2(epoll, events, events_at_once, &timeout, nullptr);
+    const auto count =
+        static_cast<int>(syscall(epoll_pwait2_call, epoll, events, events_at_once, &timeout, nullptr, 0));
     if (count >= 0 || (errno != ENOSYS && errno != EPERM)) return count;
     has_pwait2 = false;  // kernel before 5.11, or a sandbox without this call
   }

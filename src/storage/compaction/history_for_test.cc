@@ -202,7 +202,8 @@ History::State History::state_of(const ConsumedRecords& records) {
 }
 
 task<> History::check_readers(Log& log) const {
-  for (const auto& [offset, record] : co_await consume(log, ReadIsolation::log_end)) {
+  const ConsumedRecords consumed = co_await consume(log, ReadIsolation::log_end);
+  for (const auto& [offset, record] : consumed) {
     const auto wrote = written_.find(offset);
     EXPECT_NE(wrote, written_.end()) << "offset " << offset.value();
     if (wrote == written_.end()) continue;
@@ -219,7 +220,8 @@ task<> History::check_is_clean(Log& log, Offset clean_end) const {
   std::map<std::string, Offset> newest;
   for (const auto& [offset, record] : written_)
     if (offset < clean_end && record.fate != WrittenRecord::Fate::aborted) newest[record.key] = offset;
-  for (const auto& [offset, record] : co_await consume(log, ReadIsolation::log_end)) {
+  const auto consumed = co_await consume(log, ReadIsolation::log_end);
+  for (const auto& [offset, record] : consumed) {
     if (offset >= clean_end) break;
     EXPECT_NE(written_.at(offset).fate, WrittenRecord::Fate::aborted) << "offset " << offset.value();
     EXPECT_EQ(offset, newest.at(record.first)) << record.first;

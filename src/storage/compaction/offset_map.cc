@@ -54,7 +54,7 @@ void OffsetMap::grow() {
 }
 
 uint64_t OffsetMap::home_of(uint64_t high) const {
-  return static_cast<uint64_t>((static_cast<unsigned __int128>(high) * slot_count_) >> 64);
+  return static_cast<uint64_t>((static_cast<__uint128_t>(high) * slot_count_) >> 64);
 }
 
 uint64_t OffsetMap::distance_from_home(uint64_t at) const {
