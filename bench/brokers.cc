@@ -1,10 +1,12 @@
-// Measures how the costs of a cluster grow with its brokers, in the simulator: moldau_brokers [BROKERS...]
+// Uses the simulator to measure how cluster costs scale with the number of brokers: moldau_brokers [BROKERS...]
 //
-// One controller, and brokers with two shards each. One topic has 200 partitions for each broker and three replicas.
-// Each broker gets 100 records a second, one by one, with acks=all. All figures but CPU time follow from the seed.
+// The cluster has one controller, and brokers with two shards each. Its single topic has 200 partitions per broker and
+// replication factor 3. Each broker receives 100 unbatched records per second with acks=all. All results except CPU
+// time are deterministic.
 //
-// CPU time is that of the nodes' turns; it includes the simulated disk and network in place of the kernel's. Simulated
-// time shows round trips and timers, not computing: a turn takes a few microseconds, and only one runs at a time.
+// CPU time covers the nodes' event loop turns, and includes the simulated disk and network instead of kernel time.
+// Simulated time reflects round trips and timers, not computation: a turn takes a few microseconds, and only one runs
+// at a time.
 #include <ctime>
 #include <ranges>
 
@@ -46,7 +48,7 @@ class Run {
     fmt::print("\n{:<24}{:>14}{:>13}{:>12}{:>12}{:>12}{:>19}\n{:>63}{:>12}{:>12}\n",
                fmt::format("{} brokers", brokers_), "simulated ms", "connections", "Fetches", "kB", "CPU ms",
                "controller CPU ms", "per broker", "per broker", "per broker");
-    step("start of all", [this] { return all_brokers([this](int id) { return cluster_.is_ready(id); }); });
+    step("cluster startup", [this] { return all_brokers([this](int id) { return cluster_.is_ready(id); }); });
     cluster_.spawn_client([this](client::Cluster& client) { return create(client); });
     step("create", [this] { return others_know(1, true) && others_know(2, true); });
     cluster_.spawn_client([this](client::Cluster& client) { return write(client); });
@@ -58,7 +60,7 @@ class Run {
     is_writing_ = false;
     world_.run_for(TestCluster::second_us);
 
-    // The kernel closes a killed process's connections at once; the simulated network may take five seconds.
+    // The kernel closes a killed process's connections immediately; the simulated network may take five seconds.
     world_.wire().break_connections(cluster_.machine(lost_broker).host);
     cluster_.kill(lost_broker);
     fail_over(lost_broker, "kill");
@@ -84,7 +86,7 @@ class Run {
     turn_began_ms_ = thread_cpu_ms();
   }
 
-  // That the brokers have served; not those for the metadata log.
+  // Counts the Fetch requests served by brokers, excluding metadata log fetches.
   uint64_t fetches() {
     uint64_t sum = 0;
     for (const auto& [id, node] : nodes_)
@@ -99,7 +101,7 @@ class Run {
     const uint64_t fetches_before = fetches();
     costs_ = {};
     while (!is_done()) {
-      MOLDAU_ASSERT_MSG(world_.now_us() < began_us + 120 * TestCluster::second_us, "a step does not end");
+      MOLDAU_ASSERT_MSG(world_.now_us() < began_us + 120 * TestCluster::second_us, "step timed out");
       for (const Condition is_over = after(1000); !is_over();) {
         turn_of_ = nullptr;
         world_.step();
@@ -173,7 +175,7 @@ class Run {
   runtime::simulated::World& world_ = cluster_.world;
   std::map<int, server::Node*> nodes_;
   Costs costs_;
-  double* turn_of_ = nullptr;  // the account of the node whose turn runs
+  double* turn_of_ = nullptr;  // CPU counter of the node that is currently running
   double turn_began_ms_ = 0;
   int32_t acknowledged_ = 0;
   bool is_writing_ = false;

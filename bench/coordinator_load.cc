@@ -1,14 +1,14 @@
-// moldau_coordinator_load: producers with transactions, and members of a consumer group (KIP-848), many in one process.
-// Prints one line of JSON at the end.
+// moldau_coordinator_load runs many transactional producers or consumer group members (KIP-848) in one process. Prints
+// one line of JSON at the end.
 //
-//   transactions   each producer writes transactions, one after the other, or --rate of them a second altogether
+//   transactions   each producer runs transactions back to back, or at a total of --rate per second
 //                  --producers 1 --partitions 8 --records 100 --size 100 --seconds 5 --rate 0
-//   group          members join, settle and send heartbeats; then one leaves, and the others settle again
+//   group          members join, stabilize and heartbeat; then one leaves, and the group rebalances
 //                  --members 1000 --partitions 3000 --seconds 10
 //
-// Both accept --server 127.0.0.1:9092 and --topic, which must exist. A transaction has its records in all partitions.
-// The commit's time is that of EndTxn until its answer. Clients are those of transaction.version 2: leaders add the
-// partitions (KIP-890), and refuse the next transaction until the markers of the last one are written.
+// Both accept --server 127.0.0.1:9092 and --topic, which must exist. Each transaction writes to all partitions. Commit
+// latency is the EndTxn round trip. Producers use transaction.version 2: leaders add partitions implicitly (KIP-890),
+// and reject the next transaction until the previous one's markers are written.
 #include <fmt/format.h>
 
 #include <deque>
@@ -54,7 +54,7 @@ struct Run {
 
 struct Commits {
   int64_t count = 0;
-  int64_t retries = 0;  // of requests that came before the last transaction was complete
+  int64_t retries = 0;  // requests sent before the previous transaction completed
   std::vector<int64_t> took_us;
 };
 
@@ -82,7 +82,7 @@ class TransactionalProducer {
       const ErrorCode error = worst(response);
       if (error == ErrorCode::none) break;
       if (error != ErrorCode::concurrent_transactions && error != ErrorCode::not_enough_replicas)
-        must(error, "a write");
+        must(error, "Produce");
       ++commits.retries;
       co_await sleep_until(Shard::current().now_us() + 1'000);
     }
@@ -101,7 +101,7 @@ class TransactionalProducer {
         co_await sleep_until(Shard::current().now_us() + 1'000);
         continue;
       }
-      must(response.error_code, "a commit");
+      must(response.error_code, "EndTxn");
       producer_ = {ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch)};
       break;
     }
@@ -111,7 +111,7 @@ class TransactionalProducer {
   }
 
  private:
-  static constexpr int16_t produce_version_2 = 12;  // the first with which leaders add partitions
+  static constexpr int16_t produce_version_2 = 12;  // first version that adds partitions implicitly
 
   static ErrorCode worst(const protocol::ProduceResponse& response) {
     for (const auto& topic : response.responses)
@@ -149,8 +149,8 @@ class TransactionalProducer {
   std::string id_;
   Session session_;
   std::pair<ProducerId, ProducerEpoch> producer_;
-  int32_t sequence_ = 0;       // each transaction has an epoch of its own, and begins anew
-  std::deque<Bytes> batches_;  // requests refer to them
+  int32_t sequence_ = 0;       // each transaction bumps the epoch and restarts at 0
+  std::deque<Bytes> batches_;  // referenced by requests
 };
 
 task<void> write_transactions(Run& run, int64_t number, Commits& commits) {
@@ -179,13 +179,13 @@ task<void> run_transactions(Run& run) {
              commits.count, commits.retries, percentile(commits.took_us, 0.5), percentile(commits.took_us, 0.99));
 }
 
-// --- a group ---
+// --- consumer group ---
 
 struct Members {
   std::map<std::string, std::set<std::pair<Uuid, int32_t>>> owned;  // by member
-  size_t partitions = 0;                                            // owned by all of them
+  size_t partitions = 0;                                            // total owned partitions
   int64_t heartbeats = 0;
-  int64_t paused = 0;  // how often a member had to give up a partition
+  int64_t paused = 0;  // number of revocations
   bool is_over = false;
 
   void set(const std::string& member, std::set<std::pair<Uuid, int32_t>> now) {
@@ -221,7 +221,7 @@ task<void> be_member(Run& run, int64_t number, Members& members, const bool& lea
       co_await sleep_until(Shard::current().now_us() + 200'000);
       continue;
     }
-    must(response.error_code, "a heartbeat");
+    must(response.error_code, "ConsumerGroupHeartbeat");
     request.member_epoch = response.member_epoch;
     request.rebalance_timeout_ms = -1;
     request.subscribed_topic_names.reset();
@@ -234,7 +234,7 @@ task<void> be_member(Run& run, int64_t number, Members& members, const bool& lea
       const bool loses = !std::ranges::includes(assigned, before);
       if (loses) ++members.paused;
       members.set(request.member_id, std::move(assigned));
-      // Like the Java client, tells at once what it owns now.
+      // Like the Java client, acknowledge the new assignment immediately.
       request.topic_partitions.emplace();
       for (const auto& [topic_id, partition] : members.owned[request.member_id]) {
         auto& owned = *request.topic_partitions;
@@ -243,7 +243,7 @@ task<void> be_member(Run& run, int64_t number, Members& members, const bool& lea
       }
       continue;
     }
-    // The first wait differs, so that the heartbeats of all members are spread over time.
+    // Stagger the first interval to spread the members' heartbeats over time.
     const int64_t interval_us = response.heartbeat_interval_ms * 1'000;
     const int64_t members_count = run.settings.number("members", 1000);
     co_await sleep_until(Shard::current().now_us() + (is_first ? interval_us * number / members_count : interval_us));
@@ -251,7 +251,7 @@ task<void> be_member(Run& run, int64_t number, Members& members, const bool& lea
   }
 }
 
-// Waits until the members own all partitions. Returns when.
+// Waits until all partitions are owned, and returns that time.
 task<int64_t> settled(const Run& run, const Members& members) {
   while (std::cmp_not_equal(members.partitions, run.partitions))
     co_await sleep_until(Shard::current().now_us() + 5'000);
@@ -267,7 +267,7 @@ task<void> run_group(Run& run) {
   run.start();
   for (int64_t i = 0; i < count; ++i) scope.spawn(be_member(run, i, members, i == 0 ? leaves : stays));
   const int64_t joined_us = co_await settled(run, members) - run.started_us;
-  co_await sleep_until(Shard::current().now_us() + 15'000'000);  // until the last ones have what they are to get
+  co_await sleep_until(Shard::current().now_us() + 15'000'000);  // let all members reach their target assignment
   std::fprintf(stderr, "settled\n");  // the caller measures the CPU time of heartbeats from here
   std::fflush(stderr);
   const int64_t heartbeats = members.heartbeats;

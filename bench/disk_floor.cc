@@ -1,8 +1,8 @@
-// Measures the minimal cost of durable acknowledgements on a disk. Each thread stands for a shard of a node: it appends
-// its part of what the producers of bench/durable may have in flight, calls syncfs once, and repeats. There is no
-// network, no client, and no validation.
+// Measures the minimum cost of durable acknowledgments on a disk. Each thread models one shard: it appends its share of
+// the data that the producers of bench/durable can have in flight, calls syncfs once, and repeats. There is no network,
+// client or validation.
 //
-//   moldau_disk_floor FOLDER SECONDS THREADS
+//   moldau_disk_floor DIRECTORY SECONDS THREADS
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -26,10 +26,10 @@ using Clock = std::chrono::steady_clock;
 constexpr int files_in_all = 64;
 constexpr int batches_per_file = 5;
 constexpr size_t batch_bytes = 16384 + 72;  // one record; ends inside a page, which the next append writes again
-constexpr off_t file_bytes_max = 16 << 20;  // like a segment's size
-constexpr int files_kept = 2;               // like retention, removes older files
+constexpr off_t file_bytes_max = 16 << 20;  // models segment.bytes
+constexpr int files_kept = 2;               // models retention
 
-// Removes files in its own thread, because some disks take long to discard blocks.
+// Deletes files on a separate thread, because some disks are slow to discard blocks.
 class Remover {
  public:
   ~Remover() {
@@ -100,7 +100,7 @@ class File {
   off_t size_bytes_ = 0;
 };
 
-// Returns the number of bytes that were on the disk before `until`.
+// Returns the number of bytes made durable before `until`.
 uint64_t write_and_sync(const std::string& folder, int thread, int files_count, Clock::time_point until) {
   std::vector<std::unique_ptr<File>> files;
   for (int i = 0; i < files_count; ++i)
@@ -137,7 +137,7 @@ int main(int argc, char** argv) {
   const int seconds = argc == 4 ? std::atoi(argv[2]) : 0;
   const int threads = argc == 4 ? std::atoi(argv[3]) : 0;
   if (seconds < 1 || threads < 1 || threads > moldau::bench::files_in_all) {
-    std::fprintf(stderr, "moldau_disk_floor FOLDER SECONDS THREADS\n");
+    std::fprintf(stderr, "moldau_disk_floor DIRECTORY SECONDS THREADS\n");
     return 2;
   }
   moldau::bench::measure(argv[1], seconds, threads);

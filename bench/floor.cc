@@ -203,7 +203,7 @@ int main(int argc, char** argv) {
     // Use the same socket buffers as Kafka's and Moldau's defaults (`socket.send.buffer.bytes`).
     const auto listener = environment->network().listen({"127.0.0.1", number}, serve,
                                                         {.send_buffer_bytes = 102400, .receive_buffer_bytes = 102400});
-    MOLDAU_ASSERT_MSG(listener, "the port is taken");
+    MOLDAU_ASSERT_MSG(listener, "the port is already in use");
     std::puts("ready");
     std::fflush(stdout);
     while (!stop) co_await stopping.wait();

@@ -21,11 +21,11 @@ inline constexpr int16_t fetch_version = 12;
 // Splits the input of a connection into frames.
 class FrameStream {
  public:
-  // Reads at most `at_once` bytes from the connection per call.
+  // Reads at most `max_read_bytes` from the connection per call.
   explicit FrameStream(Connection& connection, size_t at_once = SIZE_MAX)
       : connection_(connection), at_once_(at_once), buffer_(256 * 1024) {}
 
-  // Returns the next frame without its length, or null if it is not complete yet. It is valid until the next fill().
+  // Returns the next frame without its length prefix, or null if it is incomplete. Valid until the next fill().
   std::optional<ByteView> take() {
     const size_t have = end_ - begin_;
     if (have < 4) return std::nullopt;
@@ -36,7 +36,7 @@ class FrameStream {
     return frame;
   }
 
-  // Waits for more bytes. Returns false at the end of the connection.
+  // Waits for more bytes. Returns false when the connection is closed.
   task<bool> fill() {
     if (begin_ > 0) {
       std::memmove(buffer_.data(), buffer_.data() + begin_, end_ - begin_);

@@ -1,7 +1,7 @@
-"""Measures the cost of unused partitions: their memory, and the start time of a node that has many. A case of bench/run.
+"""Measures the memory and startup time cost of idle partitions. Used by bench/run.
 
-Topics have 1,000 partitions each. Memory is how much the resident set has grown when the node rests after creating them. Then the
-node stops in an orderly way, and its next start is measured until it answers.
+Topics have 1,000 partitions each. Memory is the growth in resident set size once the node is idle after creating
+them. The node is then shut down cleanly, and its next startup is timed until the first response.
 """
 import pathlib
 import subprocess
@@ -13,48 +13,48 @@ TOPIC_PARTITIONS = 1000
 RECORDS_PER_PARTITION = 6  # keys are spread at random; with six per partition, few stay empty
 
 
-def command(*words, stdin=None):
-    done = subprocess.run([moldau_binary(), *words], input=stdin, capture_output=True, text=True, timeout=600)
-    if done.returncode:
-        raise SystemExit(f"bench: moldau {' '.join(words)} failed: {done.stderr}{done.stdout}")
+def command(*arguments, stdin=None):
+    result = subprocess.run([moldau_binary(), *arguments], input=stdin, capture_output=True, text=True, timeout=600)
+    if result.returncode:
+        raise SystemExit(f"bench: moldau {' '.join(arguments)} failed: {result.stderr}{result.stdout}")
 
 
 def create(bootstrap, topic, partitions, settings=()):
-    set_each = [word for setting in settings for word in ("--set", setting)]
-    command("topic", "create", topic, "--partitions", str(partitions), *set_each, "--bootstrap-server", bootstrap)
+    config_args = [argument for setting in settings for argument in ("--set", setting)]
+    command("topic", "create", topic, "--partitions", str(partitions), *config_args, "--bootstrap-server", bootstrap)
 
 
-def write_a_little(bootstrap, topic, partitions):
+def produce_sample(bootstrap, topic, partitions):
     lines = "".join(f"key-{n}:value\n" for n in range(partitions * RECORDS_PER_PARTITION))
     command("produce", topic, "--key-separator", ":", "--bootstrap-server", bootstrap, stdin=lines)
 
 
-def resting_kb(pid, settle_seconds=3):
+def idle_rss_kb(pid, settle_seconds=3):
     time.sleep(settle_seconds)
     lines = pathlib.Path(f"/proc/{pid}/status").read_text().splitlines()
     return int(next(line for line in lines if line.startswith("VmRSS:")).split()[1])
 
 
 def measure(node, partitions, settings=()):
-    """Starts a Node and measures it. `settings` are those of its topics."""
+    """Starts a Node and measures it. `settings` are topic configs."""
     node.start()
     try:
         create(node.bootstrap, "warm", 1)
-        before_kb = resting_kb(node.process.pid)
-        began = time.monotonic()
+        before_kb = idle_rss_kb(node.process.pid)
+        start_time = time.monotonic()
         for number in range(0, partitions, TOPIC_PARTITIONS):
             create(node.bootstrap, f"idle-{number // TOPIC_PARTITIONS}", min(TOPIC_PARTITIONS, partitions - number), settings)
-        made = time.monotonic() - began
-        after_kb = resting_kb(node.process.pid)
+        create_seconds = time.monotonic() - start_time
+        after_kb = idle_rss_kb(node.process.pid)
         node.stop(seconds=600)
         started = node.start(seconds=600)
         for number in range(0, partitions, TOPIC_PARTITIONS):
-            write_a_little(node.bootstrap, f"idle-{number // TOPIC_PARTITIONS}", min(TOPIC_PARTITIONS, partitions - number))
-        written_kb = resting_kb(node.process.pid)
+            produce_sample(node.bootstrap, f"idle-{number // TOPIC_PARTITIONS}", min(TOPIC_PARTITIONS, partitions - number))
+        written_kb = idle_rss_kb(node.process.pid)
         node.stop(seconds=600)
         started_with_records = node.start(seconds=600)
-        restarted_kb = resting_kb(node.process.pid)
-        return {"partitions": partitions, "kib_each": (after_kb - before_kb) / partitions, "made_seconds": made,
+        restarted_kb = idle_rss_kb(node.process.pid)
+        return {"partitions": partitions, "kib_each": (after_kb - before_kb) / partitions, "made_seconds": create_seconds,
                 "start_seconds": started, "kib_each_written": (written_kb - before_kb) / partitions,
                 "start_with_records_seconds": started_with_records, "kib_each_after_start": (restarted_kb - before_kb) / partitions}
     finally:

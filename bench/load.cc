@@ -3,19 +3,19 @@
 //
 //   create     creates the topic
 //              --partitions 1
-//   produce    writes as much as it can, or --rate requests a second
+//   produce    produces as fast as possible, or at --rate requests per second
 //              --connections 8 --in-flight 5 --records 1 --size 100 --seconds 5 --acks 1 --keys 0 --rate 0
 //   fetch      reads the topic
 //              --connections 4 --seconds 5 --bytes 1048576 --at-once 0
-//   latency    measures delays
+//   latency    measures produce and end-to-end latency
 //              --rate 1000 --seconds 5 --size 100
 //
-// All accept --server 127.0.0.1:9092 and --topic. Connection i uses partition i modulo --partitions. If --server lists
-// N brokers with commas, partition p must be led by the one at place p modulo N. With --keys N, the records of a batch
-// have N different keys. `latency` measures the time from sending a record to its acknowledgement and to its arrival at
-// a consumer; `produce --rate` from the moment when a request is due to its answer, so that a slow server cannot hide
-// behind requests that were sent late. --limit-bytes and --limit-records end a run early, for example before the memory
-// is full. `produce --header KEY=VALUE` gives each record this header.
+// All subcommands accept --server 127.0.0.1:9092 and --topic. Connection i uses partition i modulo --partitions. If
+// --server is a comma-separated list of N brokers, partition p must be led by the broker at index p modulo N. With
+// --keys N, each batch has N distinct keys. `latency` measures the time from sending a record to its acknowledgment and
+// to its arrival at a consumer. `produce --rate` measures from a request's scheduled send time to its response, which
+// avoids coordinated omission. --limit-bytes and --limit-records end a run early, for example before memory fills up.
+// `produce --header KEY=VALUE` adds this header to every record.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -124,14 +124,14 @@ Bytes random_value(int64_t size) {
   return value;
 }
 
-constexpr int64_t time_to_connect_us = 500'000;  // all connections, before --rate begins
+constexpr int64_t time_to_connect_us = 500'000;  // time for all connections to open before --rate starts
 
 struct Window {
   int64_t in_flight = 0;
-  std::deque<int64_t> due_us;  // with --rate: when the requests in flight should have left
+  std::deque<int64_t> due_us;  // with --rate: scheduled send times of in-flight requests
   bool over = false;
   runtime::Signal answered;
-  runtime::Signal sent;  // or over
+  runtime::Signal sent;  // also signaled when done
 };
 
 task<void> send_all(Load& load, Connection& connection, ByteView frame, Window& window) {
@@ -151,7 +151,7 @@ task<void> send_all(Load& load, Connection& connection, ByteView frame, Window& 
   window.sent.notify_all();
 }
 
-// Sends a request whenever one is due, also if earlier ones have no answer yet.
+// Sends each request on schedule, even if earlier responses are outstanding.
 task<void> send_on_time(Load& load, int64_t index, Connection& connection, ByteView frame, Window& window) {
   const int64_t interval_us = connections_of(load) * 1'000'000 / load.settings.number("rate", 1);
   int64_t due_us = load.started_us + time_to_connect_us + interval_us * index / connections_of(load);
@@ -198,7 +198,7 @@ task<void> produce_on(Load& load, int64_t index, int64_t now_ms) {
       load.bytes += static_cast<int64_t>(batch.size());
     }
     --window.in_flight;
-    // Wakes the sender only after all responses of this read, so it sends their successors together.
+    // The sender wakes only after all responses from this read are handled, so it sends the next requests together.
     window.answered.notify_all();
   }
   co_await sender.join();
@@ -259,7 +259,7 @@ task<void> fetch_on(Load& load, int64_t index) {
   }
 }
 
-// The last 8 bytes of the value are the time of sending. One byte follows them in the batch, the number of headers.
+// The last 8 bytes of the value hold the send time. Only the one-byte header count follows them in the batch.
 constexpr size_t sent_at_from_end = 9;
 
 task<void> consume_latencies(Load& load, int64_t offset, int64_t& received) {

@@ -1,8 +1,8 @@
 // Measures how a partition with large compressed batches affects another partition on the same shard: how many appends
-// the other one completes, and how long the shard works without a pause. With `inline`, the batches are validated on
-// the shard itself, for comparison.
+// the neighbor completes, and how long the event loop is blocked. With `inline`, batches are validated on the shard
+// itself, for comparison.
 //
-//   moldau_neighbours FOLDER CODEC [inline]     FOLDER should be on a tmpfs
+//   moldau_neighbours DIRECTORY CODEC [inline]     DIRECTORY should be on a tmpfs
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
@@ -57,7 +57,7 @@ Bytes text_batch(protocol::Codec codec, size_t bytes) {
 struct Counts {
   bool is_over = false;
   uint64_t large = 0;
-  uint64_t small = 0;        // of the other partition
+  uint64_t small = 0;        // appends to the neighboring partition
   uint64_t long_rounds = 0;  // with more than a millisecond of work
   int64_t longest_round_us = 0;
 };
@@ -79,8 +79,7 @@ int64_t thread_cpu_us() {
   return used.tv_sec * 1'000'000 + used.tv_nsec / 1000;
 }
 
-// This task runs once in each round of the shard's loop, so the CPU time between two of its runs is the work of one
-// round.
+// This task runs once per event loop turn, so the CPU time between two runs is the work of one turn.
 task<void> watch_rounds(Counts& counts) {
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t end_us = shard.read_clock_us() + duration_us;
@@ -119,11 +118,10 @@ task<void> measure(runtime::Environment& environment, std::string folder, protoc
   scope.spawn(append_repeatedly(*logs[1], text_batch(protocol::Codec::none, 100), counts, true));
   scope.spawn(watch_rounds(counts));
   co_await scope.join();
-  std::printf(
-      "neighbour %.0f appends/s; large %.0f batches/s; rounds of the shard with over 1 ms of work: %llu, the longest "
-      "%lld us\n",
-      static_cast<double>(counts.small) * 1e6 / duration_us, static_cast<double>(counts.large) * 1e6 / duration_us,
-      static_cast<unsigned long long>(counts.long_rounds), static_cast<long long>(counts.longest_round_us));
+  std::printf("neighbor %.0f appends/s; large %.0f batches/s; event loop turns over 1 ms: %llu, longest %lld us\n",
+              static_cast<double>(counts.small) * 1e6 / duration_us,
+              static_cast<double>(counts.large) * 1e6 / duration_us,
+              static_cast<unsigned long long>(counts.long_rounds), static_cast<long long>(counts.longest_round_us));
   for (const auto& log : logs) co_await log->abandon();
 }
 
@@ -134,7 +132,7 @@ int main(int argc, char** argv) {
   using namespace moldau;
   const auto codec = argc >= 3 ? protocol::parse_codec(argv[2]) : std::nullopt;
   if (!codec) {
-    std::fprintf(stderr, "moldau_neighbours FOLDER CODEC [inline]\n");
+    std::fprintf(stderr, "moldau_neighbours DIRECTORY CODEC [inline]\n");
     return 2;
   }
   const auto real = runtime::make_real_environment({.shards = 1});

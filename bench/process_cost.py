@@ -1,4 +1,4 @@
-"""What a running process has cost so far."""
+"""Resource usage of running processes."""
 import contextlib
 import os
 import pathlib
@@ -17,35 +17,35 @@ def resident_mb(pid):
 
 
 def compiler_seconds(pids):
-    """Returns {thread: CPU time so far} of the just-in-time compilers of those processes that are JVMs."""
+    """Returns {thread: CPU time so far} for the JIT compiler threads of any JVMs among the processes."""
     seconds = {}
     for pid in pids:
         for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
-            with contextlib.suppress(OSError):  # the thread has ended
+            with contextlib.suppress(OSError):  # the thread has exited
                 if (thread / "comm").read_text().startswith(("C1 Compiler", "C2 Compiler")):
                     seconds[thread] = int((thread / "schedstat").read_text().split()[0]) / 1e9
     return seconds
 
 
 def idle_seconds():
-    """Returns how long the average core of the machine has been idle."""
+    """Returns the machine's idle time, averaged over its cores."""
     idle, iowait = pathlib.Path("/proc/stat").read_text().split()[4:6]
     return (int(idle) + int(iowait)) / TICKS / os.cpu_count()
 
 
 class Window:
-    """Measures some processes from now on."""
+    """Measures the resource usage of a set of processes, starting at construction."""
 
     def __init__(self, pids):
         self.pids, self.compilers = pids, compiler_seconds(pids)
-        self.began = self.clocks()
+        self.start_time = self.clocks()
 
     def clocks(self):
         return time.monotonic(), sum(map(cpu_seconds, self.pids)), idle_seconds()
 
     def cost(self):
-        """Returns what they have used without compilers, the compilers' share, and how busy the machine was."""
-        seconds, used, idle = (now - then for now, then in zip(self.clocks(), self.began))
+        """Returns CPU usage excluding JIT compilation, the JIT's share, and overall machine utilization."""
+        seconds, used, idle = (now - then for now, then in zip(self.clocks(), self.start_time))
         compiling = sum(now - self.compilers.get(thread, 0) for thread, now in compiler_seconds(self.pids).items())
         return {"cpu_seconds": used - compiling, "cores": (used - compiling) / seconds,
                 "compiling_share": compiling and compiling / used, "busy_share": 1 - idle / seconds}

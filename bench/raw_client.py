@@ -1,4 +1,4 @@
-"""A client without retries, to see when a node first serves a request."""
+"""A minimal client without retries, for detecting when a node first serves a request."""
 import socket
 import struct
 import time
@@ -46,16 +46,16 @@ class Client:
 
     def create(self, topic, partitions):
         name = topic.encode()
-        answer = self.call(19, 2, struct.pack(">ih", 1, len(name)) + name + struct.pack(">ihiiib", partitions, 1, 0, 0, 60000, 0))
-        code = struct.unpack(">h", answer[4 + 4 + 4 + 2 + len(name):][:2])[0]
+        response = self.call(19, 2, struct.pack(">ih", 1, len(name)) + name + struct.pack(">ihiiib", partitions, 1, 0, 0, 60000, 0))
+        code = struct.unpack(">h", response[4 + 4 + 4 + 2 + len(name):][:2])[0]
         if code:
             raise SystemExit(f"{topic} cannot be created: error {code}")
 
     def produce(self, topic, partitions, batch):
-        """Writes a batch to each partition. Returns the set of error codes, without 0."""
+        """Produces a batch to each partition. Returns the set of nonzero error codes."""
         name = topic.encode()
         body = struct.pack(">hhii", -1, -1, 60000, 1) + struct.pack(">h", len(name)) + name + struct.pack(">i", len(partitions))
         body += b"".join(struct.pack(">ii", p, len(batch)) + batch for p in partitions)
-        answer = self.call(0, 3, body)
-        at = 4 + 4 + 2 + len(name) + 4
-        return {code for code in (struct.unpack_from(">h", answer, at + 22 * i + 4)[0] for i in range(len(partitions))) if code}
+        response = self.call(0, 3, body)
+        position = 4 + 4 + 2 + len(name) + 4
+        return {code for code in (struct.unpack_from(">h", response, position + 22 * i + 4)[0] for i in range(len(partitions))) if code}

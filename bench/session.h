@@ -1,4 +1,4 @@
-// What the load generators share: their settings, connections, and requests that wait for their response.
+// Shared by the load generators: command-line options, connections, and request-response sessions.
 #pragma once
 
 #include <algorithm>
@@ -21,7 +21,7 @@ namespace moldau::bench {
 
 using runtime::OutputPart;
 
-// `program word --KEY VALUE ...`
+// `program subcommand --KEY VALUE ...`
 class Settings {
  public:
   Settings(int argc, char** argv) {
@@ -52,7 +52,7 @@ inline int64_t precise_us() {
       .count();
 }
 
-// Ends the program if the server cannot be reached.
+// Exits the process if the server is unreachable.
 inline task<std::unique_ptr<Connection>> connect(runtime::Environment& environment, const std::string& server) {
   const size_t colon = server.rfind(':');
   uint16_t port = 0;
@@ -94,7 +94,7 @@ class Session {
     auto response =
         protocol::decode<Response>(response_body(answer, version >= Request::first_flexible_version), version);
     if (!response) {
-      std::fprintf(stderr, "cannot read a response\n");
+      std::fprintf(stderr, "cannot decode a response\n");
       std::_Exit(1);
     }
     co_return std::move(*response);
@@ -116,8 +116,8 @@ inline void must(protocol::ErrorCode error, const char* what) {
   std::_Exit(1);
 }
 
-// Waits until there is one: the first question creates the coordinators' topic. `type` 0 is for groups, 1 for
-// transactions.
+// Retries until a coordinator is available; the first request creates its internal topic. `type` is 0 for groups and 1
+// for transactions.
 inline task<void> find_coordinator(Session& session, const std::string& key, int8_t type) {
   protocol::FindCoordinatorRequest request;
   request.key_type = type;

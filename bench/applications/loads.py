@@ -1,15 +1,15 @@
-"""The loads that applications make."""
+"""Application workload definitions."""
 import dataclasses
 import math
 
-TOPIC_PARTITIONS_MAX = 5000  # a controller creates fewer than 10,000 at once
+MAX_TOPIC_PARTITIONS = 5000  # a controller creates fewer than 10,000 partitions per request
 
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-    """The options of the application in go/. None leaves the client's default."""
+    """Options for the application in go/. None selects the client's default."""
     rate: float  # records per second
-    description: str  # follows the rate
+    description: str  # printed after the rate
     topics: dict  # {name: partitions}
     idle_topics: dict = dataclasses.field(default_factory=dict)  # no client uses them
     value_bytes: int = 300
@@ -21,8 +21,8 @@ class Load:
 
 
 def loads(partitions=3000, rate_factor=1):
-    """Returns {name: Load}. Crowded and wide share their many partitions, and come last, so that none are deleted."""
-    count = math.ceil(partitions / TOPIC_PARTITIONS_MAX)
+    """Returns {name: Load}. The crowded and wide workloads share their topics and run last, to avoid deleting them."""
+    count = math.ceil(partitions / MAX_TOPIC_PARTITIONS)
     many = {f"many-{n}": (partitions + n) // count for n in range(count)}
     full = {
         "events": Load(5000, "with keys, lz4, 48 partitions", {"events": 48}, keys=True, compression="lz4", linger_ms=5, producers=4),

@@ -30,7 +30,7 @@ public final class KafkaCleaning {
             Map<String, String> config = new HashMap<>();
             config.put("cleanup.policy", "compact");
             config.put("segment.bytes", String.valueOf(100 << 20));
-            UnifiedLog log = UnifiedLog.create(new File(directory), new LogConfig(config), 0L, 0L, new Quiet(), stats, Time.SYSTEM, 900_000,
+            UnifiedLog log = UnifiedLog.create(new File(directory), new LogConfig(config), 0L, 0L, new InlineScheduler(), stats, Time.SYSTEM, 900_000,
                 new ProducerStateManagerConfig(86_400_000, false), 600_000, new LogDirFailureChannel(1), true, Optional.empty());
             log.updateHighWatermark(log.logEndOffsetMetadata());
             long bytes = log.size();
@@ -47,7 +47,7 @@ public final class KafkaCleaning {
     }
 
     /** Runs tasks without a delay immediately, and ignores delayed and periodic tasks. */
-    private static final class Quiet implements Scheduler {
+    private static final class InlineScheduler implements Scheduler {
         @Override
         public void startup() { }
 
@@ -57,14 +57,14 @@ public final class KafkaCleaning {
         @Override
         public ScheduledFuture<?> schedule(String name, Runnable task, long delayMs, long periodMs) {
             if (delayMs <= 0 && periodMs < 0) task.run();
-            return new Never();
+            return new PendingFuture();
         }
 
         @Override
         public void resizeThreadPool(int size) { }
     }
 
-    private static final class Never extends CompletableFuture<Void> implements ScheduledFuture<Void> {
+    private static final class PendingFuture extends CompletableFuture<Void> implements ScheduledFuture<Void> {
         @Override
         public long getDelay(TimeUnit unit) {
             return Long.MAX_VALUE;

@@ -39,7 +39,7 @@ storage::LogOptions options_of(Environment& environment, storage::OpenFiles& ope
   return options;
 }
 
-// Returns text like a JSON document, which compresses to about a third of its size.
+// Returns JSON-like text that compresses to about a third of its size.
 std::string value_of(std::mt19937_64& random) {
   std::string value;
   while (value.size() < value_bytes)

@@ -1,4 +1,4 @@
-"""The programs that the benchmarks of queues run."""
+"""Programs used by the queue benchmarks."""
 import json
 import pathlib
 import subprocess
@@ -15,17 +15,17 @@ def build():
 
 
 def run(*command, timeout=600):
-    """Returns what the program printed. A failure ends the benchmark."""
-    done = subprocess.run(list(map(str, command)), stdout=subprocess.PIPE, text=True, timeout=timeout)
-    if done.returncode:
-        raise SystemExit(f"bench: {' '.join(map(str, command))} failed: {done.stdout}")
-    return done.stdout
+    """Returns the program's stdout. Aborts the benchmark on failure."""
+    result = subprocess.run(list(map(str, command)), stdout=subprocess.PIPE, text=True, timeout=timeout)
+    if result.returncode:
+        raise SystemExit(f"bench: {' '.join(map(str, command))} failed: {result.stdout}")
+    return result.stdout
 
 
-def write(server, topic, records, *more):
-    """Writes at least so many records of 100 bytes, in batches of 100. Returns how many."""
-    done = json.loads(run(LOAD, "produce", "--server", server, "--topic", topic, "--connections", 1, "--records", 100, "--acks", -1,
-                          "--seconds", 600, "--limit-records", records, *more))
-    if done["errors"]:
-        raise SystemExit(f"bench: {done['errors']} writes to {topic} failed")
-    return done["records"]
+def write(server, topic, records, *extra_args):
+    """Produces at least `records` records of 100 bytes, in batches of 100. Returns the actual count."""
+    result = json.loads(run(LOAD, "produce", "--server", server, "--topic", topic, "--connections", 1, "--records", 100, "--acks", -1,
+                          "--seconds", 600, "--limit-records", records, *extra_args))
+    if result["errors"]:
+        raise SystemExit(f"bench: {result['errors']} writes to {topic} failed")
+    return result["records"]

@@ -1,4 +1,6 @@
-"""RabbitMQ from Debian's package, as a server of its own: it has its own folder and ports, and the machine's service stays off."""
+"""A private RabbitMQ instance from the Debian package, with its own directory and ports. The system service is
+unused.
+"""
 import json
 import os
 import pathlib
@@ -11,7 +13,7 @@ from tests.harness.checks import eventually
 from queues import programs
 
 SCRIPTS = pathlib.Path("/usr/lib/rabbitmq/bin")
-PERF_TEST = "com.rabbitmq:perf-test:2.22.1"  # RabbitMQ's own load program
+PERF_TEST = "com.rabbitmq:perf-test:2.22.1"  # RabbitMQ's official load generator
 INSTALLED = programs.ROOT / "build" / "programs" / "rabbitmq-perf-test"
 # A message that expires in the queue "waiting" goes to the queue "due".
 EXCHANGE = "bench"
@@ -20,13 +22,13 @@ KINDS = {"rabbitmq-classic": {"x-queue-type": "classic", "x-queue-version": 2}, 
 
 
 def install():
-    """Debian starts a service when it installs it, and again with the machine."""
+    """Installs RabbitMQ and disables its service, which Debian starts on installation and at boot."""
     is_new = not SCRIPTS.exists()
     subprocess.run([programs.ROOT / "dev", "install", "rabbitmq"], check=True)
     if is_new:
-        become = [] if os.geteuid() == 0 else ["sudo"]
+        sudo = [] if os.geteuid() == 0 else ["sudo"]
         for command in (["update-rc.d", "rabbitmq-server", "disable"], ["service", "rabbitmq-server", "stop"]):
-            subprocess.run([*become, *command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            subprocess.run([*sudo, *command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     maven.download(INSTALLED, PERF_TEST)
 
 
@@ -44,39 +46,39 @@ def definitions(kind):
 
 
 class RabbitMq:
-    def __init__(self, kind, folder, port):
-        self.folder, self.port = folder / kind, port
-        self.folder.mkdir()
-        (self.folder / "definitions.json").write_text(json.dumps(definitions(kind)))
-        (self.folder / "rabbitmq.conf").write_text(f"listeners.tcp.1 = 127.0.0.1:{port}\nload_definitions = {self.folder}/definitions.json\n")
+    def __init__(self, kind, directory, port):
+        self.directory, self.port = directory / kind, port
+        self.directory.mkdir()
+        (self.directory / "definitions.json").write_text(json.dumps(definitions(kind)))
+        (self.directory / "rabbitmq.conf").write_text(f"listeners.tcp.1 = 127.0.0.1:{port}\nload_definitions = {self.directory}/definitions.json\n")
         environment = {
-            **os.environ, "HOME": str(self.folder), "ERL_EPMD_PORT": str(port + 1), "ERL_EPMD_ADDRESS": "127.0.0.1",
-            "RABBITMQ_DIST_PORT": str(port + 2), "RABBITMQ_NODENAME": "bench@localhost", "RABBITMQ_CONFIG_FILE": f"{self.folder}/rabbitmq.conf",
-            "RABBITMQ_MNESIA_BASE": f"{self.folder}/data", "RABBITMQ_LOG_BASE": f"{self.folder}/log", "RABBITMQ_PID_FILE": f"{self.folder}/pid",
-            "RABBITMQ_ENABLED_PLUGINS_FILE": f"{self.folder}/plugins", "RABBITMQ_GENERATED_CONFIG_DIR": f"{self.folder}/config",
-            "RUNNING_UNDER_SYSTEMD": "1",  # the process that is started becomes the server
+            **os.environ, "HOME": str(self.directory), "ERL_EPMD_PORT": str(port + 1), "ERL_EPMD_ADDRESS": "127.0.0.1",
+            "RABBITMQ_DIST_PORT": str(port + 2), "RABBITMQ_NODENAME": "bench@localhost", "RABBITMQ_CONFIG_FILE": f"{self.directory}/rabbitmq.conf",
+            "RABBITMQ_MNESIA_BASE": f"{self.directory}/data", "RABBITMQ_LOG_BASE": f"{self.directory}/log", "RABBITMQ_PID_FILE": f"{self.directory}/pid",
+            "RABBITMQ_ENABLED_PLUGINS_FILE": f"{self.directory}/plugins", "RABBITMQ_GENERATED_CONFIG_DIR": f"{self.directory}/config",
+            "RUNNING_UNDER_SYSTEMD": "1",  # makes the script exec the server
         }
-        output = open(self.folder / "said.log", "ab")
+        output = open(self.directory / "output.log", "ab")
         options = {"env": environment, "stdin": subprocess.DEVNULL, "stdout": output, "stderr": output, "start_new_session": True}
-        self.names = subprocess.Popen(["epmd", "-port", str(port + 1)], **options)  # otherwise the server starts one, which never ends
+        self.epmd = subprocess.Popen(["epmd", "-port", str(port + 1)], **options)  # otherwise the server starts an epmd that never exits
         self.process = subprocess.Popen([SCRIPTS / "rabbitmq-server"], **options)
         try:
             eventually(self.is_ready, "RabbitMQ has started", 300)
         except BaseException:
-            self.end()
+            self.close()
             raise
 
     def is_ready(self):
         if self.process.poll() is not None:
-            raise SystemExit(f"bench: RabbitMQ has ended: {(self.folder / 'said.log').read_text()}")
-        return "completed with" in (self.folder / "said.log").read_text()
+            raise SystemExit(f"bench: RabbitMQ exited: {(self.directory / 'output.log').read_text()}")
+        return "completed with" in (self.directory / "output.log").read_text()
 
     def load(self, *options):
         programs.run("java", "-cp", INSTALLED / "lib" / "*", "com.rabbitmq.perf.PerfTest", "--uri", f"amqp://guest:guest@127.0.0.1:{self.port}",
                      "--predeclared", *options)
 
     def write(self, messages, delay_ms):
-        """Writes persistent messages of 100 bytes, of which at most 1,000 are not confirmed."""
+        """Publishes persistent 100-byte messages, with at most 1,000 unconfirmed."""
         self.load("--producers", 1, "--consumers", 0, "--exchange", EXCHANGE, "--routing-key", "waiting", "--pmessages", messages, "--size", 100,
                   "--flag", "persistent", "--confirm", 1000, "--message-properties", f"expiration={delay_ms}")
         return messages
@@ -84,8 +86,8 @@ class RabbitMq:
     def read(self, messages):
         self.load("--producers", 0, "--consumers", 1, "--queue", "due", "--cmessages", messages, "--qos", 1000, "--multi-ack-every", 100)
 
-    def end(self):
-        for process in (self.process, self.names):
+    def close(self):
+        for process in (self.process, self.epmd):
             os.killpg(process.pid, signal.SIGKILL)
             process.wait()
-        shutil.rmtree(self.folder)
+        shutil.rmtree(self.directory)

@@ -1,13 +1,13 @@
-// moldau_share_load: members of a share group (KIP-932), many in one process, that accept every record they get.
-// Prints "reading" once all of them have partitions, and one line of JSON at the end.
+// moldau_share_load runs many share group members (KIP-932) in one process, and accepts every record. Prints "reading"
+// once all members have an assignment, and one line of JSON at the end.
 //
 //   moldau_share_load GROUP --server 127.0.0.1:9092 --topic bench --members 1 --seconds 4 --records 1000000 --each 0
 //   --bytes 52428800
 //
-// With --each 0, a member accepts all records of a response with its next request, as the Java client does unless it is
-// told otherwise. With --each 1, it sends a request for each record and waits for the answer, as the Java client does
-// with commitSync() after each. A record counts once its acknowledgement was confirmed. The run ends after --records or
-// --seconds. The group must begin at the topic's first offset.
+// With --each 0, a member acknowledges all records of a response in its next ShareFetch, as the Java client does by
+// default. With --each 1, it sends one ShareAcknowledge per record and waits for the response, like the Java client
+// with commitSync() after each record. A record counts once its acknowledgment is confirmed. The run ends after
+// --records or --seconds. The group must start at the earliest offset.
 #include <fmt/format.h>
 
 #include <random>
@@ -71,7 +71,7 @@ class Member {
  public:
   Member(Run& run, Session session, std::string id) : run_(run), session_(std::move(session)), id_(std::move(id)) {}
 
-  // Returns once it has partitions.
+  // Returns once the member has an assignment.
   task<void> join() {
     co_await find_coordinator(session_, run_.group, 0);
     heartbeat_.group_id = run_.group;
@@ -91,7 +91,7 @@ class Member {
       } else if (response.error_code != ErrorCode::coordinator_not_available &&
                  response.error_code != ErrorCode::not_coordinator &&
                  response.error_code != ErrorCode::coordinator_load_in_progress) {
-        must(response.error_code, "a heartbeat");
+        must(response.error_code, "ShareGroupHeartbeat");
       }
       co_await sleep_until(Shard::current().now_us() + 100'000);
     }
@@ -116,7 +116,7 @@ class Member {
   }
 
  private:
-  // Accepts what the last fetch returned, and asks for more.
+  // Acknowledges the previously fetched records and fetches more.
   task<std::vector<Range>> fetch() {
     ShareFetchRequest request;
     request.group_id = run_.group;
@@ -139,14 +139,14 @@ class Member {
     if (topic.partitions.empty()) request.topics.clear();
     ++next_epoch_;
     const auto response = co_await session_.ask<ShareFetchResponse>(request, share_version);
-    must(response.error_code, "a fetch");
+    must(response.error_code, "ShareFetch");
     ++run_.fetches;
     for (const Range& range : std::exchange(to_accept_, {})) run_.records += range.records();
     std::vector<Range> got;
     for (const auto& of_topic : response.responses)
       for (const auto& partition : of_topic.partitions) {
-        must(partition.error_code, "reading a partition");
-        must(partition.acknowledge_error_code, "an acknowledgement");
+        must(partition.error_code, "ShareFetch for a partition");
+        must(partition.acknowledge_error_code, "acknowledgment in ShareFetch");
         for (const auto& each : partition.acquired_records)
           got.push_back({partition.partition_index, each.first_offset, each.last_offset});
       }
@@ -164,9 +164,10 @@ class Member {
     partition.partition_index = range.partition;
     partition.acknowledgement_batches.push_back({range.first, range.last, {accept}});
     const auto response = co_await session_.ask<ShareAcknowledgeResponse>(request, share_version);
-    must(response.error_code, "an acknowledgement");
+    must(response.error_code, "ShareAcknowledge");
     for (const auto& of_topic : response.responses)
-      for (const auto& of_partition : of_topic.partitions) must(of_partition.error_code, "an acknowledgement");
+      for (const auto& of_partition : of_topic.partitions)
+        must(of_partition.error_code, "ShareAcknowledge for a partition");
     run_.records += range.records();
   }
 
@@ -176,7 +177,7 @@ class Member {
   ShareGroupHeartbeatRequest heartbeat_;
   Uuid topic_id_;
   std::vector<int32_t> partitions_;
-  int32_t next_epoch_ = 0;  // of the share session
+  int32_t next_epoch_ = 0;  // share session epoch
   std::vector<Range> to_accept_;
 };
 

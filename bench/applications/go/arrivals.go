@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// When each record reached one consumer, or was acknowledged.
+// arrivals tracks when each record reached one consumer, or was acknowledged.
 type arrivals struct {
 	name  string
-	times []time.Duration // by the record's number; 0 until it arrives
+	times []time.Duration // indexed by record number; 0 until it arrives
 	count atomic.Int64
 }
 

@@ -13,23 +13,23 @@ import (
 
 type franzGo struct{}
 
-func newFranzGo(o options, more ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(more, kgo.SeedBrokers(o.Servers...))...)
+func newFranzGo(o options, opts ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(o.Servers...))...)
 	check(err)
 	return client
 }
 
 // Idempotence and acks=all are franz-go's defaults.
 func (franzGo) produce(o options, acknowledged func([]byte)) sender {
-	var more []kgo.Opt
+	var opts []kgo.Opt
 	if o.Compression != nil {
 		codecs := map[string]kgo.CompressionCodec{"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
-		more = append(more, kgo.ProducerBatchCompression(codecs[*o.Compression]))
+		opts = append(opts, kgo.ProducerBatchCompression(codecs[*o.Compression]))
 	}
 	if o.LingerMs != nil {
-		more = append(more, kgo.ProducerLinger(time.Duration(*o.LingerMs)*time.Millisecond))
+		opts = append(opts, kgo.ProducerLinger(time.Duration(*o.LingerMs)*time.Millisecond))
 	}
-	client := newFranzGo(o, more...)
+	client := newFranzGo(o, opts...)
 	done := func(record *kgo.Record, err error) {
 		check(err)
 		acknowledged(record.Value)
@@ -57,7 +57,7 @@ func (franzGo) consume(o options, from offsets, received func([]byte)) {
 	}()
 }
 
-// Returns the high watermarks, as soon as the leaders serve all partitions.
+// Returns the high watermarks, retrying until all partitions are online.
 func endOffsets(o options) offsets {
 	client := newFranzGo(o)
 	defer client.Close()

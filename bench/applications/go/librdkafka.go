@@ -7,7 +7,7 @@ import (
 	"github.com/confluentinc/confluent-kafka-go/v2/kafka"
 )
 
-// The module brings its own build of the C library.
+// The Go module bundles its own build of the C library.
 type librdkafka struct{}
 
 func (librdkafka) produce(o options, acknowledged func([]byte)) sender {
@@ -31,7 +31,7 @@ func (librdkafka) produce(o options, acknowledged func([]byte)) sender {
 	}
 }
 
-// The consumer must name a group, but neither joins it nor commits.
+// librdkafka requires a group.id, but the consumer neither joins the group nor commits offsets.
 func (librdkafka) consume(o options, from offsets, received func([]byte)) {
 	consumer, err := kafka.NewConsumer(&kafka.ConfigMap{
 		"bootstrap.servers": strings.Join(o.Servers, ","), "group.id": "unused", "enable.auto.commit": false,

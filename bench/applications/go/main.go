@@ -1,7 +1,7 @@
 // An application for bench/applications/run: producers send at a steady rate, and each consumer reads every record.
 //
-// It prints "begin" and "end" at the edges of the measured window, and then its figures as JSON.
-// It fails unless every record is acknowledged, and reaches each consumer exactly once.
+// It prints "begin" and "end" around the measurement window, and then its results as JSON. It fails unless every record
+// is acknowledged and reaches each consumer exactly once.
 package main
 
 import (
@@ -19,12 +19,12 @@ import (
 // How long the cluster may take to serve all partitions, or to deliver the last record.
 const timeout = 2 * time.Minute
 
-// The only argument, as JSON.
+// options is passed as JSON in the only command-line argument.
 type options struct {
 	Client      string
 	Servers     []string
-	Topics      map[string]int32 // the number of partitions of each
-	Rate        float64          // records per second, of all producers together
+	Topics      map[string]int32 // partition count by topic
+	Rate        float64          // total records per second across all producers
 	ValueBytes  int              `json:"value_bytes"`
 	Keys        bool
 	Compression *string // nil: the client's default
@@ -34,12 +34,12 @@ type options struct {
 	Seconds     float64
 }
 
-// The offset of each partition of each topic.
+// Offsets by topic and partition.
 type offsets map[string]map[int32]int64
 
 type sender func(topic string, key, value []byte)
 
-// A client library. Its producers and consumers call back with the values of records, until the program ends.
+// A client library. Its producers and consumers pass record values to the callbacks until the program exits.
 type client interface {
 	produce(o options, acknowledged func(value []byte)) sender
 	consume(o options, from offsets, received func(value []byte))
@@ -64,7 +64,7 @@ func (all offsets) sum() (sum int64) {
 
 func main() {
 	log.SetFlags(0)
-	debug.SetGCPercent(800) // the collector takes cores from the servers
+	debug.SetGCPercent(800) // GC competes with the servers for CPU
 	var o options
 	check(json.Unmarshal([]byte(os.Args[1]), &o))
 	plan := newSchedule(o)
@@ -92,12 +92,12 @@ func main() {
 		}
 		producers[number%len(producers)](topics[rand.IntN(len(topics))], key, values.numbered(number))
 	}
-	// A client may need seconds to connect and to get its producer id, and a partition's first record costs more.
+	// Warm up: connecting and obtaining a producer id can take seconds, and a partition's first record is more expensive.
 	for number := range plan.firstScheduled {
 		send(number)
 	}
-	for _, each := range consumers {
-		each.waitFor(plan.firstScheduled)
+	for _, consumer := range consumers {
+		consumer.waitFor(plan.firstScheduled)
 	}
 	plan.run(send)
 	ended := now()
@@ -105,9 +105,9 @@ func main() {
 
 	acks.waitFor(plan.records)
 	var endToEnd []time.Duration
-	for _, each := range consumers {
-		each.waitFor(plan.records)
-		endToEnd = append(endToEnd, each.latencies(plan)...)
+	for _, consumer := range consumers {
+		consumer.waitFor(plan.records)
+		endToEnd = append(endToEnd, consumer.latencies(plan)...)
 	}
 	// A duplicate at the end of a log may not have reached a consumer yet.
 	if stored := endOffsets(o).sum() - from.sum(); stored != int64(plan.records) {

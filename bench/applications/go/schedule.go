@@ -14,21 +14,21 @@ var programStart = time.Now()
 
 func now() time.Duration { return time.Since(programStart) }
 
-// When each record is due. That does not depend on responses, so a stall counts for every record that it delays.
+// An open-loop send schedule. It does not depend on responses, so a stall counts against every record that it delays.
 type schedule struct {
 	records        int
-	firstScheduled int // those before it show that the clients are ready
+	firstScheduled int // earlier records are warm-up
 	firstMeasured  int
 	start          time.Duration
 	interval       time.Duration // between records
-	tick           time.Duration // the records of one tick are due together
+	tick           time.Duration // records in the same tick are sent together
 }
 
 func newSchedule(o options) *schedule {
 	interval := time.Duration(float64(time.Second) / o.Rate)
 	first := 10 * o.Producers
 	for _, partitions := range o.Topics {
-		first += 4 * int(partitions) // with keys, these reach 98 % of them
+		first += 4 * int(partitions) // with random keys, this reaches 98% of the partitions
 	}
 	return &schedule{
 		records:        first + int(o.Rate*(leadInSeconds+o.Seconds)),

@@ -13,26 +13,26 @@ const (
 	numberDigits = 10
 )
 
-// What follows the number. These are made beforehand, and so many that no batch holds one twice.
+// Pregenerated payloads that follow the record number. There are enough that none repeats within a batch.
 type values [4096]string
 
 func newValues(valueBytes int) *values {
 	random := rand.New(rand.NewPCG(1, 2))
 	states := []string{"viewed", "ordered", "paid", "shipped", "returned"}
 	const suffix = `],"note":"%s"}`
-	room := valueBytes - len(valuePrefix) - numberDigits - len(fmt.Sprintf(suffix, ""))
+	capacity := valueBytes - len(valuePrefix) - numberDigits - len(fmt.Sprintf(suffix, ""))
 	var all values
 	for n := range all {
 		text := fmt.Sprintf(`","session":"%016x","items":[`, random.Uint64())
 		for comma := ""; ; comma = "," {
 			item := fmt.Sprintf(`%s{"article":%d,"state":"%s","cents":%d}`,
 				comma, random.IntN(100_000), states[random.IntN(len(states))], random.IntN(10_000))
-			if len(text)+len(item) > room {
+			if len(text)+len(item) > capacity {
 				break
 			}
 			text += item
 		}
-		all[n] = text + fmt.Sprintf(suffix, strings.Repeat(" ", room-len(text)))
+		all[n] = text + fmt.Sprintf(suffix, strings.Repeat(" ", capacity-len(text)))
 	}
 	return &all
 }
