@@ -1,35 +1,35 @@
-// Asks the node, and keeps asking while the page is visible.
+// The API client, and polling that runs while the page is visible.
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
 
-export class Failure extends Error {
+export class ApiError extends Error {
   constructor(status, message, advice) {
     super(message);
-    this.status = status; // 0: the node does not answer
+    this.status = status; // 0 if the node did not respond
     this.advice = advice;
   }
 }
 
-/** Who has logged in, whether they may only read, and where commands reach the node. */
+/** The logged-in user, whether access is read-only, and the bootstrap address for CLI commands. */
 export const session = {};
 
-export async function ask(path, { method = "GET", body, signal } = {}) {
+export async function callApi(path, { method = "GET", body, signal } = {}) {
   let response;
   try {
     response = await fetch(`api/${path}`, { method, signal, headers: { "X-Moldau": "1" }, body: body && JSON.stringify(body) });
   } catch (error) {
     if (error.name === "AbortError") throw error;
-    throw new Failure(0, "The node does not answer.", "The page goes on when it is back.");
+    throw new ApiError(0, "The node is not responding.", "The page will reconnect automatically.");
   }
-  const answer = await response.json().catch(() => ({ error: `The node answers with status ${response.status}.` }));
+  const payload = await response.json().catch(() => ({ error: `The node returned HTTP status ${response.status}.` }));
   if (response.status === 401 && path !== "login") dispatchEvent(new Event("login-ended"));
-  if (!response.ok) throw new Failure(response.status, sentence(answer.error), answer.advice && sentence(answer.advice));
-  return answer;
+  if (!response.ok) throw new ApiError(response.status, sentence(payload.error), payload.advice && sentence(payload.advice));
+  return payload;
 }
 
 export const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]( \([A-Z_]+\))?$/.test(text) ? "" : ".");
 
-/** The newest answer to `path`, asked again `pauseMs` after each answer. `refresh` asks at once. After an error the last answer stays. */
-export function useLive(path, pauseMs) {
+/** Polls `path`, waiting `intervalMs` after each response. `refresh` polls immediately. On error, the last data is kept. */
+export function usePolling(path, intervalMs) {
   const [state, setState] = useState({});
   const wake = useRef(() => {});
   useEffect(() => {
@@ -41,13 +41,13 @@ export function useLive(path, pauseMs) {
       clearTimeout(timer);
       if (document.hidden) return;
       try {
-        const data = await ask(path, { signal: stop.signal });
+        const data = await callApi(path, { signal: stop.signal });
         if (!stop.signal.aborted) setState({ data, at: Date.now() });
       } catch (error) {
         if (stop.signal.aborted) return;
         setState((last) => ({ ...last, error }));
       }
-      if (pauseMs && !stop.signal.aborted) timer = setTimeout(next, pauseMs);
+      if (intervalMs && !stop.signal.aborted) timer = setTimeout(next, intervalMs);
     };
     wake.current = next;
     addEventListener("visibilitychange", next);
@@ -57,6 +57,6 @@ export function useLive(path, pauseMs) {
       clearTimeout(timer);
       removeEventListener("visibilitychange", next);
     };
-  }, [path, pauseMs]);
+  }, [path, intervalMs]);
   return { ...state, refresh: () => wake.current() };
 }

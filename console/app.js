@@ -1,8 +1,8 @@
-// The page: navigation, login, and one view at a time. Each view has an address (#/topics/orders/records).
+// The app shell: navigation, login and routing. Each view has its own URL (#/topics/orders/records).
 import { render } from "./vendor/preact.js";
 import { useEffect, useState } from "./vendor/hooks.js";
-import { ask, session as known } from "./api.js";
-import { Field, Trouble, Waiting, html, to } from "./parts.js";
+import { callApi, session as sharedSession } from "./api.js";
+import { Field, ErrorMessage, Loading, html, to } from "./parts.js";
 import { Overview } from "./overview.js";
 import { Topics } from "./topics.js";
 import { Topic } from "./topic.js";
@@ -10,7 +10,7 @@ import { Group, Groups } from "./groups.js";
 import { Broker, Brokers } from "./brokers.js";
 
 const views = { topics: [Topics, Topic], groups: [Groups, Group], brokers: [Brokers, Broker] };
-function place() {
+function currentRoute() {
   const [path, query = ""] = location.hash.slice(2).split("?");
   return { parts: path.split("/").filter(Boolean).map(decodeURIComponent), query };
 }
@@ -21,7 +21,7 @@ function Login({ onDone }) {
     event.preventDefault();
     setError();
     try {
-      await ask("login", { method: "POST", body: Object.fromEntries(new FormData(event.target)) });
+      await callApi("login", { method: "POST", body: Object.fromEntries(new FormData(event.target)) });
       onDone();
     } catch (failure) {
       setError(failure);
@@ -32,7 +32,7 @@ function Login({ onDone }) {
     <p>Log in as a user of this cluster.</p>
     <${Field} label="User"><input name="user" autocomplete="username" required autofocus /><//>
     <${Field} label="Password"><input name="password" type="password" autocomplete="current-password" required /><//>
-    <${Trouble} error=${error} />
+    <${ErrorMessage} error=${error} />
     <button>Log in</button>
   </form></main>`;
 }
@@ -50,40 +50,40 @@ function useTheme() {
 function Page() {
   const [session, setSession] = useState();
   const [error, setError] = useState();
-  const [at, setAt] = useState(place());
+  const [route, setRoute] = useState(currentRoute());
   const [otherTheme, changeTheme] = useTheme();
-  const begin = () => ask("session").then((found) => (Object.assign(known, found), setSession(found), setError()), setError);
+  const loadSession = () => callApi("session").then((found) => (Object.assign(sharedSession, found), setSession(found), setError()), setError);
   useEffect(() => {
-    const follow = () => (setAt(place()), scrollTo(0, 0));
+    const onHashChange = () => (setRoute(currentRoute()), scrollTo(0, 0));
     const end = () => setSession((last) => last && { ...last, user: null });
-    addEventListener("hashchange", follow);
+    addEventListener("hashchange", onHashChange);
     addEventListener("login-ended", end);
-    begin();
-    return () => (removeEventListener("hashchange", follow), removeEventListener("login-ended", end));
+    loadSession();
+    return () => (removeEventListener("hashchange", onHashChange), removeEventListener("login-ended", end));
   }, []);
   useEffect(() => {
     if (session || !error) return undefined;
-    const timer = setTimeout(begin, 2000);
+    const timer = setTimeout(loadSession, 2000);
     return () => clearTimeout(timer);
   }, [session, error]);
-  const [section = "", name, tab] = at.parts;
+  const [section = "", name, tab] = route.parts;
   useEffect(() => void (document.title = [name ?? (section || "Overview"), "Moldau"].join(" · ")), [section, name]);
 
-  if (!session) return html`<main><${Waiting} error=${error} /></main>`;
-  if (session.needs_login && !session.user) return html`<${Login} onDone=${begin} />`;
-  const logOut = () => ask("login", { method: "DELETE" }).then(begin);
+  if (!session) return html`<main><${Loading} error=${error} /></main>`;
+  if (session.needs_login && !session.user) return html`<${Login} onDone=${loadSession} />`;
+  const logOut = () => callApi("login", { method: "DELETE" }).then(loadSession);
   const View = views[section]?.[name === undefined ? 0 : 1] ?? Overview;
   const link = (target, text) => html`<a href=${to(...(target ? [target] : []))} aria-current=${section === target ? "page" : null}>${text}</a>`;
-  return html`<a class="skip" href="#main" onClick=${(e) => (e.preventDefault(), document.querySelector("main").focus())}>Skip to the content</a>
+  return html`<a class="skip" href="#main" onClick=${(e) => (e.preventDefault(), document.querySelector("main").focus())}>Skip to content</a>
     <header><nav aria-label="Sections">
       <a class="brand" href="#/"><img src="icon.svg" alt="" width="24" height="24" /> Moldau</a>
       ${link("", "Overview")}${link("topics", "Topics")}${link("groups", "Groups")}${link("brokers", "Brokers")}
       <span class="rest" />
-      ${session.read_only && html`<span class="tag" title="This console changes nothing">Read-only</span>`}
+      ${session.read_only && html`<span class="tag" title="This console cannot make changes">Read-only</span>`}
       ${session.user && html`<span class="quiet">${session.user}</span><button class="plain" onClick=${logOut}>Log out</button>`}
       <button class="plain" onClick=${changeTheme}>${otherTheme}</button>
     </nav></header>
-    <main id="main" tabindex="-1"><${View} key=${`${section}/${name}`} name=${name} tab=${tab} query=${at.query} /></main>`;
+    <main id="main" tabindex="-1"><${View} key=${`${section}/${name}`} name=${name} tab=${tab} query=${route.query} /></main>`;
 }
 
 render(html`<${Page} />`, document.getElementById("app"));

@@ -1,10 +1,10 @@
-// Records a second, from how far the ends of partitions move between two looks.
+// Computes records per second from the change in partition end offsets between polls.
 const smoothing = 0.4;
-const remembered = 60;
+const historyLength = 60;
 const topics = new Map(); // name -> { at, ends, rates, history }
 
-/** Call with each new answer of /api/topics. */
-export function note(list, at) {
+/** Call with each response from /api/topics. */
+export function updateRates(list, at) {
   for (const { topic, partitions } of list) {
     const ends = partitions.map((p) => p.end_offset);
     const last = topics.get(topic);
@@ -16,27 +16,27 @@ export function note(list, at) {
       const smooth = last.isFirst ? now : last.rates[i] + smoothing * (now - last.rates[i]);
       return smooth < 0.05 ? 0 : smooth;
     });
-    const history = last && !last.isFirst ? [...last.history, sum(rates)].slice(-remembered) : [];
+    const history = last && !last.isFirst ? [...last.history, sum(rates)].slice(-historyLength) : [];
     topics.set(topic, { at, ends, rates, history, isFirst: !last });
   }
 }
 
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 const measured = (topic) => (topics.get(topic)?.isFirst === false ? topics.get(topic) : null);
-/** Empty until the second look. */
+/** Empty until the second poll. */
 export const ratesOf = (topic) => measured(topic)?.rates ?? [];
-/** Null until the second look. */
+/** Null until the second poll. */
 export const rateOf = (topic) => (measured(topic) ? sum(measured(topic).rates) : null);
 export const historyOf = (topic) => topics.get(topic)?.history ?? [];
 
-/** The history of all these topics together. */
+/** The combined rate history of these topics. */
 export function historyOfAll(names) {
-  const each = names.map(historyOf);
-  const longest = Math.max(0, ...each.map((h) => h.length));
-  return Array.from({ length: longest }, (_, i) => sum(each.map((h) => h[h.length - longest + i] ?? 0)));
+  const histories = names.map(historyOf);
+  const maxLength = Math.max(0, ...histories.map((h) => h.length));
+  return Array.from({ length: maxLength }, (_, i) => sum(histories.map((h) => h[h.length - maxLength + i] ?? 0)));
 }
 
-/** The partition that gets much more than its share, or null. `weights` are rates, or records if nothing moves. */
+/** The partition that gets much more than its share, or null. `weights` are rates, or record counts for an idle topic. */
 export function hotPartition(weights) {
   const total = sum(weights);
   if (weights.length < 2 || total <= 0) return null;

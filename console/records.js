@@ -1,12 +1,13 @@
-// The record browser: back from the newest record, on from an offset or a time, or following what comes.
+// The record browser: reads backward from the latest record, reads forward from an offset or timestamp, or tails the
+// topic.
 import { useEffect, useRef, useState } from "./vendor/hooks.js";
-import { ask } from "./api.js";
-import { Command, Field, Trouble, html, to, useSlash } from "./parts.js";
+import { callApi } from "./api.js";
+import { Command, Field, ErrorMessage, html, to, useSlash } from "./parts.js";
 import { bytes, plural, time } from "./words.js";
 
 const pageSize = 50;
-const mostShown = 2000;
-const nothing = { records: [], scanned: 0 };
+const maxShown = 2000;
+const emptyResult = { records: [], scanned: 0 };
 
 const raw = (encoded) => Uint8Array.from(atob(encoded), (c) => c.charCodeAt(0));
 function hex(data) {
@@ -44,18 +45,18 @@ function Details({ topic, record, format }) {
   const [whole, setWhole] = useState();
   const [error, setError] = useState();
   const shown = whole ?? record;
-  const mostBytes = whole ? 1 << 20 : 8192;
-  const isCut = shown.value_size > mostBytes || shown.key_size > mostBytes || shown.header_count > shown.headers.length;
+  const maxBytes = whole ? 1 << 20 : 8192;
+  const isTruncated = shown.value_size > maxBytes || shown.key_size > maxBytes || shown.header_count > shown.headers.length;
   const load = async () => {
     try {
       const query = new URLSearchParams({ next: id(record), limit: 1, whole: 1 });
-      setWhole((await ask(`topics/${encodeURIComponent(topic)}/records?${query}`)).records[0]);
+      setWhole((await callApi(`topics/${encodeURIComponent(topic)}/records?${query}`)).records[0]);
     } catch (failure) {
       setError(failure);
     }
   };
   return html`<${Part} label="Key" holder=${shown} part="key" format=${format} /><${Part} label="Value" holder=${shown} part="value" format=${format} />
-    ${isCut && html`<p>Only the beginning is shown. ${whole ? "The command below prints all of it." : html`<button class="plain small" onClick=${load}>Load all of it</button>`}</p>`}<${Trouble} error=${error} />
+    ${isTruncated && html`<p>The record is truncated. ${whole ? "The command below prints it in full." : html`<button class="plain small" onClick=${load}>Load full record</button>`}</p>`}<${ErrorMessage} error=${error} />
     ${shown.headers.length > 0 && html`<h3>Headers</h3><dl class="headers">${shown.headers.map((h) => html`<dt>${h.name}</dt><dd>${show(h, "value", format) ?? "null"}</dd>`)}</dl>`}
     <${Command} text=${`moldau consume ${topic}:${record.partition} -o ${record.offset} -n 1 -f json`} />`;
 }
@@ -70,29 +71,29 @@ function Table({ topic, records, format, first }) {
       ${open === id(r) && html`<tr class="details"><td colspan="5"><${Details} key=${id(r)} topic=${topic} record=${r} format=${format} /></td></tr>`}`)}</tbody></table></div>`;
 }
 
-const anything = { from: "newest", at: "", partitions: "", key: "", value: "", header: "" };
+const defaultCriteria = { from: "newest", at: "", partitions: "", key: "", value: "", header: "" };
 
-/** What an address asks for. A time in it is UTC, because somebody elsewhere may open it. */
-function wishIn(query) {
-  const wish = { ...anything, ...Object.fromEntries(new URLSearchParams(query)) };
-  if (wish.from !== "time") return wish;
-  const time = new Date(wish.at);
-  if (isNaN(time)) return { ...wish, from: "newest", at: "" };
-  return { ...wish, at: new Date(time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 19) };
+/** Parses the search criteria in a URL. Times are in UTC, so that links work across time zones. */
+function parseCriteria(query) {
+  const criteria = { ...defaultCriteria, ...Object.fromEntries(new URLSearchParams(query)) };
+  if (criteria.from !== "time") return criteria;
+  const time = new Date(criteria.at);
+  if (isNaN(time)) return { ...criteria, from: "newest", at: "" };
+  return { ...criteria, at: new Date(time - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 19) };
 }
-function queryOf(wish) {
-  const at = { offset: wish.at, time: wish.at && new Date(wish.at).toISOString() }[wish.from] ?? "";
-  return String(new URLSearchParams(Object.entries({ ...wish, at }).filter(([name, value]) => value !== anything[name])));
+function queryOf(criteria) {
+  const at = { offset: criteria.at, time: criteria.at && new Date(criteria.at).toISOString() }[criteria.from] ?? "";
+  return String(new URLSearchParams(Object.entries({ ...criteria, at }).filter(([name, value]) => value !== defaultCriteria[name])));
 }
 
 const newestFirst = (records) => records.sort((a, b) => b.timestamp - a.timestamp || b.offset - a.offset);
 
 export function Records({ topic, partitions, query: address }) {
   const path = `topics/${encodeURIComponent(topic)}/records`;
-  const [wish, setWish] = useState(anything); // what the form says
-  const asked = useRef(); // what is shown
+  const [criteria, setCriteria] = useState(defaultCriteria); // current form values
+  const applied = useRef(); // criteria of the displayed records
   const [format, setFormat] = useState("auto");
-  const [result, setResult] = useState(nothing);
+  const [result, setResult] = useState(emptyResult);
   const [isBusy, setBusy] = useState(true);
   const [isFollowing, setFollowing] = useState(false);
   const [error, setError] = useState();
@@ -104,26 +105,26 @@ export function Records({ topic, partitions, query: address }) {
     running.current = new AbortController();
     return running.current.signal;
   };
-  const filters = () => Object.fromEntries(["key", "value", "header"].filter((name) => asked.current?.[name]).map((name) => [name, asked.current[name]]));
-  const chosen = () => (asked.current.partitions === "" ? {} : { partitions: asked.current.partitions });
+  const filters = () => Object.fromEntries(["key", "value", "header"].filter((name) => applied.current?.[name]).map((name) => [name, applied.current[name]]));
+  const chosen = () => (applied.current.partitions === "" ? {} : { partitions: applied.current.partitions });
   const isFiltered = Object.keys(filters()).length > 0;
-  const get = (query, signal) => ask(`${path}?${new URLSearchParams({ limit: pageSize, ...filters(), ...query })}`, { signal });
+  const get = (query, signal) => callApi(`${path}?${new URLSearchParams({ limit: pageSize, ...filters(), ...query })}`, { signal });
 
-  /** Reads on until a page is full or the topic ends. Each answer is bounded, so a search takes several. */
-  const search = async (query, before = nothing) => {
+  /** Reads until a page is full or the topic ends. Responses are bounded, so a search may take several requests. */
+  const search = async (query, before = emptyResult) => {
     const signal = begin();
     setBusy(true);
     setError();
     let found = { ...before, records: [...before.records] };
     setResult(found);
-    const wanted = found.records.length + pageSize;
+    const targetCount = found.records.length + pageSize;
     try {
-      for (let next = query; next && found.records.length < wanted; ) {
-        const answer = await get(next, signal);
-        const isBack = "before" in answer;
-        found = { ...found, ...answer, next: found.isBack && !isBack ? found.next : answer.next ?? found.next, isBack,
-          scanned: found.scanned + answer.scanned, records: [...found.records, ...(isBack ? newestFirst(answer.records) : answer.records)],
-          isDone: isBack ? answer.at_start : answer.at_end };
+      for (let next = query; next && found.records.length < targetCount; ) {
+        const response = await get(next, signal);
+        const isBack = "before" in response;
+        found = { ...found, ...response, next: found.isBack && !isBack ? found.next : response.next ?? found.next, isBack,
+          scanned: found.scanned + response.scanned, records: [...found.records, ...(isBack ? newestFirst(response.records) : response.records)],
+          isDone: isBack ? response.at_start : response.at_end };
         setResult(found);
         next = found.isDone ? null : isBack ? { before: found.before } : { next: found.next };
       }
@@ -133,23 +134,23 @@ export function Records({ topic, partitions, query: address }) {
     }
     setBusy(false);
   };
-  const start = (wanted) => {
-    asked.current = wanted;
+  const start = (newCriteria) => {
+    applied.current = newCriteria;
     setFollowing(false);
-    const from = { start: "start", offset: `@${wanted.at}`, time: String(new Date(wanted.at).getTime()) }[wanted.from];
+    const from = { start: "start", offset: `@${newCriteria.at}`, time: String(new Date(newCriteria.at).getTime()) }[newCriteria.from];
     search(from ? { ...chosen(), from } : chosen());
   };
   const submit = (event) => {
     event.preventDefault();
-    start(wish);
-    const query = queryOf(wish);
+    start(criteria);
+    const query = queryOf(criteria);
     location.hash = to("topics", topic, "records") + (query && `?${query}`);
   };
   useEffect(() => {
-    const wanted = wishIn(address);
-    if (asked.current && queryOf(asked.current) === queryOf(wanted)) return;
-    setWish(wanted);
-    start(wanted);
+    const newCriteria = parseCriteria(address);
+    if (applied.current && queryOf(applied.current) === queryOf(newCriteria)) return;
+    setCriteria(newCriteria);
+    start(newCriteria);
   }, [address]);
   useEffect(() => () => running.current?.abort(), []);
 
@@ -161,15 +162,15 @@ export function Records({ topic, partitions, query: address }) {
       let where = { limit: pageSize, ...chosen() }; // The newest records replace the list, so that it has no gap.
       while (!signal.aborted) {
         try {
-          const answer = await get({ wait_ms: 10_000, limit: 500, ...where }, signal);
-          if (where.limit) setResult({ ...nothing, ...answer, records: newestFirst(answer.records), isBack: true, isDone: answer.at_start });
-          else if (answer.records.length) setResult((last) => ({ ...last, records: [...newestFirst(answer.records), ...last.records].slice(0, mostShown) }));
-          where = { next: answer.next };
+          const response = await get({ wait_ms: 10_000, limit: 500, ...where }, signal);
+          if (where.limit) setResult({ ...emptyResult, ...response, records: newestFirst(response.records), isBack: true, isDone: response.at_start });
+          else if (response.records.length) setResult((last) => ({ ...last, records: [...newestFirst(response.records), ...last.records].slice(0, maxShown) }));
+          where = { next: response.next };
           setError();
         } catch (failure) {
           if (failure.name === "AbortError") return;
           setError(failure);
-          if (failure.status) where = { from: "start", ...chosen() }; // It was deleted; a new topic of that name begins anew.
+          if (failure.status) where = { from: "start", ...chosen() }; // The topic was deleted; read a recreated one from its start.
           await new Promise((done) => setTimeout(done, 1000));
         }
       }
@@ -179,30 +180,30 @@ export function Records({ topic, partitions, query: address }) {
   }, [isFollowing]);
 
   const follow = () => {
-    asked.current = wish;
+    applied.current = criteria;
     setFollowing(!isFollowing);
   };
-  const first = asked.current?.from === "offset" && asked.current.partitions !== "" ? `${asked.current.partitions}:${asked.current.at}` : undefined;
-  const set = (name) => (event) => setWish({ ...wish, [name]: event.target.value });
+  const first = applied.current?.from === "offset" && applied.current.partitions !== "" ? `${applied.current.partitions}:${applied.current.at}` : undefined;
+  const set = (name) => (event) => setCriteria({ ...criteria, [name]: event.target.value });
   const more = () => search(result.isBack ? { before: result.before } : { next: result.next }, result);
   const searched = isFiltered ? ` Searched ${plural(result.scanned, "record")}.` : "";
   return html`<form class="bar" onSubmit=${submit}>
-      <${Field} label="From"><select value=${wish.from} onInput=${set("from")}><option value="newest">the newest</option><option value="start">the first</option><option value="offset">an offset</option><option value="time">a time</option></select><//>
-      ${wish.from === "offset" && html`<${Field} label="Offset"><input type="number" min="0" value=${wish.at} onInput=${set("at")} required /><//>`}
-      ${wish.from === "time" && html`<${Field} label="Time"><input type="datetime-local" step="1" value=${wish.at} onInput=${set("at")} required /><//>`}
-      ${partitions > 1 && html`<${Field} label="Partition"><select value=${wish.partitions} onInput=${set("partitions")}><option value="">all</option>${Array.from({ length: partitions }, (_, i) => html`<option value=${i}>${i}</option>`)}</select><//>`}
-      <${Field} label="Key has"><input value=${wish.key} onInput=${set("key")} /><//>
-      <${Field} label="Value has"><input ref=${slash} value=${wish.value} onInput=${set("value")} placeholder="( / )" /><//>
-      <${Field} label="Header"><input value=${wish.header} onInput=${set("header")} placeholder="name=value" /><//>
+      <${Field} label="From"><select value=${criteria.from} onInput=${set("from")}><option value="newest">latest</option><option value="start">earliest</option><option value="offset">offset</option><option value="time">timestamp</option></select><//>
+      ${criteria.from === "offset" && html`<${Field} label="Offset"><input type="number" min="0" value=${criteria.at} onInput=${set("at")} required /><//>`}
+      ${criteria.from === "time" && html`<${Field} label="Time"><input type="datetime-local" step="1" value=${criteria.at} onInput=${set("at")} required /><//>`}
+      ${partitions > 1 && html`<${Field} label="Partition"><select value=${criteria.partitions} onInput=${set("partitions")}><option value="">all</option>${Array.from({ length: partitions }, (_, i) => html`<option value=${i}>${i}</option>`)}</select><//>`}
+      <${Field} label="Key contains"><input value=${criteria.key} onInput=${set("key")} /><//>
+      <${Field} label="Value contains"><input ref=${slash} value=${criteria.value} onInput=${set("value")} placeholder="( / )" /><//>
+      <${Field} label="Header"><input value=${criteria.header} onInput=${set("header")} placeholder="name=value" /><//>
       <button>Show</button>
       <button type="button" class=${isFollowing ? "" : "plain"} aria-pressed=${isFollowing} onClick=${follow}>${isFollowing ? "Following" : "Follow"}</button>
       <span class="rest" />
       <${Field} label="Show as"><select value=${format} onInput=${(e) => setFormat(e.target.value)}><option value="auto">text or JSON</option><option value="text">text</option><option value="hex">hex</option></select><//>
     </form>
-    <${Trouble} error=${error} />
+    <${ErrorMessage} error=${error} />
     ${result.records.length > 0 && html`<${Table} key=${first} topic=${topic} records=${result.records} format=${format} first=${first} />`}
-    <p class="quiet" role="status">${isFollowing ? "New records appear on top." : isBusy ? `Reading …${searched}`
-      : result.records.length === 0 ? (isFiltered ? `No record fits.${searched}` : "There is no record here.")
-      : `${plural(result.records.length, "record")}.${searched}${result.isDone ? (result.isBack ? " That is the beginning of the topic." : " That is the end of the topic.") : ""}`}
+    <p class="quiet" role="status">${isFollowing ? "New records appear at the top." : isBusy ? `Reading …${searched}`
+      : result.records.length === 0 ? (isFiltered ? `No records match.${searched}` : "No records found.")
+      : `${plural(result.records.length, "record")}.${searched}${result.isDone ? (result.isBack ? " Reached the beginning of the topic." : " Reached the end of the topic.") : ""}`}
       ${!isBusy && !isFollowing && !result.isDone && html` <button class="plain small" onClick=${more}>${result.isBack ? "Older records" : "Newer records"}</button>`}</p>`;
 }

@@ -1,9 +1,9 @@
 import { useState } from "./vendor/hooks.js";
-import { ask, useLive } from "./api.js";
-import { Readers } from "./groups.js";
-import { DeadLetters, takesLetters } from "./letters.js";
-import { Dialog, Field, Figure, Settings, Spread, Tabs, Trouble, Waiting, Writes, html, to } from "./parts.js";
-import { note, rateOf, ratesOf } from "./rates.js";
+import { callApi, usePolling } from "./api.js";
+import { TopicGroups } from "./groups.js";
+import { DeadLetters, isDeadLetterTopic } from "./letters.js";
+import { Dialog, Field, Figure, Settings, Spread, Tabs, ErrorMessage, Loading, IfWritable, html, to } from "./parts.js";
+import { updateRates, rateOf, ratesOf } from "./rates.js";
 import { Records } from "./records.js";
 import { Schedule } from "./schedule.js";
 import { recordsIn, spreadOf, total } from "./topics.js";
@@ -14,8 +14,8 @@ const commonTabs = { records: "Records", partitions: "Partitions", groups: "Grou
 function Partitions({ topic }) {
   const rates = ratesOf(topic.topic);
   return html`<div class="wide"><table>
-    <thead><tr><th scope="col" class="number">Partition</th><th scope="col" class="number">Leader</th><th scope="col" class="extra">Replicas</th><th scope="col" class="extra">In sync</th>
-      <th scope="col" class="number extra">First offset</th><th scope="col" class="number">Next offset</th><th scope="col" class="number">Per second</th><th scope="col" class="number">Size</th></tr></thead>
+    <thead><tr><th scope="col" class="number">Partition</th><th scope="col" class="number">Leader</th><th scope="col" class="extra">Replicas</th><th scope="col" class="extra">ISR</th>
+      <th scope="col" class="number extra">Start offset</th><th scope="col" class="number">End offset</th><th scope="col" class="number">Per second</th><th scope="col" class="number">Size</th></tr></thead>
     <tbody>${topic.partitions.map((p) => html`<tr key=${p.partition}>
       <th scope="row" class="number">${p.partition}</th><td class="number ${p.leader == null ? "critical" : ""}">${p.leader ?? "none"}</td>
       <td class="extra">${p.replicas.join(", ")}</td><td class="extra ${p.isr.length < p.replicas.length ? "warning" : ""}">${p.isr.join(", ")}</td>
@@ -33,59 +33,59 @@ function Write({ topic, onClose }) {
       const equals = line.indexOf("=");
       body.headers.push(equals < 0 ? { name: line, value: null } : { name: line.slice(0, equals), value: line.slice(equals + 1) });
     }
-    const { partition: p, offset } = await ask(`topics/${encodeURIComponent(topic)}/records`, { method: "POST", body });
-    setSent(`Written to partition ${p} at offset ${count(offset)}.`);
-    return false; // stays open for the next one
+    const { partition: p, offset } = await callApi(`topics/${encodeURIComponent(topic)}/records`, { method: "POST", body });
+    setSent(`Produced to partition ${p} at offset ${count(offset)}.`);
+    return false; // keep the dialog open for the next record
   };
-  return html`<${Dialog} title="Write to ${topic}" action="Write" onSubmit=${write} onClose=${onClose}>
+  return html`<${Dialog} title="Produce to ${topic}" action="Produce" onSubmit=${write} onClose=${onClose}>
     <${Field} label="Key" hint="Records with the same key stay in order."><input name="key" /><//>
     <${Field} label="Value"><textarea name="value" rows="6" autofocus /><//>
-    <label><input type="checkbox" name="is_null" /> No value (null): deletes the key in a compacted topic</label>
-    <${Field} label="Headers" hint="One name=value on each line."><textarea name="headers" rows="2" /><//>
-    <${Field} label="Partition" hint="Left empty: by the key."><input name="partition" type="number" min="0" /><//>
+    <label><input type="checkbox" name="is_null" /> Null value (tombstone): deletes the key in a compacted topic</label>
+    <${Field} label="Headers" hint="One name=value per line."><textarea name="headers" rows="2" /><//>
+    <${Field} label="Partition" hint="Leave empty to partition by key."><input name="partition" type="number" min="0" /><//>
     ${sent && html`<p class="good" role="status">${sent}</p>`}
   <//>`;
 }
 
 export function Topic({ name, tab: chosen, query }) {
   const path = `topics/${encodeURIComponent(name)}`;
-  const { data, at, error, refresh } = useLive(path, 2000);
+  const { data, at, error, refresh } = usePolling(path, 2000);
   const [dialog, setDialog] = useState();
-  const isGone = error?.status === 404;
-  if (!data || isGone) return html`<p><a href=${to("topics")}>Topics</a></p><h1>${name}</h1><${Waiting} error=${error} />`;
-  note([data], at);
-  const tabs = { ...(data.schedule && { waiting: "Waiting" }), ...(takesLetters(data) && { "dead-letters": "Dead letters" }), ...commonTabs };
+  const isDeleted = error?.status === 404;
+  if (!data || isDeleted) return html`<p><a href=${to("topics")}>Topics</a></p><h1>${name}</h1><${Loading} error=${error} />`;
+  updateRates([data], at);
+  const tabs = { ...(data.schedule && { waiting: "Pending" }), ...(isDeadLetterTopic(data) && { "dead-letters": "Dead letters" }), ...commonTabs };
   const tab = chosen ?? Object.keys(tabs)[0];
   const close = () => setDialog();
   const change = async (setting, value) => {
-    await ask(path, { method: "PATCH", body: { settings: { [setting]: value } } });
+    await callApi(path, { method: "PATCH", body: { settings: { [setting]: value } } });
     refresh();
   };
   const remove = async ({ name: typed }) => {
     if (typed !== name) return false;
-    await ask(path, { method: "DELETE" });
+    await callApi(path, { method: "DELETE" });
     location.hash = to("topics");
   };
   const records = data.partitions.reduce((sum, p) => sum + (recordsIn(p) ?? 0), 0);
   return html`<p><a href=${to("topics")}>Topics</a></p>
     <div class="bar"><h1>${name}</h1><span class="rest" />
-      <${Writes}><button class=${takesLetters(data) ? "plain" : ""} onClick=${() => setDialog("write")}>Write a record</button><button class="plain" onClick=${() => setDialog("delete")}>Delete</button><//></div>
-    <${Trouble} error=${error} />
+      <${IfWritable}><button class=${isDeadLetterTopic(data) ? "plain" : ""} onClick=${() => setDialog("write")}>Produce a record</button><button class="plain" onClick=${() => setDialog("delete")}>Delete</button><//></div>
+    <${ErrorMessage} error=${error} />
     <dl class="figures">
       <${Figure} name="Records" value=${brief(records)} />
       <${Figure} name="Per second" value=${measured(rateOf(name))} />
       <${Figure} name="Size" value=${bytes(total(data.partitions.map((p) => p.size_bytes)))} />
-      <${Figure} name="Spread over partitions"><${Spread} ...${spreadOf(data)} /><//>
+      <${Figure} name="Partition distribution"><${Spread} ...${spreadOf(data)} /><//>
     </dl>
-    <${Tabs} label="Parts of the topic" path=${["topics", name]} tabs=${tabs} current=${tab} />
+    <${Tabs} label="Topic sections" path=${["topics", name]} tabs=${tabs} current=${tab} />
     ${tab === "waiting" && data.schedule && html`<${Schedule} ...${data.schedule} />`}
     ${tab === "dead-letters" && html`<${DeadLetters} topic=${name} />`}
     ${tab === "records" && html`<${Records} topic=${name} partitions=${data.partitions.length} query=${query} />`}
     ${tab === "partitions" && html`<${Partitions} topic=${data} />`}
-    ${tab === "groups" && html`<${Readers} topic=${name} />`}
+    ${tab === "groups" && html`<${TopicGroups} topic=${name} />`}
     ${tab === "settings" && (data.settings ? html`<${Settings} settings=${data.settings} own="topic" onChange=${change} />`
-      : html`<p class="quiet">This user may not see the topic's settings: that needs the right to DESCRIBE_CONFIGS.</p>`)}
+      : html`<p class="quiet">Viewing the topic's settings requires the DESCRIBE_CONFIGS permission.</p>`)}
     ${dialog === "write" && html`<${Write} topic=${name} onClose=${close} />`}
     ${dialog === "delete" && html`<${Dialog} title="Delete ${name}?" action="Delete" danger onSubmit=${remove} onClose=${close}>
-      <p>All its records are lost for good. Type its name to confirm.</p><${Field} label="Name"><input name="name" autocomplete="off" autofocus pattern=${name.replaceAll(".", "\\.")} required title=${name} /><//><//>`}`;
+      <p>All its records will be permanently deleted. Type the topic name to confirm.</p><${Field} label="Name"><input name="name" autocomplete="off" autofocus pattern=${name.replaceAll(".", "\\.")} required title=${name} /><//><//>`}`;
 }

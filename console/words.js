@@ -1,4 +1,4 @@
-// Numbers and times as people read them.
+// Human-readable formatting of numbers and times.
 const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
 
@@ -15,7 +15,7 @@ export function bytes(n) {
   return `${i && n < 10 ? n.toFixed(1) : Math.round(n)} ${units[i]}`;
 }
 
-/** "45 s", "3m 20s", "2h 5m", "4d 3h", as commands write it. */
+/** "45 s", "3m 20s", "2h 5m", "4d 3h", matching the CLI. */
 export function duration(seconds) {
   if (seconds == null) return "–";
   const whole = Math.floor(seconds);
@@ -24,7 +24,7 @@ export function duration(seconds) {
   return `${Math.floor(whole / size)}${unit} ${Math.floor((whole % size) / smaller)}${next}`;
 }
 
-/** "PreparingRebalance" as two words. */
+/** Formats "PreparingRebalance" as "Preparing rebalance". */
 export const state = (name) => name.replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 
 const pad = (n, width = 2) => String(n).padStart(width, "0");
