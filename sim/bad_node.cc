@@ -35,7 +35,7 @@ void BadNode::strike() {
   switch (world_.random().below(3)) {
     case 0:
       damage();
-      // Only the next process reads all kinds of files.
+      // Restart the broker, because some files are read only at startup.
       return world_.after(world_.random().between(200'000, 4'000'000), [this] { broker.ask_to_stop(); });
     case 1:
       world_.kill(broker.machine);
@@ -49,13 +49,13 @@ void BadNode::strike() {
 void BadNode::damage() {
   Files files = copy_files(broker.machine.disk, log_directories[0]);
   if (const std::optional<Damage> drawn = draw_damage(files)) {
-    world_.trace("damage", fmt::format("{}{}: {} {}", broker.machine.host, drawn->path, drawn->fault, drawn->detail));
+    world_.trace("corrupt", fmt::format("{}{}: {} {}", broker.machine.host, drawn->path, drawn->fault, drawn->detail));
     inflict(*drawn, broker.machine);
   }
   older_ = std::move(files);
 }
 
-// Segments get about half of all damage, and each kind of fault is as likely as any other.
+// Segments get about half of all corruptions, and all fault kinds are equally likely.
 std::optional<Damage> BadNode::draw_damage(const Files& files) {
   runtime::simulated::Random& random = world_.random();
   const bool wants_segment = random.chance(0.4);
@@ -73,7 +73,7 @@ std::optional<Damage> BadNode::draw_damage(const Files& files) {
   return pick_from(std::next(by_fault.begin(), static_cast<ptrdiff_t>(random.below(by_fault.size())))->second, random);
 }
 
-// `complaints`: how many looks in a row have found one.
+// `failed_checks` is the number of consecutive checks that found the broker unhealthy.
 void BadNode::look_after(int complaints) {
   complaints = broker.complains() ? complaints + 1 : 0;
   if (complaints >= complaints_before_new_disk && unclean_ends_.permit(broker, true)) {

@@ -1,8 +1,8 @@
-// BadNode: damages the files of one broker of a cluster again and again, and does what an operator would if that broker
-// stays out: replaces its disk.
+// BadNode: repeatedly corrupts the files of one broker in a cluster. If that broker cannot rejoin, it replaces the
+// disk, as an operator would.
 //
-// It is the same broker throughout a world. Damage in old segments can stay unnoticed while a broker is in every ISR,
-// so there is no telling when another one could take its turn. Owned by Faults.
+// The same broker is used throughout a world. Corruption in old segments can go unnoticed while a broker is in every
+// ISR, so there is no way to tell when it would be safe to corrupt another one. Owned by Faults.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ class BadNode {
 
   Server& broker;
 
-  // While the broker runs, or after it was stopped or killed.
+  // Corrupts a file while the broker is running, or after stopping or killing it.
   void strike();
 
  private:
@@ -30,7 +30,7 @@ class BadNode {
 
   runtime::simulated::World& world_;
   UncleanEnds& unclean_ends_;
-  Files older_;  // the volume before the last damage
+  Files older_;  // the volume before the last corruption
 };
 
 }  // namespace moldau::sim

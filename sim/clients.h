@@ -1,5 +1,4 @@
-// Clients: the client processes of a world, each on a machine of its own. One that is killed comes back some time
-// later.
+// Clients: the client processes of a world, each on its own machine. A killed client is restarted after a delay.
 //
 // Owned by the scenario, for as long as the world runs.
 #pragma once
@@ -18,10 +17,10 @@ class Clients {
 
   explicit Clients(runtime::simulated::World& world) : world_(world) {}
 
-  // A member of a group may also stay away after it was killed, as long as another is left.
+  // A killed group member may stay down permanently, as long as another member remains.
   void add(const std::string& host, Main main, bool is_member = false);
   void kill(const std::string& host);
-  // From now on, a client that was killed stays away.
+  // From now on, killed clients are not restarted.
   void let_end() { may_return_ = false; }
 
   [[nodiscard]] std::vector<std::string> hosts() const;

@@ -1,4 +1,4 @@
-// Reads every replica of a cluster from its own broker, as a consumer may (KIP-392), and compares them.
+// Reads every replica in a cluster directly from its broker with a consumer fetch (KIP-392), and compares them.
 #include <fmt/ranges.h>
 
 #include <algorithm>
@@ -24,8 +24,8 @@ struct Replica {
   int32_t broker = -1;
   int64_t log_start = -1;
   int64_t high_watermark = -1;
-  std::map<int64_t, Bytes> batches;              // by their last offset
-  std::map<Bytes, std::optional<Bytes>> newest;  // of a compacted log: the last value of each key
+  std::map<int64_t, Bytes> batches;              // by last offset
+  std::map<Bytes, std::optional<Bytes>> newest;  // for compacted logs: the latest value of each key
 };
 
 struct Asked {
@@ -34,7 +34,7 @@ struct Asked {
   int64_t offset = 0;
 };
 
-// Adds what the broker has from an offset on. Returns where to go on, or why that failed.
+// Fetches once and adds the data to `replica`. Returns the next fetch offset or an error.
 task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica, Asked asked) {
   FetchRequest request;
   request.replica_id = request.replica_state.replica_id = replicas::debugging_consumer_id;
@@ -55,7 +55,7 @@ task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica
   const auto reply = co_await (*broker)->call<FetchResponse>(std::move(request));
   if (!reply) co_return fail(reply.error().message);
   if (reply->message.responses.empty() || reply->message.responses.front().partitions.empty())
-    co_return fail(fmt::format("broker {} does not answer", replica.broker));
+    co_return fail(fmt::format("broker {} returned an empty Fetch response", replica.broker));
   const FetchResponse::PartitionData& answer = reply->message.responses.front().partitions.front();
   if (answer.error_code != protocol::ErrorCode::none)
     co_return fail(fmt::format("broker {} at offset {}: {}", replica.broker, asked.offset,
@@ -75,23 +75,23 @@ task<result<int64_t, std::string>> fetch_from(Cluster& cluster, Replica& replica
   co_return read.next_offset;
 }
 
-// Reads the replica from `start` to `end`, or only its watermarks if there is nothing in between. Returns what is in
-// the way, or nothing.
+// Reads the replica from the target offset to `end`, or only its watermarks if that range is empty. Returns an error
+// message, or an empty string on success.
 task<std::string> read_replica(Cluster& cluster, Replica& replica, Asked asked, int64_t end) {
   do {
     const auto next = co_await fetch_from(cluster, replica, asked);
     if (!next) co_return next.error();
     if (replica.high_watermark != end)
-      co_return fmt::format("broker {} has the high watermark {} instead of {}", replica.broker, replica.high_watermark,
+      co_return fmt::format("broker {} has high watermark {} instead of {}", replica.broker, replica.high_watermark,
                             end);
     if (*next == asked.offset && *next < end)
-      co_return fmt::format("broker {} has nothing at offset {}", replica.broker, *next);
+      co_return fmt::format("broker {} returned no records at offset {}", replica.broker, *next);
     asked.offset = *next;
   } while (asked.offset < end);
   co_return "";
 }
 
-// Each replica compacts its log by itself, so only what remains in the end is the same.
+// Replicas compact their logs independently, so only the final value of each live key is comparable.
 void forget_deleted_keys(Replica& replica) {
   std::erase_if(replica.newest, [](const auto& entry) { return !entry.second; });
 }
@@ -101,7 +101,7 @@ std::string describe_difference(const Replica& one, const Replica& other) {
   const auto shown = [](auto it, auto end) {
     return it == end ? std::string("nothing") : fmt::format("{} bytes up to offset {}", it->second.size(), it->first);
   };
-  return fmt::format("brokers {} and {} differ: {} against {}", one.broker, other.broker, shown(a, one.batches.end()),
+  return fmt::format("brokers {} and {} differ: {} vs. {}", one.broker, other.broker, shown(a, one.batches.end()),
                      shown(b, other.batches.end()));
 }
 
@@ -119,7 +119,7 @@ task<std::string> compare(Cluster& cluster, TopicPartition partition, Uuid topic
     if (std::string problem = co_await read_replica(cluster, replica, {partition, topic_id, end}, end);
         !problem.empty())
       co_return problem;
-    start = std::max(start, replica.log_start);  // each applies the retention by itself
+    start = std::max(start, replica.log_start);  // replicas apply retention independently
   }
   for (Replica& replica : replicas) {
     if (start < end)
@@ -142,8 +142,8 @@ task<std::string> compare_all(Cluster& cluster, const Workload& workload) {
       const TopicPartition name{topic.name.value_or(""), partition.partition_index};
       if (partition.replica_nodes.size() != workload.brokers.size() ||
           partition.isr_nodes.size() != workload.brokers.size())
-        co_return fmt::format("{}-{} has the replicas {}, and in sync are {}", name.topic, name.partition,
-                              partition.replica_nodes, partition.isr_nodes);
+        co_return fmt::format("{}-{} has replicas {} and ISR {}", name.topic, name.partition, partition.replica_nodes,
+                              partition.isr_nodes);
       std::string problem = co_await compare(cluster, name, topic.topic_id, partition.replica_nodes);
       if (!problem.empty()) co_return fmt::format("{}-{}: {}", name.topic, name.partition, problem);
     }
@@ -158,7 +158,7 @@ task<void> compare_replicas(runtime::Environment& environment, const Workload& w
     std::string now = co_await compare_all(cluster, workload);
     co_await cluster.close();
     if (!now.empty()) co_await runtime::sleep_ms(300);
-    problem = std::move(now);  // the waiting scenario continues at once if this is empty
+    problem = std::move(now);  // the waiting scenario resumes immediately if this is empty
   }
 }
 

@@ -1,4 +1,4 @@
-// Members of a consumer group of KIP-848.
+// Members of a KIP-848 consumer group.
 #include "epoch_member.h"
 
 namespace moldau::sim {

@@ -22,7 +22,7 @@ task<void> consume(runtime::Environment& environment, Workload& workload, std::s
       if (!co_await poll(fetcher, workload, reader)) break;
       if (random.chance(workload.draining ? 0.5 : 0.1) && !co_await commit(cluster, workload, reader)) break;
       if (random.chance(0.05) && (co_await ask_committed(cluster, workload, group)).empty()) break;
-      // The first record of a time may be in a transaction that was aborted.
+      // With transactions, a timestamp lookup may return an aborted record, which the checker cannot see.
       if (!workload.history.has_transactions && random.chance(0.1)) co_await look_up_time(cluster, workload, random);
     }
     co_await cluster.close();

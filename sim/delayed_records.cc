@@ -1,4 +1,4 @@
-// Records of a schedule topic: each must arrive in the target once, in the order of due times, and none early.
+// Records in a schedule topic: each must reach the target topic exactly once, in due-time order, and never early.
 #include "client/fetcher.h"
 #include "client/offsets.h"
 #include "client/producer.h"
@@ -18,7 +18,7 @@ constexpr int64_t longest_delay_ms = 3'000;
 
 client::TopicPartition the_partition() { return {target_topic_name, 0}; }
 
-// Until the workload stops or the outcome of a record is unknown.
+// Produces until the workload stops or the outcome of a record is unknown.
 task<void> write_session(Cluster& cluster, Workload& workload, Random& random) {
   client::Producer producer(
       cluster, {.linger_ms = random.between(0, 20), .delivery_timeout_ms = 20'000, .allow_auto_create = false});
@@ -56,23 +56,25 @@ void take(const client::FetchedRecord& fetched, int64_t now_ms, Workload& worklo
   const Value value = value_of(fetched.value);
   const auto found = workload.delayed.find(value);
   if (found == workload.delayed.end()) {
-    workload.surprises.push_back(fmt::format("a delayed record is {}, which nobody wrote", value));
+    workload.surprises.push_back(fmt::format("delayed record {} was never produced", value));
     return;
   }
   DelayedRecord& record = found->second;
   now_ms = std::min(now_ms, fetched.timestamp_ms);
   if (now_ms < record.due_ms)
-    workload.surprises.push_back(fmt::format("delayed record {} came {} ms early", value, record.due_ms - now_ms));
+    workload.surprises.push_back(
+        fmt::format("delayed record {} was delivered {} ms early", value, record.due_ms - now_ms));
   if (std::exchange(record.has_come, true))
-    workload.surprises.push_back(fmt::format("delayed record {} came again, at offset {}", value, fetched.offset));
-  // A later record may have come first only if it was due before this one was committed.
+    workload.surprises.push_back(
+        fmt::format("delayed record {} was delivered again, at offset {}", value, fetched.offset));
+  // A later record may be delivered first only if it was due before this one was committed.
   const int64_t offset = source_offset(fetched);
   const auto own = workload.delivered.emplace(record.due_ms, offset).first;
   for (const auto& [due_ms, other] : std::ranges::subrange(std::next(own), workload.delivered.end()))
     if (other > offset || due_ms > record.acknowledged_ms.value_or(INT64_MAX))
-      return workload.surprises.push_back(
-          fmt::format("the delayed record at offset {} came after that at offset {}, which was due {} ms later", offset,
-                      other, due_ms - record.due_ms));
+      return workload.surprises.push_back(fmt::format(
+          "the delayed record at offset {} was delivered after the one at offset {}, which was due {} ms later", offset,
+          other, due_ms - record.due_ms));
 }
 
 }  // namespace
@@ -101,7 +103,7 @@ task<void> read_delayed(Environment& environment, Workload& workload) {
         for (const client::FetchedRecord& record : partition.records)
           take(record, environment.wall_clock_ms(), workload);
         workload.next_delayed_offset = std::max(workload.next_delayed_offset, partition.next_offset);
-        if (partition.error) judge(workload, "the reader of delayed records", *partition.error);
+        if (partition.error) judge(workload, "the delayed-record consumer", *partition.error);
       }
     }
     co_await cluster.close();
@@ -111,7 +113,7 @@ task<void> read_delayed(Environment& environment, Workload& workload) {
 
 std::string find_late(const Workload& workload) {
   for (const auto& [value, record] : workload.delayed)
-    if (record.acknowledged_ms && !record.has_come) return fmt::format("delayed record {} has not come", value);
+    if (record.acknowledged_ms && !record.has_come) return fmt::format("delayed record {} was not delivered", value);
   return "";
 }
 

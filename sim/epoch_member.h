@@ -1,7 +1,7 @@
-// EpochMember: a member of a group whose coordinator assigns the partitions, as in KIP-848 and KIP-1071. It commits
-// what it has to give up, and goes on with the rest. Sometimes it commits again as what it was before, or leaves.
+// EpochMember: a member of a group with server-side assignment (KIP-848, KIP-1071). It commits before releasing revoked
+// partitions, and keeps consuming the rest. Occasionally it commits with a stale member epoch, or leaves.
 //
-// `GroupMembership` speaks the protocol, and has the interface of client::ConsumerMembership.
+// `GroupMembership` implements the protocol, with the same interface as client::ConsumerMembership.
 #pragma once
 
 #include <optional>
@@ -26,15 +26,15 @@ class EpochMember {
         membership_(cluster, membership_options(reader.group, instance_id)),
         identity_(instance_id.empty() ? membership_.member_id() : instance_id) {}
 
-  // Returns when it has left, or after an error that a new member may not have.
+  // Returns when the member has left, or after an error that rejoining as a new member may resolve.
   runtime::task<void> run() {
     while (!workload_.stopping) {
       const int64_t asked_us = runtime::Shard::current().now_us();
       const auto change = co_await membership_.keep_alive();
-      if (!change) judge(workload_, "a member of a group", change.error());
+      if (!change) judge(workload_, "a group member", change.error());
       if (!change) break;
       if (*change == Change::lost) {
-        // The coordinator must refuse this if another member has the partitions.
+        // The coordinator must reject this commit if another member now owns the partitions.
         if (random_.chance(0.5)) (void)co_await commit(cluster_, workload_, reader_, was_);
         reader_.next.clear();
         fetcher_.reset();
@@ -93,13 +93,13 @@ class EpochMember {
   runtime::simulated::Random& random_;
   GroupMembership membership_;
   const std::string identity_;
-  client::CommittingMember was_;  // before the last heartbeat
+  client::CommittingMember was_;  // identity before the last heartbeat
   std::optional<client::Fetcher> fetcher_;
-  size_t noted_ = 0;  // the place of its membership in the history
+  size_t noted_ = 0;  // index into History::memberships
   bool is_noted_ = false;
 };
 
-// The main function of a process that joins the group again and again.
+// The main function of a process that repeatedly joins the group.
 template <class GroupMembership>
 runtime::task<void> run_epoch_members(runtime::Environment& environment, Workload& workload, std::string group,
                                       std::string instance_id, uint64_t seed) {

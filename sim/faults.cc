@@ -13,8 +13,8 @@ using runtime::simulated::World;
 
 namespace {
 
-// Draws a clock error in hours. Any two different values are further apart than a correction that the node accepts. The
-// list for power cuts is wider, because a node that was off accepts a longer jump.
+// Draws a clock offset in hours. Any two distinct values differ by more than the largest correction that the node
+// accepts. They are further apart with power loss, because a node accepts a larger jump after a reboot.
 int64_t draw_leap_hours(Random& random, bool machine_goes_down) {
   static constexpr int64_t without_power_cuts[] = {-200, -26, -5, 0, 0, 3, 12, 48, 400, 8800, 90'000};
   static constexpr int64_t with_power_cuts[] = {-9000, -200, -60, 0, 0, 30, 80, 400, 8800, 90'000};
@@ -28,9 +28,9 @@ int64_t draw_leap_hours(Random& random, bool machine_goes_down) {
 Faults::Faults(const Plan& plan, World& world, Targets targets)
     : plan_(plan), world_(world), targets_(std::move(targets)), unclean_ends_(targets_.controllers) {}
 
-// --- the schedule ---
+// --- scheduling ---
 
-// Runs `fault` again and again, at random intervals of `every_us` on average.
+// Runs `fault` repeatedly, at random intervals of `every_us` on average.
 void Faults::repeat(int64_t every_us, std::function<void()> fault) {
   if (every_us == 0) return;
   const int64_t wait_us = world_.random().between(every_us / 4, every_us * 7 / 4);
@@ -53,7 +53,7 @@ void Faults::schedule(int64_t end_us) {
   repeat(plan_.restart_every_us, [this] { pick_broker().ask_to_stop(); });
   repeat(plan_.reset_every_us, [this] { world_.wire().break_connections(pick_broker().machine.host); });
   repeat(plan_.block_every_us, [this] { cut_off_client(); });
-  // A broker that was frozen for longer than its session has been replaced without knowing it.
+  // A broker that is paused for longer than its session timeout loses leadership without knowing it.
   const int64_t longest_pause_us = plan_.cluster ? 2000 * plan_.cluster->session_timeout_ms : 2'000'000;
   repeat(plan_.pause_every_us, [this, longest_pause_us] {
     Server& paused = pick_broker();
@@ -95,7 +95,7 @@ void Faults::heal() {
   }
 }
 
-// --- whom they strike ---
+// --- choosing targets ---
 
 std::vector<Server*> Faults::servers() const {
   std::vector<Server*> all = targets_.brokers;
@@ -103,7 +103,7 @@ std::vector<Server*> Faults::servers() const {
   return all;
 }
 
-// A single node needs no random number, and its seeds stay as they are.
+// Draws no random number for a single node, so that single-node seeds keep their behavior.
 Server& Faults::pick_broker() {
   const size_t count = targets_.brokers.size();
   return *targets_.brokers[count == 1 ? 0 : world_.random().below(count)];
@@ -111,7 +111,7 @@ Server& Faults::pick_broker() {
 
 const std::string& Faults::pick_client() { return targets_.clients[world_.random().below(targets_.clients.size())]; }
 
-// Two machines of a cluster; at least one is a server.
+// Picks two machines in a cluster, at least one of which is a server.
 std::pair<std::string, std::string> Faults::pick_direction() {
   std::vector<std::string> hosts;
   if (!plan_.cluster->has_equal_nodes) hosts.push_back(targets_.controllers.front()->machine.host);
@@ -123,10 +123,10 @@ std::pair<std::string, std::string> Faults::pick_direction() {
   return {std::move(one), std::move(other)};
 }
 
-// --- ends ---
+// --- crashes and shutdowns ---
 
-// Worlds with power cuts also have kills. A kill preserves the page cache, including data that a failed sync did not
-// write to the disk.
+// Worlds with power loss also have process kills. A kill preserves the page cache, including data that a failed sync
+// did not write to the disk.
 void Faults::end_broker() {
   Server& broker = pick_broker();
   if (!broker.machine.is_running()) return;
@@ -142,10 +142,10 @@ void Faults::replace_disk() {
   if (broker.machine.is_running() && unclean_ends_.permit(broker, true)) world_.replace_disk(broker.machine);
 }
 
-// What was confirmed is on the disks of two brokers at least.
+// Every acknowledged record is on the disks of at least two brokers, so one disk may be lost.
 void Faults::black_out() {
-  // Before a replica has made its log, its broker cannot say after a power cut that it has kept all records. If another
-  // broker loses its disk at the same time, partitions stay without a leader.
+  // A broker that has not yet created a replica's log cannot prove after a power loss that it kept all records. If
+  // another broker lost its disk at the same time, partitions would stay leaderless.
   constexpr int64_t until_logs_are_there_us = 1'000'000;
   if (world_.now_us() < begin_us_ + until_logs_are_there_us) return;
   Server& victim = pick_broker();
@@ -188,7 +188,7 @@ void Faults::lose_sector(const Server& broker) {
     std::fill_n(bytes->begin() + static_cast<ptrdiff_t>(begin), size, std::byte{0});
 }
 
-// The controller flushes whatever it decides.
+// Any kind of shutdown is safe, because the controller flushes every metadata change.
 void Faults::end_controller() {
   Server& controller = *targets_.controllers.front();
   if (!controller.machine.is_running()) return;
@@ -212,7 +212,7 @@ void Faults::send_away() {
     broker.ask_to_stop();
 }
 
-// They return in any order, so the last to stop need not be the first to start.
+// Nodes restart in any order, so the last to stop need not be the first to start.
 void Faults::stop_all() {
   for (Server* server : servers()) {
     server->keep_away_until(world_.now_us() + world_.random().between(2'000'000, 5'000'000));
@@ -233,7 +233,7 @@ void Faults::cut_off_client() {
 void Faults::cut_direction() {
   const auto [from, to] = pick_direction();
   const bool both = world_.random().chance(0.4);
-  world_.trace(both ? "cut both ways" : "cut", from + " " + to);
+  world_.trace(both ? "block both ways" : "block", from + " " + to);
   world_.wire().block(from, to);
   if (both) world_.wire().block(to, from);
   world_.after(world_.random().between(100'000, 5'000'000), [this, from, to, both] {
@@ -253,7 +253,7 @@ void Faults::slow_direction() {
   world_.after(world_.random().between(100'000, 5'000'000), [this, from, to] { world_.wire().heal(from, to); });
 }
 
-// Connections that were made meanwhile stay open afterwards. Clients are not misled.
+// Connections opened during the swap stay open afterward. Clients are not affected.
 void Faults::swap_addresses() {
   const std::string& one = pick_broker().machine.host;
   const std::string& other = pick_broker().machine.host;
@@ -288,7 +288,7 @@ void Faults::fill_disk() {
   world_.after(world_.random().between(100'000, 2'000'000), [&disk] { disk.capacity_bytes = UINT64_MAX; });
 }
 
-// The node ends soon after, because only a new start shows what a failed flush left on the disk.
+// Crash the node soon afterward, because only a restart reveals what a failed flush left on disk.
 void Faults::fail_sync() {
   pick_broker().machine.disk_faults.fail_next_syncs = 1;
   world_.after(world_.random().between(200'000, 2'000'000), [this] { end_broker(); });

@@ -1,4 +1,4 @@
-// Faults: breaks a world as its plan says, and heals it again.
+// Faults: injects the faults in a world's plan, and heals them afterward.
 //
 // Owned by the scenario, for as long as the world runs.
 #pragma once
@@ -17,10 +17,10 @@
 
 namespace moldau::sim {
 
-// What faults act on.
+// The targets of fault injection.
 struct Targets {
   std::vector<Server*> brokers;      // or the single node
-  std::vector<Server*> controllers;  // of a cluster; perhaps the brokers
+  std::vector<Server*> controllers;  // clusters only; the brokers, in combined mode
   std::vector<std::string> clients;  // hosts
   std::function<void(const std::string& host)> kill_client;
 };
@@ -33,7 +33,7 @@ class Faults {
   void schedule(int64_t end_us);
   // Ends all faults.
   void heal();
-  // The broker whose files are damaged; null if there is none.
+  // The broker whose files are being corrupted; null if there is none.
   [[nodiscard]] const Server* bad_node() const { return bad_node_ ? &bad_node_->broker : nullptr; }
 
  private:

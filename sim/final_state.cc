@@ -52,7 +52,7 @@ task<bool> read_records(Cluster& cluster, Workload& workload, State& state) {
     const auto fetched = co_await fetcher.poll(500);
     if (!fetched) co_return false;
     for (const client::FetchedPartition& one : *fetched) {
-      if (one.error) judge(workload, "the last reader", *one.error);
+      if (one.error) judge(workload, "the final reader", *one.error);
       if (one.error) co_return false;
       const Partition partition = partition_name(one.partition);
       for (const client::FetchedRecord& record : one.records)
@@ -67,7 +67,7 @@ task<bool> read_records(Cluster& cluster, Workload& workload, State& state) {
   co_return true;
 }
 
-// Returns the partitions of each leader; nothing after an error.
+// Returns the partitions of each leader, or an empty map on error.
 task<std::map<int32_t, std::vector<int32_t>>> find_leaders(Cluster& cluster) {
   std::map<int32_t, std::vector<int32_t>> led;
   const auto topic = co_await cluster.topic(topic_name);
@@ -77,7 +77,7 @@ task<std::map<int32_t, std::vector<int32_t>>> find_leaders(Cluster& cluster) {
   co_return led;
 }
 
-// Followers may still be copying, so the sizes are those of the leaders.
+// Followers may still be catching up, so use the leaders' log sizes.
 task<bool> read_sizes(Cluster& cluster, Workload& workload, State& state) {
   const auto leaders = co_await find_leaders(cluster);
   for (const auto& [leader, partitions] : leaders) {
@@ -96,8 +96,8 @@ task<bool> read_sizes(Cluster& cluster, Workload& workload, State& state) {
           if (partition.is_future_key) continue;
           int64_t& size_bytes = state.logs[partition_name(partition.partition_index)].size_bytes;
           if (size_bytes >= 0)
-            workload.surprises.push_back(
-                fmt::format("at the end, {} is in two directories", partition_name(partition.partition_index)));
+            workload.surprises.push_back(fmt::format("in the final state, {} is in two log directories",
+                                                     partition_name(partition.partition_index)));
           size_bytes = partition.partition_size;
         }
     }
@@ -120,7 +120,7 @@ task<bool> read_producers(Cluster& cluster, State& state) {
     for (const auto& partition : reply->message.topics.front().partitions) {
       if (partition.error_code != protocol::ErrorCode::none) co_return false;
       for (const auto& producer : partition.active_producers) {
-        // A restart forgets producers that, by a clock that was behind, have been silent for long.
+        // Skip producers that a restart may expire because a lagging clock gave them old timestamps.
         if (producer.last_timestamp < cluster.environment().wall_clock_ms() - producer_id_expiration_ms) continue;
         state.producers[partition_name(partition.partition_index)][producer.producer_id] = {producer.producer_epoch,
                                                                                             producer.last_sequence};
@@ -147,7 +147,7 @@ task<bool> read_groups(Cluster& cluster, Workload& workload, const std::vector<s
   co_return true;
 }
 
-// Describes the first record that differs, from the higher log start offset on.
+// Describes the first differing record, starting at the higher of the two log start offsets.
 std::optional<std::string> difference_of(const Partition& partition, const State::Log& before,
                                          const State::Log& after) {
   const int64_t start = std::max(before.start_offset, after.start_offset);
@@ -173,7 +173,7 @@ std::optional<std::string> difference(const State& before, const State& after, b
     if (auto differs = difference_of(partition, log, after.logs.at(partition))) return differs;
   if (before.committed != after.committed) return "committed offsets";
   if (before.topics != after.topics) return "topics";
-  // The node may forget a producer whose records were all removed.
+  // The node may drop the state of a producer whose records have all been deleted.
   if (removes_records || before.producers == after.producers) return std::nullopt;
   for (const auto& [partition, producers] : before.producers)
     if (const auto now = after.producers.find(partition); now == after.producers.end() || now->second != producers)
@@ -195,7 +195,7 @@ task<void> read_state(runtime::Environment& environment, Workload& workload, std
     if (fine) {
       state = std::move(found);
       done = true;
-      co_return;  // the waiting scenario continues at once and may destroy what the references point to
+      co_return;  // the waiting scenario resumes immediately and may destroy the referenced objects
     }
     co_await runtime::sleep_ms(200);
   }

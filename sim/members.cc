@@ -45,7 +45,7 @@ task<void> be_member(Cluster& cluster, Workload& workload, Reader& reader, Group
     if (random.chance(0.05)) (void)co_await ask_committed(cluster, workload, reader.group);
     const auto goes_on = co_await member.keep_alive();
     if (!goes_on || !*goes_on) {
-      // Commit the rest, too. The coordinator must refuse it if a newer generation has started.
+      // Commit the remaining progress. The coordinator must reject it if a newer generation has started.
       if (random.chance(0.5)) (void)co_await commit(cluster, workload, reader, member.self());
       co_return;
     }
@@ -85,8 +85,9 @@ task<void> join_and_consume(runtime::Environment& environment, Workload& workloa
       const auto joined = co_await member.join();
       if (!joined) {
         judge(workload, "a joining member", joined.error());
-        // The next generation may have started although its response was lost. This commit must then be refused.
-        // (With what it knows of the next generation, the member would commit partitions that are not its own.)
+        // The next generation may have started even though the response was lost, and this commit must then be
+        // rejected. It uses the old generation, because with the new one the member would commit partitions that it
+        // does not own.
         if (before.generation >= 0 && random.chance(0.5)) (void)co_await commit(cluster, workload, reader, before);
         break;
       }
@@ -95,7 +96,8 @@ task<void> join_and_consume(runtime::Environment& environment, Workload& workloa
       if (!co_await take_positions(cluster, workload, reader, partitions_of(member))) break;
       co_await be_member(cluster, workload, reader, member, random);
     }
-    // After a failed connection, the member returns as a new one without leaving, and its old session must time out.
+    // After a connection failure, the client rejoins as a new member without leaving, and its old session must time
+    // out.
     if (workload.stopping) (void)co_await member.leave();
     co_await cluster.close();
     co_await runtime::sleep_ms(100);

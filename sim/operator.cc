@@ -1,5 +1,5 @@
-// The operator of a cluster: gives leaderships back to the preferred replicas, and moves replicas between brokers. In
-// the end, every broker has a replica of every partition again.
+// A simulated cluster operator that runs preferred leader elections and partition reassignments. At the end, it
+// restores a replica of every partition on every broker.
 #include "protocol/messages/alter_partition_reassignments_request.h"
 #include "protocol/messages/alter_partition_reassignments_response.h"
 #include "protocol/messages/elect_leaders_request.h"
@@ -18,7 +18,7 @@ namespace {
 
 constexpr int32_t timeout_ms = 5000;
 constexpr int8_t preferred_election = 0;
-// For so long a broker repeats a request to the controllers, also if its client has given up.
+// How long a broker retries a request forwarded to the controller, even after its client has given up.
 constexpr int64_t broker_patience_ms = 31'000;
 
 client::TopicPartition pick_partition(const Workload& workload, Random& random) {
@@ -37,7 +37,7 @@ std::vector<int32_t> pick_replicas(const Workload& workload, Random& random) {
   return replicas;
 }
 
-// Returns false if no broker answered.
+// Returns false if no broker responded.
 task<bool> elect_leader(Cluster& cluster, Workload& workload, client::TopicPartition partition) {
   protocol::ElectLeadersRequest request;
   request.election_type = preferred_election;
@@ -54,7 +54,7 @@ task<bool> elect_leader(Cluster& cluster, Workload& workload, client::TopicParti
   co_return true;
 }
 
-// No replicas: cancels a move. Returns the error of the partition, or null if no broker answered.
+// Null `replicas` cancels a reassignment. Returns the partition's error code, or null if no broker responded.
 task<std::optional<ErrorCode>> reassign(Cluster& cluster, Workload& workload, client::TopicPartition partition,
                                         std::optional<std::vector<int32_t>> replicas) {
   protocol::AlterPartitionReassignmentsRequest request;
@@ -70,12 +70,11 @@ task<std::optional<ErrorCode>> reassign(Cluster& cluster, Workload& workload, cl
   for (const auto& result : reply->message.responses)
     for (const auto& one : result.partitions)
       if (error == ErrorCode::none) error = one.error_code;
-  judge(workload, "the operator", client::server_error(error, "moving replicas"));
+  judge(workload, "the operator", client::server_error(error, "reassigning a partition"));
   co_return error;
 }
 
-// Gives every broker a replica of every partition, whatever moves are in progress. Returns false if that has to be
-// tried again.
+// Assigns every partition to all brokers, overriding any reassignment in progress. Returns false if it must be retried.
 task<bool> spread_all(Cluster& cluster, Workload& workload) {
   std::vector<int32_t> everyone;
   for (const Server* broker : workload.brokers) everyone.push_back(broker->id);
@@ -95,7 +94,7 @@ task<void> operate(runtime::Environment& environment, Workload& workload, int64_
   Random random(seed);
   while (!workload.topic_exists) co_await runtime::sleep_ms(50);
   bool is_done = false;
-  int64_t settled_ms = 0;  // from then on, nothing that was asked before changes anything
+  int64_t settled_ms = 0;  // after this time, no earlier request can still take effect
   while (!is_done) {
     Cluster cluster(environment, cluster_options(workload));
     bool is_connected = true;

@@ -8,8 +8,8 @@ namespace moldau::sim {
 
 using runtime::simulated::Random;
 
-// Transactions take the place of other load, so that worlds with them take no longer. To be drawn last, so that the
-// worlds without them stay as they were.
+// Transactions replace other load, so that worlds with them take no longer to run. Drawn after the basic parameters, so
+// that worlds without transactions are unaffected.
 static void add_transactions(Plan& plan, Random& random) {
   if (!random.chance(0.4)) return;
   plan.writers = static_cast<int>(random.below(4));
@@ -27,14 +27,14 @@ static void choose_group_protocol(Plan& plan, Random& random) {
   if (plan.members > 0 && plan.seed % 4 == 3) plan.group_protocol = streams;
 }
 
-// As few, for the same reason, and last of all.
+// Likewise kept small and drawn late.
 static void add_share_group(Plan& plan, Random& random) {
   if (!random.chance(0.25)) return;
   plan.share_workers = static_cast<int>(1 + random.below(3));
   if (random.chance(0.5)) plan.share_keys = static_cast<int>(8 + random.below(20));
 }
 
-// Not where clocks jump: a record would come at the time that its leader takes it for.
+// Not combined with clock jumps, because records would be delivered according to the leader's incorrect clock.
 static void add_delayed_records(Plan& plan, Random& random) {
   plan.has_delayed_records = random.chance(0.3) && plan.clock_jump_every_us == 0 && plan.clock_leap_every_us == 0;
 }
@@ -42,43 +42,41 @@ static void add_delayed_records(Plan& plan, Random& random) {
 std::string Plan::to_string() const {
   std::string text = fmt::format(
       "{} shards, {} partitions, {} producers{}, {} consumers{}, {} members ({} static), {} s, rolling after {} ms, "
-      "retention {} ms "
-      "{} bytes, index every {} bytes, checkpoints every {} ms, disk within {} us and {} written back, {}; every (ms) "
-      "end {} restart {} reset {} "
-      "block {} pause {} clock {} leap {} full disk {} failed sync {} client's end {} move {}; segment reset {}",
-      shards, partitions, producers, wraps_sequences ? " that wrap" : "", consumers,
-      reads_committed ? " of committed data" : "", members, static_members, duration_us / 1'000'000, roll_ms,
+      "retention {} ms {} bytes, index every {} bytes, checkpoints every {} ms, disk latency up to {} us, writeback "
+      "{}, {}; every (ms) crash {} restart {} reset {} block {} pause {} clock {} leap {} full disk {} failed sync {} "
+      "client crash {} move {}; segment reset {}",
+      shards, partitions, producers, wraps_sequences ? " (sequence wraparound)" : "", consumers,
+      reads_committed ? " (read_committed)" : "", members, static_members, duration_us / 1'000'000, roll_ms,
       retention_ms, retention_bytes, index_interval_bytes, checkpoint_ms, disk_latency_us_max, written_back,
       !power_cuts    ? "kills"
-      : durable_acks ? "power cuts, durable acks"
-                     : "power cuts",
+      : durable_acks ? "power loss, durable acks"
+                     : "power loss",
       end_every_us / 1000, restart_every_us / 1000, reset_every_us / 1000, block_every_us / 1000, pause_every_us / 1000,
       clock_jump_every_us / 1000, clock_leap_every_us / 1000, full_disk_every_us / 1000, failed_sync_every_us / 1000,
       client_end_every_us / 1000, move_every_us / 1000, segment_reset);
   if (group_protocol == GroupProtocol::streams)
-    text += "; members of a streams group";
+    text += "; streams group";
   else if (group_protocol != GroupProtocol::classic)
-    text += group_protocol == GroupProtocol::consumer ? "; members of KIP-848" : "; members of both protocols";
+    text += group_protocol == GroupProtocol::consumer ? "; KIP-848 consumer group" : "; mixed group protocols";
   if (has_transactions())
     text += fmt::format("; {} writers with {} transactional ids and {} processors{}", writers, transactional_ids,
                         processors, old_transactions ? ", transaction.version 0" : "");
-  if (share_workers > 0) text += fmt::format("; {} workers that share records, {} keys", share_workers, share_keys);
+  if (share_workers > 0) text += fmt::format("; {} share group workers, {} keys", share_workers, share_keys);
   if (has_delayed_records) text += "; delayed records";
   if (cluster)
     text += fmt::format(
-        "; cluster{}{} with sessions of {} ms, lag up to {} ms, leaders balanced every {} s; every (ms) cut {} slow "
-        "link "
-        "{} "
-        "wipe {} controller's end {} operation {} blackout {}",
-        cluster->has_equal_nodes ? " of equal nodes" : "",
+        "; cluster{}{} with session timeout {} ms, max lag {} ms, leaders balanced every {} s; every (ms) blocked link "
+        "{} slow link {} wipe {} controller restart {} operation {} blackout {}",
+        cluster->has_equal_nodes ? " in combined mode" : "",
         cluster->relies_on_replicas ? " that relies on replicas" : "", cluster->session_timeout_ms, cluster->max_lag_ms,
         cluster->balance_every_s, cluster->cut_every_us / 1000, cluster->slow_link_every_us / 1000,
         cluster->wipe_every_us / 1000, cluster->controller_end_every_us / 1000, cluster->operate_every_us / 1000,
         cluster->blackout_every_us / 1000);
   if (cluster)
-    text += fmt::format(" damage {} slow disk {} absence {} stop of all {} swap {}", cluster->damage_every_us / 1000,
-                        cluster->slow_disk_every_us / 1000, cluster->absence_every_us / 1000,
-                        cluster->stop_all_every_us / 1000, cluster->swap_every_us / 1000);
+    text +=
+        fmt::format(" corruption {} slow disk {} outage {} full shutdown {} swap {}", cluster->damage_every_us / 1000,
+                    cluster->slow_disk_every_us / 1000, cluster->absence_every_us / 1000,
+                    cluster->stop_all_every_us / 1000, cluster->swap_every_us / 1000);
   return text;
 }
 
@@ -161,7 +159,7 @@ Plan draw_cluster_plan(uint64_t seed) {
   cluster.max_lag_ms = random.between(600, 4000);
   if (random.chance(0.5)) cluster.balance_every_s = random.between(1, 5);
 
-  // Kills, power cuts with flushes, and power cuts without.
+  // Three modes: process kills, power loss with flushing, and power loss without flushing.
   plan.power_cuts = random.chance(0.67);
   cluster.relies_on_replicas = plan.power_cuts && random.chance(0.5);
   plan.durable_acks = plan.power_cuts && !cluster.relies_on_replicas && random.chance(0.5);
@@ -190,7 +188,7 @@ Plan draw_cluster_plan(uint64_t seed) {
   cluster.swap_every_us = every(0.15, 3000, 8000);
   cluster.damage_every_us = every(0.35, 1000, 5000);
   if (random.chance(0.3)) cluster.replica_fetchers = 2;
-  // The promise is about the files of one node.
+  // The durability guarantee covers corruption on only one node.
   if (cluster.damage_every_us > 0) cluster.wipe_every_us = cluster.blackout_every_us = 0;
   return plan;
 }

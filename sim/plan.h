@@ -8,75 +8,76 @@
 
 namespace moldau::sim {
 
-// What only a cluster has. Its nodes have a machine each.
+// Cluster-only parameters. Each node runs on its own machine.
 struct ClusterPlan {
-  bool has_equal_nodes = false;       // each broker is a controller too; otherwise there is one controller
+  bool has_equal_nodes = false;       // each broker is also a controller; otherwise there is one dedicated controller
   int64_t session_timeout_ms = 2000;  // broker.session.timeout.ms
   int64_t max_lag_ms = 2000;          // replica.lag.time.max.ms
   int replica_fetchers = 1;           // num.replica.fetchers
   int64_t balance_every_s = 300;      // leader.imbalance.check.interval.seconds
-  // Brokers flush nothing before they acknowledge it: what a power cut takes from one, the others still have.
+  // Brokers acknowledge without flushing, so records that one of them drops in a power loss survive only on the others.
   bool relies_on_replicas = false;
-  // Mean time between faults of each kind; 0: none.
+  // Mean time between faults of each kind; 0 disables the fault.
   int64_t cut_every_us = 0;             // one direction between two machines is blocked for a while
   int64_t slow_link_every_us = 0;       // one direction between two machines is slow and loses connections
   int64_t wipe_every_us = 0;            // a broker comes back with an empty disk
-  int64_t controller_end_every_us = 0;  // kill, power cut or clean stop
-  int64_t operate_every_us = 0;         // an operator elects leaders or moves replicas
-  int64_t blackout_every_us = 0;        // all nodes lose power, and one broker's disk is lost or damaged with it
-  int64_t damage_every_us = 0;          // a file of one broker, always the same, is damaged
+  int64_t controller_end_every_us = 0;  // kill, power loss or clean shutdown
+  int64_t operate_every_us = 0;         // an operator elects leaders or reassigns partitions
+  int64_t blackout_every_us = 0;        // all nodes lose power, and one broker's disk is lost or corrupted
+  int64_t damage_every_us = 0;          // a file is corrupted, always on the same broker
   int64_t slow_disk_every_us = 0;       // operations on one node's disk take up to seconds, for a while
-  int64_t absence_every_us = 0;         // a broker ends and stays away for longer than its session
-  int64_t stop_all_every_us = 0;        // all nodes stop in order, one shortly after the other
+  int64_t absence_every_us = 0;         // a broker stays down for longer than its session timeout
+  int64_t stop_all_every_us = 0;        // all nodes shut down cleanly in quick succession
   int64_t swap_every_us = 0;            // for a while, nodes that connect to one of two brokers reach the other
 };
 
 struct Plan {
   uint64_t seed = 0;
-  std::optional<ClusterPlan> cluster;  // none: a single node
-  int shards = 1;                      // of a broker
+  std::optional<ClusterPlan> cluster;  // null for a single node
+  int shards = 1;                      // per broker
   int partitions = 1;
   int producers = 2;
-  int consumers = 1;              // that read all partitions without joining a group
-  int members = 0;                // of one group
-  int static_members = 0;         // of `members`
-  int writers = 0;                // of transactions
-  int transactional_ids = 1;      // that the writers share
-  int processors = 0;             // that read the topic and write to another in transactions, one at a time
-  int share_workers = 0;          // of a share group
-  int share_keys = 0;             // in whose order they get records; 0: in any
+  int consumers = 1;              // consume all partitions without joining a group
+  int members = 0;                // members of one consumer group
+  int static_members = 0;         // how many of `members` are static
+  int writers = 0;                // transactional producers
+  int transactional_ids = 1;      // shared by the writers
+  int processors = 0;             // transactional consume-transform-produce clients; one is active at a time
+  int share_workers = 0;          // share group members
+  int share_keys = 0;             // number of keys for key-ordered delivery; 0 means unordered
   bool old_transactions = false;  // transaction.version 0 instead of 2
   bool has_delayed_records = false;
-  // Which protocol the members use. If each chooses at its start, the group changes its own again and again.
+  // The members' group protocol. With `mixed`, each member picks one at startup, so the group migrates back and forth.
   enum class GroupProtocol : uint8_t { classic, consumer, mixed, streams };
   GroupProtocol group_protocol = GroupProtocol::classic;
-  int64_t duration_us = 10'000'000;  // of load and faults; afterwards everything heals
+  int64_t duration_us = 10'000'000;  // how long load and faults last; then all faults heal
   int64_t roll_ms = 0;               // maximum age of an active segment; 0: a week
   int64_t retention_ms = -1;
   int64_t retention_bytes = -1;
   int64_t index_interval_bytes = 4096;
-  int64_t checkpoint_ms = 60'000;  // between writes of the recovery points
+  int64_t checkpoint_ms = 60'000;  // recovery point checkpoint interval
   int64_t disk_latency_us_max = 1000;
   double written_back = 0;  // fraction of the writes that reach the disk without a sync
   bool wraps_sequences = false;
   bool reads_committed = false;
-  // If true, a broker flushes each append before it acknowledges it (unless it relies on replicas), and most ends are
-  // power cuts. Otherwise ends are kills, which preserve the page cache, because Kafka's defaults promise no more.
+  // If true, a broker flushes each append before it acknowledges it (unless it relies on replicas), and most crashes
+  // are power losses. Otherwise crashes are process kills, which preserve the page cache, because Kafka's defaults
+  // guarantee no more.
   bool power_cuts = false;
-  // With power cuts: flush by moldau.durable.acks instead of log.flush.interval.messages=1.
+  // With power loss: flush using moldau.durable.acks instead of log.flush.interval.messages=1.
   bool durable_acks = false;
-  // Mean time between faults of each kind; 0: none. In a cluster, they strike one broker at a time.
-  int64_t end_every_us = 0;      // kill or power cut
-  int64_t restart_every_us = 0;  // clean stop
-  int64_t reset_every_us = 0;    // all connections of the node break
-  int64_t block_every_us = 0;    // a client is cut off for a while
+  // Mean time between faults of each kind; 0 disables the fault. In a cluster, each fault hits one broker.
+  int64_t end_every_us = 0;      // kill or power loss
+  int64_t restart_every_us = 0;  // clean shutdown
+  int64_t reset_every_us = 0;    // all of the node's connections are reset
+  int64_t block_every_us = 0;    // a client is temporarily isolated
   int64_t pause_every_us = 0;
   int64_t clock_jump_every_us = 0;  // by up to an hour
   int64_t clock_leap_every_us = 0;  // by hours to years, more than the node accepts
   int64_t move_every_us = 0;        // a partition moves to the other log directory
   int64_t full_disk_every_us = 0;
   int64_t failed_sync_every_us = 0;
-  int64_t client_end_every_us = 0;  // a client is killed and comes back
+  int64_t client_end_every_us = 0;  // a client is killed and restarted
   double segment_reset = 0;         // probability that a TCP segment resets its connection
 
   [[nodiscard]] bool has_transactions() const { return writers + processors > 0; }

@@ -1,5 +1,6 @@
-// Processors: they read the topic, write a value to the derived topic for each one that they read, and commit their
-// position in the same transaction. All of a group share a transactional id, so only the newest can commit.
+// Consume-transform-produce clients: they read the topic, write a value to the derived topic for each value read, and
+// commit their offsets in the same transaction. All processors in a group share a transactional id, so only the newest
+// can commit.
 #include "recorded_transactions.h"
 
 namespace moldau::sim {
@@ -10,7 +11,7 @@ using runtime::simulated::Random;
 
 namespace {
 
-// Processes what the last poll has returned, in one transaction. Returns false if the producer must be replaced.
+// Processes the last poll's records in one transaction. Returns false if the producer must be replaced.
 task<bool> process_polled(RecordedTransactions& transactions, Workload& workload, const Reader& reader,
                           Random& random) {
   const std::vector<Read> read = workload.history.operations[reader.last_poll].read;
@@ -32,10 +33,10 @@ task<void> process_until_failure(Cluster& cluster, RecordedTransactions& transac
   std::set<int> partitions;
   for (int i = 0; i < workload.partitions; ++i) partitions.insert(i);
   std::optional<client::Fetcher> fetcher;
-  bool is_committed = false;  // all that was read
+  bool is_committed = false;  // everything consumed so far has been committed
   while (!workload.stopping) {
     if (!is_committed && !co_await take_positions(cluster, workload, reader, partitions)) co_return;
-    // A commit may take effect though its producer is fenced before it learns of that.
+    // A commit may take effect even though its producer is fenced before it receives the response.
     if (!is_committed)
       for (const auto& [partition, offset] : reader.next) {
         int64_t& highest = workload.acknowledged_commits[{reader.group, partition_name(partition)}];

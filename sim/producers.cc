@@ -50,8 +50,8 @@ task<void> produce_session(Cluster& cluster, Workload& workload, Random& random)
         Operation& operation = workload.history.operations[at];
         operation.completed_us = Shard::current().now_us();
         if (!delivery) {
-          // Kafka's protocol itself allows this error after a restart: the broker remembers only a producer's last
-          // batch and refuses the retry of an earlier one.
+          // The Kafka protocol allows this error after a restart: the broker recovers only a producer's last batch and
+          // rejects the retry of an earlier one.
           const bool may_lose_count = boots != workload.boots();
           if (!may_lose_count || delivery.error().code != protocol::ErrorCode::out_of_order_sequence_number)
             judge(workload, "a producer", delivery.error());

@@ -36,9 +36,9 @@ task<bool> move_to_log_start(Cluster& cluster, Workload& workload, Reader& reade
   co_return false;
 }
 
-// The process of the broker that answered a request. Null: the broker was started since the request was sent.
+// Identifies the broker process that served a request. Returns null if any broker has restarted since it was sent.
 std::optional<int64_t> server_of(const Workload& workload, int32_t broker_id, int boots_before) {
-  if (!workload.is_cluster()) return 0;  // its watermarks do not go back even in a restart
+  if (!workload.is_cluster()) return 0;  // a single node's watermarks never regress, even across restarts
   if (broker_id < 0 || workload.boots() != boots_before) return std::nullopt;
   return int64_t{workload.brokers.at(static_cast<size_t>(broker_id - 1))->machine.boots()} * 1000 + broker_id;
 }

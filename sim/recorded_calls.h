@@ -1,4 +1,4 @@
-// The calls that both kinds of consumers make. Each call is recorded in the history.
+// Client calls shared by standalone consumers and group members. Each call is recorded in the history.
 #pragma once
 
 #include <map>
@@ -18,9 +18,9 @@ struct Reader {
   int process = 0;
   std::map<int, int64_t> next;         // partition -> next offset to read
   std::set<Partition> repositioned{};  // since the last poll
-  size_t last_poll = 0;                // among the operations of the history
+  size_t last_poll = 0;                // index into History::operations
   std::string member = {};             // its identity in the group, if it is a member
-  int64_t assigned_us = INT64_MAX;     // when it learned of its partitions
+  int64_t assigned_us = INT64_MAX;     // when it received its assignment
 };
 
 // Returns a fetcher that starts at the reader's position.
@@ -28,7 +28,7 @@ struct Reader {
 
 // Polls once. Returns false if the caller must create a new fetcher.
 runtime::task<bool> poll(client::Fetcher& fetcher, Workload& workload, Reader& reader);
-// Commits of a reader's position: as the broker gets them, and where they are in the history.
+// A commit of a reader's position: the offsets to send, and their index range in History::commits.
 struct NotedCommits {
   std::vector<client::CommittedOffset> offsets;
   size_t first = 0;
@@ -36,7 +36,7 @@ struct NotedCommits {
 };
 [[nodiscard]] NotedCommits note_commits(Workload& workload, const Reader& reader, int generation, Outcome outcome);
 void note_outcome(Workload& workload, const NotedCommits& commits, Outcome outcome);
-// Commits the reader's position, as `member` of its group or, by default, without being a member.
+// Commits the reader's position, as `member` of its group or, by default, as a non-member.
 runtime::task<bool> commit(client::Cluster& cluster, Workload& workload, Reader reader,
                            client::CommittingMember member = {});
 // Returns the group's committed offset for every partition, -1 if it has none. Returns an empty map after an error.
@@ -44,10 +44,10 @@ runtime::task<std::map<int, int64_t>> ask_committed(client::Cluster& cluster, Wo
 // Moves the reader to its group's committed offsets in `partitions`. Returns false after an error.
 runtime::task<bool> take_positions(client::Cluster& cluster, Workload& workload, Reader& reader,
                                    std::set<int> partitions);
-// Notes that the reader, as a member of its group, has learned of its partitions; it asked for them at `asked_us`.
+// Records that the reader has received an assignment from its group, in response to a request sent at `requested_us`.
 void note_membership(Workload& workload, Reader& reader, std::string identity, int generation, int64_t asked_us,
                      const std::vector<client::TopicPartition>& partitions);
-// Looks up a random recent time in a random partition.
+// Looks up the offset for a random recent timestamp in a random partition.
 runtime::task<void> look_up_time(client::Cluster& cluster, Workload& workload, runtime::simulated::Random& random);
 
 }  // namespace moldau::sim

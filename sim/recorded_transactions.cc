@@ -32,7 +32,7 @@ void RecordedTransactions::judge(const client::Error& error) {
   trace(protocol::error_name(error.code));
   // Another client has taken over the transactional id, or the transaction had timed out.
   if (error.code == protocol::ErrorCode::invalid_producer_epoch) return;
-  // After a restart, the broker remembers only a producer's last batch and refuses the retry of an earlier one.
+  // After a restart, the broker recovers only a producer's last batch and rejects the retry of an earlier one.
   const bool may_lose_count = boots_ != workload_.boots();
   if (may_lose_count && error.code == protocol::ErrorCode::out_of_order_sequence_number) return;
   sim::judge(workload_, "a transaction", error);
@@ -47,7 +47,7 @@ void RecordedTransactions::trace(std::string_view what) {
 task<bool> RecordedTransactions::init() {
   const auto ready = co_await producer_.init();
   if (!ready) judge(ready.error());
-  trace(ready ? "init" : "no init");
+  trace(ready ? "init" : "init failed");
   co_return ready.has_value();
 }
 

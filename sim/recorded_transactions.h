@@ -1,6 +1,7 @@
-// RecordedTransactions: a transactional producer whose transactions are in the history.
+// RecordedTransactions: a transactional producer that records its transactions in the history.
 //
-// A transaction has failed until its client asks for the commit. From then on its outcome is unknown until the answer.
+// A transaction counts as failed until the client requests the commit. From then on, its outcome is unknown until the
+// response arrives.
 #pragma once
 
 #include <optional>
@@ -13,18 +14,18 @@ namespace moldau::sim {
 
 class RecordedTransactions {
  public:
-  // `group`: that of the records from which the transactions are made, if any.
+  // `group` is the consumer group that reads the transactions' input records, if any.
   RecordedTransactions(client::Cluster& cluster, Workload& workload, std::string transactional_id,
                        runtime::simulated::Random& random, std::string group = {});
 
-  // Each function returns false after an error. If end() does, only a new object goes on.
+  // Each function returns false on error. If end() fails, the caller must continue with a new object.
   runtime::task<bool> init();
   void begin();
   runtime::task<bool> send(client::TopicPartition partition, size_t size_bytes, std::optional<Value> source = {});
   runtime::task<bool> commit_position(const Reader& reader, client::CommittingMember member = {});
   // Aborts the transaction if it cannot be committed.
   runtime::task<bool> end(bool commits);
-  // Whether the last transaction is certainly committed.
+  // Whether the last transaction is known to be committed.
   [[nodiscard]] bool is_committed() const { return workload_.history.operations[operation_].outcome == Outcome::ok; }
   runtime::task<void> close() { return producer_.close(); }
 
@@ -42,8 +43,8 @@ class RecordedTransactions {
   const int process_;
   const int64_t timeout_ms_;
   client::TransactionalProducer producer_;
-  int boots_ = 0;         // of all brokers when the transaction began
-  size_t operation_ = 0;  // in the history
+  int boots_ = 0;         // total broker boot count when the transaction began
+  size_t operation_ = 0;  // index into History::operations
   std::optional<NotedCommits> commits_;
 };
 

@@ -24,14 +24,14 @@ using runtime::simulated::World;
 namespace {
 
 constexpr int64_t second_us = 1'000'000;
-constexpr int64_t patience_us = 120 * second_us;  // for all that has to happen once the faults are over
+constexpr int64_t patience_us = 120 * second_us;  // limit for each step after the faults have healed
 constexpr int brokers_in_cluster = 3;
 
 std::vector<std::pair<std::string, std::string>> topic_configs(const Plan& plan) {
   return {{"retention.ms", std::to_string(plan.retention_ms)},
           {"retention.bytes", std::to_string(plan.retention_bytes)},
           {"index.interval.bytes", std::to_string(plan.index_interval_bytes)},
-          // A node whose clock is behind must accept records from its future. Otherwise the producers would stop.
+          // A node whose clock lags must accept future timestamps, or the producers would stall.
           {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}};
 }
 
@@ -93,7 +93,7 @@ class Scenario {
     }
     for (const auto& server : servers_)
       if (faults_ && server.get() != faults_->bad_node() && !server->failure().empty())
-        result_.faults.push_back(fmt::format("sound node {} has ended: {}", server->id, server->failure()));
+        result_.faults.push_back(fmt::format("healthy node {} exited: {}", server->id, server->failure()));
     for (std::string& surprise : workload_.surprises) result_.faults.push_back(std::move(surprise));
     for (const Finding& finding : check(workload_.history))
       result_.faults.push_back(fmt::format("{}: {}", name_of(finding.anomaly), finding.text));
@@ -102,7 +102,7 @@ class Scenario {
   }
 
  private:
-  // Only a follower's log line shows where it has started again.
+  // The offset of a follower's full truncation is visible only in its log output.
   void note_full_truncation(std::string_view line) {
     constexpr std::string_view before_offset = ", starts at offset ";
     const size_t at = line.find(before_offset);
@@ -128,7 +128,7 @@ class Scenario {
     targets_.controllers = {servers_.back().get()};
   }
 
-  // Returns false if there is no topic to work with.
+  // Returns false if the topic could not be created.
   bool run_load() {
     Node& admin = world_.add_node("10.0.1.1");
     world_.boot(admin, [this](Environment& environment) { return prepare_cluster(environment, workload_); });
@@ -223,7 +223,7 @@ class Scenario {
     if (!world_.run_until([&] { return (behind = find_behind(goals)).empty(); }, patience_us))
       result_.faults.push_back("a consumer did not catch up within two minutes after the last fault: " + behind);
     if (plan_.share_workers > 0) {
-      await("10.0.3.6", "the share group is not done", await_share_group);
+      await("10.0.3.6", "the share group has not caught up", await_share_group);
       for (int i = 0; i < plan_.partitions; ++i) workload_.history.shared_partitions.insert(partition_name(i));
     }
     if (!world_.run_until([&] { return (behind = find_late(workload_)).empty(); }, patience_us))
@@ -234,7 +234,7 @@ class Scenario {
       result_.faults.push_back("clients did not finish within two minutes after the last fault");
   }
 
-  // Names fenced brokers and the first partition without a leader, as the best informed node sees them.
+  // Reports fenced brokers and the first leaderless partition, according to the node with the latest metadata.
   void explain_standstill() {
     metadata::MetadataImagePtr image;
     for (const auto& server : servers_)
@@ -250,7 +250,7 @@ class Scenario {
                                                       partition.eligible_leader_replicas, partition.last_known_elr));
   }
 
-  // Returns the end of the offsets that producers got acknowledged in each partition.
+  // Returns the end offset of the acknowledged records in each partition.
   std::map<Partition, int64_t> acknowledged_ends() const {
     std::map<Partition, int64_t> ends;
     for (const Operation& operation : workload_.history.operations)
@@ -264,7 +264,7 @@ class Scenario {
     for (const std::string& group : groups_)
       for (const auto& [partition, goal] : goals)
         if (const int64_t at = workload_.acknowledged_commits[{group, partition}]; at < goal)
-          return fmt::format("group {} is at {} of {}, which ends at {}", group, at, partition, goal);
+          return fmt::format("group {} is at offset {} of {}, which ends at {}", group, at, partition, goal);
     return "";
   }
 
@@ -280,12 +280,12 @@ class Scenario {
 
   void check_replicas(std::string host) {
     if (!plan_.cluster) return;
-    await(std::move(host), "the replicas are not equal and in sync", compare_replicas);
+    await(std::move(host), "the replicas are not identical and in sync", compare_replicas);
   }
   // Runs a client that waits until `problem` is empty.
   void await(std::string host, std::string_view fault,
              task<void> (*wait)(Environment& environment, const Workload& workload, std::string& problem)) {
-    std::string& problem = problems_.emplace_back("nothing was looked at");
+    std::string& problem = problems_.emplace_back("no check has completed");
     world_.boot(world_.add_node(std::move(host)),
                 [&](Environment& environment) { return wait(environment, workload_, problem); });
     if (!world_.run_until([&] { return problem.empty(); }, patience_us))
@@ -330,7 +330,7 @@ class Scenario {
   std::unique_ptr<Faults> faults_;
   std::vector<std::string> producers_;  // hosts
   std::vector<std::string> groups_;
-  // Clients that did not end in time go on with these.
+  // Kept alive for clients that did not finish in time and still refer to them.
   std::deque<bool> reads_done_;
   std::deque<std::string> problems_;
   SeedResult result_;

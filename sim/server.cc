@@ -17,7 +17,7 @@ namespace {
 
 std::string host_of(int id) { return fmt::format("10.0.0.{}", id); }
 
-// What all brokers have in common, also those that are alone.
+// Configs common to all brokers, including standalone nodes.
 std::string broker_properties(const Plan& plan) {
   return fmt::format(
       "log.dirs={}\noffsets.topic.num.partitions={}\ngroup.initial.rebalance.delay.ms=0\n"
@@ -103,18 +103,18 @@ Server::Server(World& world, const Plan& plan, int own_id)
 void Server::keep_running() {
   if (!machine.is_running() && world_.now_us() >= away_until_us_) {
     if (before_boot_) std::exchange(before_boot_, nullptr)();
-    if (!is_alone_) machine.disk.preallocation_max_bytes = 12'000;  // as log.index.size.max.bytes
+    if (!is_alone_) machine.disk.preallocation_max_bytes = 12'000;  // matches log.index.size.max.bytes
     process_ = std::make_shared<Process>();
     world_.boot(machine, [this, process = process_](Environment& environment) { return serve(environment, *process); });
   }
   world_.after(world_.random().between(100'000, 1'000'000), [this] { keep_running(); });
 }
 
-// Serves until a stop is requested, or ends at once if the node cannot start.
+// Serves until shutdown is requested, or exits immediately if the node cannot start.
 task<void> Server::serve(Environment& environment, Process& process) {
   const auto node = std::make_unique<server::Node>(environment, config_);
   process.node = node.get();
-  // A node that is alone goes on as far as possible, so that its clients can end.
+  // A standalone node keeps running after a fatal error where possible, so that its clients can finish.
   if (!is_alone_)
     node->on_fatal = [this, &process](const std::string& why) {
       failure_ = why;

@@ -20,13 +20,13 @@ class Node;
 
 namespace moldau::sim {
 
-inline constexpr int controller_id = 100;  // in a cluster
+inline constexpr int controller_id = 100;  // the dedicated controller's node id in a cluster
 inline constexpr int offsets_partitions = 4;
-inline constexpr const char* log_directories[] = {"/data", "/data2"};  // or the first one alone
+inline constexpr const char* log_directories[] = {"/data", "/data2"};  // some worlds use only the first
 
 class Server {
  public:
-  // The whole of a single node, or one of a cluster's nodes.
+  // Creates a standalone node, or one node of a cluster.
   Server(runtime::simulated::World& world, const Plan& plan, int id);
 
   const int id;
@@ -35,25 +35,25 @@ class Server {
   [[nodiscard]] runtime::Address address() const { return {machine.host, 9092}; }
   // From now on, a process that is down is booted again within a second.
   void keep_running();
-  // The process stops cleanly, and is booted again.
+  // Requests a clean shutdown. The process is restarted afterward.
   void ask_to_stop();
   // Once the process is down, it is not booted before this time.
   void keep_away_until(int64_t time_us) { away_until_us_ = time_us; }
   void before_next_boot(std::function<void()> action) { before_boot_ = std::move(action); }
   // The newest metadata of the process; null if it is down or has none yet.
   [[nodiscard]] metadata::MetadataImagePtr metadata() const;
-  // Of the process's registration; -1 before that.
+  // The process's broker epoch, or -1 before it has registered.
   [[nodiscard]] int64_t broker_epoch() const;
-  // Why the process ended itself, if it ever did.
+  // The last fatal error, if there was one.
   [[nodiscard]] const std::string& failure() const { return failure_; }
-  // Whether a process has ended itself or refused to start since one was last ready, or the health check names a
+  // Whether the node has hit a fatal error or failed to start since it was last ready, or its health check reports a
   // problem.
   [[nodiscard]] bool complains() const;
 
  private:
   struct Process {
     bool is_asked_to_stop = false;
-    server::Node* node = nullptr;  // while there is one
+    server::Node* node = nullptr;  // null when not running
   };
   runtime::task<void> serve(runtime::Environment& environment, Process& process);
 

@@ -1,5 +1,5 @@
-// A consumer that checks its fetch session against requests without one, which read every partition. If the session
-// says nothing of a change that these see both before and after it, the broker has missed a wake-up.
+// A consumer that checks its fetch session against sessionless fetches, which read every partition. If an incremental
+// fetch omits a change that sessionless fetches see both before and after it, the broker has missed a wakeup.
 #include "client/session_reader_for_test.h"
 #include "workload.h"
 
@@ -9,7 +9,7 @@ using client::SessionReader;
 using protocol::ErrorCode;
 using runtime::task;
 
-// False: the session is lost.
+// Returns false if the session is lost.
 static task<bool> audit_fetch(SessionReader& reader, Workload& workload) {
   const std::vector<SessionReader::Position> known = reader.positions;
   SessionReader before = reader.sessionless();

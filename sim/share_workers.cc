@@ -1,5 +1,5 @@
-// Workers of a share group (KIP-932). They accept, release or reject records, or say nothing of them, and leave without
-// notice. Each session is about one partition.
+// Share group members (KIP-932). They accept, release or reject records, or leave them unacknowledged, and disconnect
+// without leaving. Each share session covers one partition.
 #include "client/configs.h"
 #include "protocol/messages/alter_share_group_offsets_request.h"
 #include "protocol/messages/alter_share_group_offsets_response.h"
@@ -36,7 +36,7 @@ class Session {
         random_(random),
         member_(Uuid{static_cast<int64_t>(random.next()), static_cast<int64_t>(random.next())}.to_string()) {}
 
-  // Returns whether the session goes on.
+  // Returns whether the session is still usable.
   task<bool> fetch() {
     protocol::ShareFetchRequest request;
     request.group_id = group_name;
@@ -64,7 +64,7 @@ class Session {
 
   [[nodiscard]] bool holds_records() const { return !held_.empty(); }
 
-  // Says something of some of the records.
+  // Acknowledges some of the acquired records.
   task<bool> answer() {
     protocol::ShareAcknowledgeRequest request;
     request.group_id = group_name;
@@ -109,11 +109,11 @@ class Session {
  private:
   struct Held {
     int64_t offset = 0;
-    std::optional<size_t> delivery;  // in the history; null: there is no such record
+    std::optional<size_t> delivery;  // index into History::share_deliveries; null for an offset gap
     int64_t asked_us = 0;
   };
 
-  // The leader has served a request that was sent at this time, so until then no lock had ended with the connection.
+  // The leader served a request sent at this time, so no lock had been released by a disconnect before then.
   void note_alive(int64_t sent_us) {
     for (const Held& held : held_)
       if (held.delivery)
@@ -191,7 +191,7 @@ task<std::string> find_lag(Cluster& cluster, const Workload& workload) {
   for (const auto& answered : reply->message.groups.at(0).topics)
     for (const auto& partition : answered.partitions)
       if (partition.error_code != ErrorCode::none || partition.lag != 0)
-        co_return fmt::format("partition {} has a lag of {} from offset {} on, error {}", partition.partition_index,
+        co_return fmt::format("partition {} has lag {} at start offset {}, error {}", partition.partition_index,
                               partition.lag, partition.start_offset, static_cast<int>(partition.error_code));
   co_return "";
 }

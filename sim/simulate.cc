@@ -33,7 +33,7 @@ struct Settings {
   uint64_t last = 199;
   int jobs = 2;
   uint64_t again = 10;
-  int limit_seconds = 120;  // CPU time per seed, so that a busy machine fails none
+  int limit_seconds = 120;  // CPU time per seed, so that a busy machine causes no false failures
   bool until_failure = false;
   bool hashes = false;
   bool trace = false;
@@ -146,7 +146,7 @@ ChildExit finish(Child& child, int limit_seconds) {
     outcome.faults.push_back(
         WTERMSIG(status) == SIGPROF
             ? fmt::format("not finished after {} s of CPU time", limit_seconds)
-            : fmt::format("ended by signal {} ({}){}", WTERMSIG(status), strsignal(WTERMSIG(status)), noise));
+            : fmt::format("terminated by signal {} ({}){}", WTERMSIG(status), strsignal(WTERMSIG(status)), noise));
   return outcome;
 }
 
@@ -190,7 +190,7 @@ int run_all(const Settings& settings) {
       if (const auto first = first_lines.find(child.seed); first != first_lines.end()) {
         if (outcome.faults.empty() && first->second == outcome.first_line) continue;
         if (first->second != outcome.first_line)
-          outcome.faults.push_back("the same seed produced another trace: " + first->second + ", then " +
+          outcome.faults.push_back("the same seed produced a different trace: " + first->second + ", then " +
                                    outcome.first_line);
       } else {
         first_lines[child.seed] = outcome.first_line;

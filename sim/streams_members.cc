@@ -1,5 +1,5 @@
 // Members of a streams group (KIP-1071). The topology has one subtopology, which reads the topic and has a changelog.
-// So an active task is a partition to read, and others keep standby copies of it.
+// Each active task therefore corresponds to one partition, and other members run standby tasks for it.
 #include <optional>
 #include <string>
 #include <utility>
@@ -97,7 +97,7 @@ class StreamsMembership {
     request.instance_id = options_.instance_id;
     return request;
   }
-  // Each one names the member's tasks, so it can be repeated if its response is lost.
+  // Every heartbeat includes the member's tasks, so it can be resent if the response is lost.
   [[nodiscard]] Request next_heartbeat() const {
     Request request = heartbeat(epoch_);
     request.active_tasks = tasks_of(owned_.active);
@@ -122,12 +122,12 @@ class StreamsMembership {
   client::Cluster& cluster_;
   const client::ConsumerMembershipOptions options_;
   const std::string member_id_;
-  int32_t epoch_ = 0;  // 0: not a member
+  int32_t epoch_ = 0;  // 0 if not a member
   Tasks assigned_;
   Tasks owned_;
-  bool says_owned_ = false;  // at once, because that has changed
+  bool says_owned_ = false;  // triggers an immediate heartbeat
   int64_t heartbeat_interval_ms_ = 0;
-  int64_t last_heartbeat_us_ = 0;  // when the last one was first sent that the coordinator accepted
+  int64_t last_heartbeat_us_ = 0;  // first send time of the last successful heartbeat
 };
 
 }  // namespace

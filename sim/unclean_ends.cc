@@ -4,7 +4,7 @@
 
 namespace moldau::sim {
 
-// Whether a later process of the broker is in sync wherever it has a replica.
+// Whether a later incarnation of the broker is in the ISR of every partition it hosts.
 static bool is_in_sync(const metadata::MetadataImage& image, int32_t id, int64_t ended_epoch) {
   const metadata::Broker* broker = image.find_broker(id);
   if (broker == nullptr || broker->fenced || broker->epoch <= ended_epoch) return false;

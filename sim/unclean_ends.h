@@ -1,9 +1,9 @@
-// UncleanEnds: decides which broker of a cluster may be killed, lose power or lose its disk without a loss of committed
+// CrashPolicy: decides which broker in a cluster may be killed, lose power or lose its disk without losing committed
 // records.
 //
-// With min.insync.replicas=2, one replica may lose its records at a time. And the controller does not trust a broker
-// that ended uncleanly with what it held before, whether it lost anything or not (KIP-966). So from the moment when one
-// broker loses records until it is in sync again, no other may end uncleanly. Ends that lose nothing may coincide.
+// With min.insync.replicas=2, only one replica at a time may lose its records. The controller also distrusts a broker
+// after an unclean shutdown, whether or not it lost anything (KIP-966). So from the time one broker loses records until
+// it is back in sync, no other broker may crash. Crashes that lose no records may overlap.
 #pragma once
 
 #include <map>
@@ -16,24 +16,25 @@ namespace moldau::sim {
 
 class UncleanEnds {
  public:
-  // There is none without a cluster.
+  // `controllers` is empty for a standalone node.
   explicit UncleanEnds(std::vector<Server*> controllers) : controllers_(std::move(controllers)) {}
 
-  // Whether this broker, which is running, may end uncleanly now. If so, it must. `loses_records`: some or all of those
-  // that it holds.
+  // Whether this running broker may crash now. If so, the caller must crash it. `loses_records` means that it will lose
+  // some or all of its records.
   [[nodiscard]] bool permit(const Server& broker, bool loses_records);
-  // Whether all brokers may lose power at once, while one of them loses records that it had flushed. If so, they must.
+  // Whether all brokers may lose power simultaneously while `victim` loses flushed records. If so, the caller must
+  // crash them all.
   [[nodiscard]] bool permit_all(const std::vector<Server*>& brokers, const Server& losing);
 
  private:
   struct End {
-    int64_t broker_epoch;  // of the process that ended
+    int64_t broker_epoch;  // epoch of the crashed process
     bool lost_records;
   };
   void forget_recovered();
 
   std::vector<Server*> controllers_;
-  std::map<int, End> ends_;  // the last one of each broker that may not be in sync again yet
+  std::map<int, End> ends_;  // the last crash of each broker that may not be back in sync yet
 };
 
 }  // namespace moldau::sim

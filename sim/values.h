@@ -1,4 +1,5 @@
-// The record values of simulated producers: a number, then bytes derived from it, so that consumers can detect damage.
+// Record values for simulated producers: a number followed by bytes derived from it, so that consumers can detect
+// corruption.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +13,7 @@ namespace moldau::sim {
 
 inline constexpr Value damaged_bit = Value{1} << 63;
 
-// Returns a record's value of `size` bytes, or 8 if `size` is lower.
+// Returns a record value of `size` bytes, with a minimum of 8.
 inline Bytes bytes_of(Value value, size_t size) {
   Bytes bytes(std::max<size_t>(size, 8));
   store_be(bytes.data(), value);
@@ -24,7 +25,7 @@ inline Bytes bytes_of(Value value, size_t size) {
   return bytes;
 }
 
-// Returns the number, with damaged_bit set if the bytes do not match it. Producers never use numbers with that bit.
+// Returns the number, with corrupt_bit set if the bytes do not match it. Producers never use numbers with that bit.
 inline Value value_of(const std::optional<Bytes>& bytes) {
   if (!bytes || bytes->size() < 8) return damaged_bit;
   const auto value = load_be<Value>(bytes->data());

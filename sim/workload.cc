@@ -35,7 +35,7 @@ client::ClusterOptions cluster_options(const Workload& workload) {
   client::ClusterOptions options;
   options.bootstrap.clear();
   for (const Server* broker : workload.brokers) options.bootstrap.push_back(broker->address());
-  // Clients learn of the cluster from different brokers.
+  // Clients bootstrap from different brokers.
   if (workload.is_cluster())
     std::ranges::rotate(
         options.bootstrap,
@@ -84,7 +84,7 @@ task<bool> make_topic(Cluster& cluster, const Workload& workload, const char* na
   co_return made.has_value() || made.error().code == ErrorCode::topic_already_exists;
 }
 
-// Returns the cluster to the transactions of Kafka 3.
+// Downgrades transaction.version to 0, the Kafka 3 transaction protocol.
 task<bool> use_old_transactions(Cluster& cluster) {
   constexpr int8_t safe_downgrade = 2;
   protocol::UpdateFeaturesRequest request;

@@ -26,7 +26,7 @@
 namespace moldau::sim {
 
 inline constexpr const char* topic_name = "t";
-inline constexpr const char* derived_topic_name = "derived";  // of the processors; without retention
+inline constexpr const char* derived_topic_name = "derived";  // the processors' output; no retention
 
 inline constexpr const char* delayed_topic_name = "delayed";  // a schedule topic
 inline constexpr const char* target_topic_name = "due";
@@ -39,7 +39,7 @@ struct DelayedRecord {
 
 struct Workload {
   runtime::simulated::World& world;
-  std::vector<const Server*> brokers;  // by id, beginning with 1
+  std::vector<const Server*> brokers;  // ordered by id, starting at 1
   int partitions = 1;
   std::vector<std::pair<std::string, std::string>> topic_configs;
   bool has_derived_topic = false;
@@ -48,10 +48,10 @@ struct Workload {
   client::Isolation isolation = client::Isolation::read_uncommitted;
   bool has_delayed_topic = false;
   bool removes_records = false;    // retention is on
-  bool disks_are_damaged = false;  // readers are told, until the records are repaired
+  bool disks_are_damaged = false;  // readers may get CORRUPT_MESSAGE until the records are repaired
 
   [[nodiscard]] bool is_cluster() const { return brokers.size() > 1; }
-  // How often brokers were started so far.
+  // The total number of broker starts so far.
   [[nodiscard]] int boots() const;
 
   History history;
@@ -61,12 +61,12 @@ struct Workload {
   bool stopping = false;        // the consumers stop as well
   Value next_value = 1;
   int next_process = 0;
-  size_t moves = 0;                                                           // started
+  size_t moves = 0;                                                           // replica moves started
   std::map<std::pair<std::string, Partition>, int64_t> acknowledged_commits;  // the highest, by group and partition
   std::map<Value, DelayedRecord> delayed;
   std::set<std::pair<int64_t, int64_t>> delivered;  // due times, and offsets in the schedule topic
-  int64_t next_delayed_offset = 0;                  // of their reader
-  // Errors that a correct client must never get, such as a refused sequence number. Each one is a fault.
+  int64_t next_delayed_offset = 0;                  // the delayed-record consumer's position
+  // Violations detected by clients, such as a rejected sequence number. Each one fails the seed.
   std::vector<std::string> surprises;
 
   // The final content of all partitions, offsets of all groups, and so on.
@@ -86,12 +86,12 @@ struct Workload {
 [[nodiscard]] Partition partition_name(const client::TopicPartition& partition);
 [[nodiscard]] client::TopicPartition topic_partition(int partition);
 [[nodiscard]] inline Partition partition_name(int partition) { return partition_name(topic_partition(partition)); }
-// Those of both topics.
+// The partitions of the main and derived topics.
 [[nodiscard]] std::vector<client::TopicPartition> all_partitions(const Workload& workload);
-// The key of a record that has this value, if the share group reads in the order of keys.
+// The key for a record with this value, if the share group uses key ordering.
 [[nodiscard]] std::optional<Bytes> key_for(Workload& workload, Value value);
 [[nodiscard]] client::ClusterOptions cluster_options(const Workload& workload);
-// Adds `error` to `surprises` if a correct client must never get it.
+// Adds `error` to `violations` if a correct client must never receive it.
 void judge(Workload& workload, const char* what, const client::Error& error);
 
 // The main functions of the client processes.
@@ -105,27 +105,27 @@ runtime::task<void> audit_sessions(runtime::Environment& environment, Workload& 
 // `instance_id` is empty for a dynamic member.
 runtime::task<void> join_and_consume(runtime::Environment& environment, Workload& workload, std::string group,
                                      std::string instance_id, uint64_t seed);
-// The same with the protocol of KIP-848.
+// Likewise, with the KIP-848 protocol.
 runtime::task<void> join_consumer_group(runtime::Environment& environment, Workload& workload, std::string group,
                                         std::string instance_id, uint64_t seed);
-// The same in a streams group (KIP-1071).
+// Likewise, in a streams group (KIP-1071).
 runtime::task<void> join_streams_group(runtime::Environment& environment, Workload& workload, std::string group,
                                        std::string instance_id, uint64_t seed);
-// Of the share group, if there is one.
+// Setup and workers for the share group, if there is one.
 [[nodiscard]] runtime::task<bool> prepare_share_group(client::Cluster& cluster, const Workload& workload);
 runtime::task<void> work(runtime::Environment& environment, Workload& workload, uint64_t seed);
-// Waits until the group is done with all records. `problem`: see compare_replicas().
+// Waits until the share group has no lag. For `problem`, see compare_replicas().
 runtime::task<void> await_share_group(runtime::Environment& environment, const Workload& workload,
                                       std::string& problem);
 // The producer to the schedule topic, and the consumer of its target.
 runtime::task<void> write_delayed(runtime::Environment& environment, Workload& workload, uint64_t seed);
 runtime::task<void> read_delayed(runtime::Environment& environment, Workload& workload);
-// Describes an acknowledged record of this topic that the reader has not got. Returns an empty string if there is none.
+// Describes an acknowledged delayed record that has not been delivered. Returns an empty string if there is none.
 [[nodiscard]] std::string find_late(const Workload& workload);
 // Moves a random partition every `every_ms` on average.
 runtime::task<void> move_partitions(runtime::Environment& environment, Workload& workload, int64_t every_ms,
                                     uint64_t seed);
-// Elects preferred leaders and moves replicas between the brokers of a cluster, every `every_ms` on average.
+// Runs a preferred leader election or a partition reassignment every `every_ms` on average.
 runtime::task<void> operate(runtime::Environment& environment, Workload& workload, int64_t every_ms, uint64_t seed);
 // Describes the first difference. Ignores records below either log start offset: retention may have removed them in
 // between, or the crash may have brought them back. `removes_records`: retention is on.
@@ -134,11 +134,11 @@ runtime::task<void> operate(runtime::Environment& environment, Workload& workloa
 // Reads all partitions, group offsets, producers and topics, and retries until everything succeeds. Then sets `done`.
 runtime::task<void> read_state(runtime::Environment& environment, Workload& workload, std::vector<std::string> groups,
                                Workload::State& state, bool& done);
-// Waits until no transaction is open any more. `problem`: see compare_replicas().
+// Waits until no transaction is open. For `problem`, see compare_replicas().
 runtime::task<void> await_transactions(runtime::Environment& environment, const Workload& workload,
                                        std::string& problem);
-// Waits until every broker of the cluster has an equal replica of every partition, and all are in sync. Until then,
-// `problem` says what is in the way; it must not be empty at first.
+// Waits until every broker has an identical, in-sync replica of every partition. Until then, `problem` describes the
+// mismatch; it must be non-empty initially.
 runtime::task<void> compare_replicas(runtime::Environment& environment, const Workload& workload, std::string& problem);
 
 }  // namespace moldau::sim

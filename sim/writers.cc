@@ -1,5 +1,5 @@
-// Writers: each of their transactions writes to several partitions. Several writers share a transactional id, so
-// whoever starts fences the others, which notice it in the middle of a transaction.
+// Transactional producers whose transactions each write to several partitions. Several writers share a transactional
+// id, so a starting writer fences the others in the middle of their transactions.
 #include "client/transactions.h"
 #include "recorded_transactions.h"
 
@@ -11,7 +11,7 @@ using runtime::simulated::Random;
 
 namespace {
 
-// Runs one transaction. Returns false if the writer must start anew.
+// Runs one transaction. Returns false if the writer must be reinitialized.
 task<bool> write_transaction(RecordedTransactions& transactions, Workload& workload, Random& random) {
   transactions.begin();
   bool is_fine = true;
@@ -50,13 +50,13 @@ static task<std::string> find_open_transaction(Cluster& cluster) {
   if (!listed) co_return listed.error().message;
   for (const client::ListedTransaction& one : *listed)
     if (one.state == "Ongoing" || one.state.starts_with("Prepare"))
-      co_return fmt::format("that of {} is in the state {}", one.id, one.state);
+      co_return fmt::format("transactional id {} is in state {}", one.id, one.state);
   const auto open = co_await client::open_transactions(cluster);
   if (!open) co_return open.error().message;
   if (open->empty()) co_return "";
-  co_return fmt::format("producer {} with epoch {} has one in {} from offset {} on", open->front().producer_id,
-                        open->front().producer_epoch, partition_name(open->front().partition),
-                        open->front().start_offset);
+  co_return fmt::format("producer {} with epoch {} has an open transaction in {} starting at offset {}",
+                        open->front().producer_id, open->front().producer_epoch,
+                        partition_name(open->front().partition), open->front().start_offset);
 }
 
 task<void> await_transactions(runtime::Environment& environment, const Workload& workload, std::string& problem) {
@@ -65,7 +65,7 @@ task<void> await_transactions(runtime::Environment& environment, const Workload&
     std::string now = co_await find_open_transaction(cluster);
     co_await cluster.close();
     if (!now.empty()) co_await runtime::sleep_ms(200);
-    problem = std::move(now);  // the waiting scenario continues at once if this is empty
+    problem = std::move(now);  // the waiting scenario resumes immediately if this is empty
   }
 }
 

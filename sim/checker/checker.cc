@@ -27,29 +27,29 @@ std::string_view name_of(Anomaly anomaly) {
     case Anomaly::reordered_send:
       return "reordered send";
     case Anomaly::real_time_order:
-      return "against real time";
+      return "real-time order violation";
     case Anomaly::watermark_regress:
-      return "watermark went back";
+      return "watermark regression";
     case Anomaly::commit_passes_processing:
-      return "commit passes processing";
+      return "commit ahead of processing";
     case Anomaly::stale_commit:
       return "stale commit";
     case Anomaly::committed_lost:
       return "committed offset lost";
     case Anomaly::committed_invented:
-      return "committed offset invented";
+      return "phantom committed offset";
     case Anomaly::committed_aborted:
-      return "committed offset of an aborted commit";
+      return "aborted offset commit visible";
     case Anomaly::committed_unread:
-      return "committed and unread";
+      return "committed but never read";
     case Anomaly::owned_twice:
       return "owned twice";
     case Anomaly::wrong_lookup:
-      return "wrong lookup by time";
+      return "wrong timestamp lookup";
     case Anomaly::removed_too_early:
       return "removed too early";
     case Anomaly::unstable_without_cause:
-      return "unstable without cause";
+      return "invalid last stable offset";
     case Anomaly::torn_transaction:
       return "torn transaction";
     case Anomaly::processed_twice:
@@ -61,9 +61,9 @@ std::string_view name_of(Anomaly anomaly) {
     case Anomaly::locked_twice:
       return "locked twice";
     case Anomaly::never_done:
-      return "never done";
+      return "never acknowledged";
     case Anomaly::overtaken:
-      return "overtaken";
+      return "key order violation";
   }
   return "?";
 }

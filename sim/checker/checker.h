@@ -33,16 +33,16 @@ enum class Anomaly : uint8_t {
   committed_aborted,       // a coordinator returned an offset whose commit, or its transaction, had failed
   committed_unread,        // a group's committed offset passed a value that none of its consumers had read
   owned_twice,             // two members had the same partition at the same time
-  wrong_lookup,            // a lookup by time did not return the first record at or after that time
+  wrong_lookup,            // a timestamp lookup did not return the first record at or after that time
   removed_too_early,       // the log start offset passed values that retention should have kept
-  unstable_without_cause,  // the last stable offset is behind the high watermark without any transaction
-  torn_transaction,        // a part of an operation took effect, and another part did not
-  processed_twice,         // a group made two values from the same one
-  never_processed,         // a group's committed offset passed a value from which it had made nothing
-  delivered_again,         // a share group got a record that was done
+  unstable_without_cause,  // the LSO lags the high watermark without transactions, or exceeds it
+  torn_transaction,        // only part of an operation took effect
+  processed_twice,         // a group derived two values from the same input
+  never_processed,         // a group's committed offset passed a value that it never processed
+  delivered_again,         // a share group received a record that was already accepted or rejected
   locked_twice,            // two members of a share group had a lock on the same record
   never_done,              // a share group passed a record that no member had accepted or rejected
-  overtaken,               // a share group got a record before an earlier one with its key was done
+  overtaken,               // a record was delivered before an earlier one with its key was completed
 };
 
 [[nodiscard]] std::string_view name_of(Anomaly anomaly);

@@ -81,7 +81,7 @@ TEST(Checker, finds_a_value_at_two_offsets) {
   EXPECT_TRUE(has(history, Anomaly::duplicate));
 }
 
-TEST(Checker, accepts_a_retry_only_of_what_a_replica_could_not_get) {
+TEST(Checker, accepts_duplicate_only_if_original_precedes_a_full_truncation) {
   for (const int64_t replicated_from : {0, 3, 6}) {
     History history = good();
     history.final_reads[0].read.push_back({p, 5, 101});
@@ -114,7 +114,7 @@ TEST(Checker, finds_an_operation_that_reads_its_own_value) {
   EXPECT_TRUE(has(history, Anomaly::own_read));
 }
 
-TEST(Checker, finds_skips_and_steps_back_within_and_between_polls) {
+TEST(Checker, finds_skips_and_rewinds_within_and_between_polls) {
   History history = good();
   history.operations[5].read.pop_back();  // reads 0, then 3: skips 1
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::skipped_between_polls}));
@@ -143,7 +143,7 @@ TEST(Checker, finds_reordered_values_of_a_process_even_if_only_a_reader_saw_the_
   EXPECT_TRUE(has(history, Anomaly::reordered_send));
 }
 
-TEST(Checker, finds_offsets_against_real_time) {
+TEST(Checker, finds_real_time_order_violations) {
   History history = good();
   history.operations[1] = send(7, 51, 55, 201, 1);  // starts after 102 got offset 3
   history.operations[5] = poll(3, 25, 35, {{0, 101}});
@@ -160,7 +160,7 @@ TEST(Checker, finds_decreasing_watermarks_unless_the_requests_overlap) {
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::unstable_without_cause, Anomaly::watermark_regress}));
 }
 
-TEST(Checker, accepts_that_a_new_leader_knows_a_lower_watermark) {
+TEST(Checker, accepts_lower_watermark_from_new_leader) {
   History history{.watermarks = {{p, 10, 20, 5, 5, 1}, {p, 30, 40, 4, 4, 2}}};
   EXPECT_TRUE(check(history).empty());
   history.watermarks.push_back({p, 50, 60, 4, 4, 1});
@@ -193,7 +193,7 @@ TEST(Checker, accepts_group_offsets_that_follow_the_commits) {
                   .empty());
 }
 
-TEST(Checker, finds_group_offsets_that_are_lost_or_invented) {
+TEST(Checker, finds_lost_and_phantom_group_offsets) {
   const std::vector<Commit> commits = {commit(10, 20, 1, 5), commit(30, 40, 1, 8), commit(50, 60, 1, 9, Outcome::fail)};
   EXPECT_EQ(kinds({.commits = commits, .committed = {told(41, 5)}}), (std::vector{Anomaly::committed_lost}));
   EXPECT_EQ(kinds({.commits = commits, .committed = {told(41, -1)}}), (std::vector{Anomaly::committed_lost}));
@@ -202,7 +202,7 @@ TEST(Checker, finds_group_offsets_that_are_lost_or_invented) {
   EXPECT_EQ(kinds({.commits = commits, .committed = {told(5, 8)}}), (std::vector{Anomaly::committed_invented}));
 }
 
-TEST(Checker, accepts_old_group_offsets_only_while_a_replaced_leader_may_answer) {
+TEST(Checker, accepts_stale_group_offsets_only_while_deposed_leader_may_respond) {
   History history{.commits = {commit(10, 20, 1, 5), commit(30, 40, 1, 8)}, .committed = {{"g", p, 50, 60, 5}}};
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_lost}));
   history.stale_us = 10;
@@ -276,7 +276,7 @@ TEST(Checker, accepts_that_a_group_skips_removed_values) {
   EXPECT_TRUE(check(history).empty());
 }
 
-TEST(Checker, finds_lookups_by_time_that_missed_the_first_record) {
+TEST(Checker, finds_timestamp_lookups_that_missed_the_first_record) {
   History history = good();
   const std::vector<int64_t> times_ms = {100, 300, 200, 400};
   for (size_t i = 0; i < 4; ++i) history.final_reads[0].read[i].timestamp_ms = times_ms[i];
@@ -293,7 +293,7 @@ TEST(Checker, finds_lookups_by_time_that_missed_the_first_record) {
     history.lookups = {wrong};
     EXPECT_EQ(kinds(history), (std::vector{Anomaly::wrong_lookup})) << wrong.timestamp_ms;
   }
-  // Retention removed the first three, and a power cut brought them back.
+  // Retention removed the first three, and a power loss brought them back.
   history.retention_ms = 500;
   history.lookups = {lookup(200, 3)};
   history.lookups[0].told_ms = 801;
@@ -345,24 +345,24 @@ TEST(Checker, finds_two_owners_of_a_partition_in_a_group_with_epochs) {
   history.memberships[0].held_until_us = 25;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::owned_twice}));
   history.stale_us = 5;
-  EXPECT_TRUE(check(history).empty()) << "another broker was asked";
-  // The group has begun anew.
+  EXPECT_TRUE(check(history).empty()) << "a stale coordinator may have responded";
+  // The group was recreated.
   EXPECT_TRUE(
       check({.memberships = {member("a", 5, 10, 12, 20), member("b", 5, 25, 28, 30)}, .groups_with_epochs = {"g"}})
           .empty());
 }
 
-TEST(Checker, finds_a_commit_of_a_partition_that_another_member_has_got) {
+TEST(Checker, finds_commit_for_partition_reassigned_to_another_member) {
   Commit late = commit(30, 40, 5, 8);
   late.member = "a";
   late.assigned_us = 12;
   History history{.commits = {late}, .memberships = {member("b", 6, 15, 22, 0)}, .groups_with_epochs = {"g"}};
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::stale_commit}));
-  history.commits[0].assigned_us = 16;  // it may have got the partition later
+  history.commits[0].assigned_us = 16;  // it may have been assigned the partition later
   EXPECT_TRUE(check(history).empty());
   history.commits[0] = late;
   history.memberships[0].partitions = {"t-1"};
-  EXPECT_TRUE(check(history).empty()) << "the epoch alone says nothing";
+  EXPECT_TRUE(check(history).empty()) << "an older epoch alone is not an anomaly";
 }
 
 Operation transaction(int process, int64_t from_us, int64_t to_us, std::vector<Sent> sent,
@@ -371,11 +371,11 @@ Operation transaction(int process, int64_t from_us, int64_t to_us, std::vector<S
       .process = process, .invoked_us = from_us, .completed_us = to_us, .outcome = outcome, .sent = std::move(sent)};
 }
 
-TEST(Checker, finds_a_transaction_of_which_only_a_part_took_effect) {
+TEST(Checker, finds_partially_applied_transaction) {
   History history = good();
   history.has_transactions = true;
   history.operations.push_back(transaction(4, 80, 90, {{p, 401, {}}, {p, 402, {}}}, Outcome::info));
-  EXPECT_TRUE(check(history).empty()) << "nothing of it is there";
+  EXPECT_TRUE(check(history).empty()) << "none of its records are visible";
   history.final_reads[0].read.push_back({p, 6, 401});
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::torn_transaction}));
   history.final_reads[0].read.push_back({p, 7, 402});
@@ -398,7 +398,7 @@ TEST(Checker, finds_a_last_stable_offset_beyond_the_high_watermark) {
             (std::vector{Anomaly::unstable_without_cause}));
 }
 
-// A group that made 901 from 101 and 902 from 201, and committed offset 2 with them.
+// A group that derived 901 from 101 and 902 from 201, and committed offset 2 in the same transaction.
 History processed() {
   History history = good();
   history.has_transactions = true;
@@ -428,10 +428,10 @@ TEST(Checker, finds_records_that_a_group_processed_twice_or_never) {
   EXPECT_EQ(kinds(never), (std::vector{Anomaly::never_processed}));
   never.log_starts = {{.partition = p, .completed_us = 96, .offset = 2}};
   never.retention_bytes = 0;
-  EXPECT_TRUE(check(never).empty()) << "what was removed unread needs no processing";
+  EXPECT_TRUE(check(never).empty()) << "records deleted before they were read need no processing";
 }
 
-TEST(Checker, finds_offsets_that_an_aborted_transaction_left_or_a_committed_one_lost) {
+TEST(Checker, finds_visible_aborted_and_lost_committed_transactional_offsets) {
   History history = processed();
   history.commits[0].outcome = Outcome::fail;
   EXPECT_EQ(kinds(history), (std::vector{Anomaly::committed_aborted}));
@@ -494,7 +494,7 @@ History shared() {
   return history;
 }
 
-TEST(Checker, judges_what_a_share_group_got) {
+TEST(Checker, finds_share_group_delivery_anomalies) {
   EXPECT_TRUE(check(shared()).empty());
   History history = shared();
   history.share_deliveries.push_back({p, 0, 101, 2, "b", 120, 125, 130});

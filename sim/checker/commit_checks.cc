@@ -9,8 +9,8 @@ namespace moldau::sim {
 
 namespace {
 
-// Returns what is wrong with `told`, if anything is. It is right if some commit of this offset may have succeeded, and
-// no later commit had certainly replaced it `stale_us` before the request was sent.
+// Returns the anomaly in a fetched offset, if any. The offset is valid if some commit of it may have succeeded, and no
+// later commit had definitely replaced it `stale_us` before the request was sent.
 std::optional<Anomaly> judge(const CommittedOffset& told, const std::vector<const Commit*>& commits, int64_t stale_us,
                              const Commit*& instead) {
   auto wrong = Anomaly::committed_invented;
@@ -73,7 +73,7 @@ void check_owners(const std::vector<const Commit*>& commits, const std::vector<c
       if (other->identity != late->member && other->partitions.contains(late->partition) &&
           other->asked_us > late->assigned_us && other->learned_us < late->invoked_us - stale_us)
         findings.add(Anomaly::stale_commit,
-                     "group {} accepted offset {} of {} from {} at {} us, after {} had got the partition at {} us",
+                     "group {} accepted offset {} of {} from {} at {} us, after {} was assigned the partition at {} us",
                      late->group, late->offset, late->partition, late->member, late->completed_us, other->identity,
                      other->learned_us);
   }

@@ -32,7 +32,7 @@ void check_coverage(const History& history, Findings& findings) {
       const std::map<int64_t, int64_t>& read = read_us[{group, log.partition}];
       std::ranges::sort(tellings, {}, &CommittedOffset::offset);
       auto record = std::ranges::lower_bound(log.read, removed_below[log.partition], {}, &Read::offset);
-      int64_t unread = -1;        // below `told`: an unread offset, or the one whose first read came last
+      int64_t unread = -1;        // an unread offset below the committed offset, or else the one read last
       int64_t last_read_us = -1;  // time of that read
       for (const CommittedOffset* told : tellings) {
         for (; record != log.read.end() && record->offset < told->offset; ++record) {
@@ -60,7 +60,7 @@ std::optional<Partition> find_shared(const Membership& one, const Membership& ot
   return shared.empty() ? std::nullopt : std::optional(shared.front());
 }
 
-// Whether `other` was assigned its partitions while `one` held its own.
+// Whether `other` received its assignment while `member` still held its own.
 bool overlaps(const Membership& one, const Membership& other, int64_t stale_us) {
   return other.asked_us > one.learned_us && other.learned_us < one.held_until_us - stale_us;
 }

@@ -1,7 +1,7 @@
 // History: the operations of all clients and their results, which the checker examines.
 //
-// The workload of a simulation fills it, or a test against a real cluster could. Each value is unique in the whole
-// history. All times come from one clock that the processes share.
+// It is filled by a simulation's workload, and could equally come from a test against a real cluster. Each value is
+// unique across the history. All times come from one clock that the processes share.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ struct Sent {
   Value value = 0;
   std::optional<int64_t> offset;     // from the acknowledgement
   int64_t timestamp_ms = -1;         // of the record
-  std::optional<Value> source = {};  // the value from which the operation's group made this one
+  std::optional<Value> source = {};  // the input value from which this one was derived
 };
 
 struct Read {
@@ -37,8 +37,8 @@ struct Read {
   int64_t timestamp_ms = -1;
 };
 
-// One request, batch or transaction of one client: all that it sent takes effect, or nothing does. Operations of one
-// process do not overlap.
+// One request, batch or transaction of one client. Its writes take effect atomically. Operations of one process do not
+// overlap.
 struct Operation {
   int process = 0;
   int64_t invoked_us = 0;
@@ -48,7 +48,7 @@ struct Operation {
   std::vector<Read> read;  // in the order of arrival
   // Partitions whose position changed before this operation, by a seek, an assignment or a rebalance.
   std::set<Partition> repositioned;
-  std::string group = {};  // the consumer's group; empty: none
+  std::string group = {};  // the consumer's group, if any
 };
 
 // The high watermark and last stable offset in one response.
@@ -58,12 +58,12 @@ struct Watermarks {
   int64_t completed_us = 0;
   int64_t high_watermark = 0;
   int64_t last_stable_offset = 0;
-  // Who said so. A new leader may not know yet all that the last one had committed, so only watermarks of the same
-  // process never go back.
+  // The responding broker process. A new leader's high watermark may lag the previous leader's, so watermarks are
+  // monotonic only within one process.
   int64_t server = 0;
 };
 
-// The log start offset in one response. Records below it were removed, but a power cut may bring them back.
+// The log start offset in one response. Records below it were removed, but a power loss may bring them back.
 struct LogStart {
   Partition partition;
   int64_t completed_us = 0;
@@ -71,7 +71,7 @@ struct LogStart {
   int64_t told_ms = 0;  // the client's wall clock at that time
 };
 
-// The result of a lookup by time: the first record at or after `timestamp_ms`, or -1 if there is none.
+// The result of a timestamp lookup: the first record at or after `timestamp_ms`, or -1 if there is none.
 struct TimeLookup {
   Partition partition;
   int64_t invoked_us = 0;
@@ -86,10 +86,10 @@ struct Membership {
   std::string group;
   std::string identity;  // the instance id of a static member, else the member id
   int generation = 0;
-  int64_t asked_us = 0;  // when the request was sent that brought the assignment
+  int64_t asked_us = 0;  // send time of the request that returned the assignment
   int64_t learned_us = 0;
-  // When the last heartbeat was sent that the coordinator accepted from this member, and after which it still owned all
-  // of the partitions; 0: unknown.
+  // Send time of the last successful heartbeat after which this member still owned all of these partitions; 0 if
+  // unknown.
   int64_t held_until_us = 0;
   std::set<Partition> partitions;
 };
@@ -100,11 +100,11 @@ struct Commit {
   int64_t invoked_us = 0;
   int64_t completed_us = 0;
   Outcome outcome = Outcome::ok;
-  int generation = -1;              // -1: committed without being a member
-  int64_t offset = 0;               // the next one to process
+  int generation = -1;              // -1 for a non-member commit
+  int64_t offset = 0;               // the next offset to process
   int64_t processed = 0;            // end of the offsets that this member has processed, or its initial position
-  std::string member = {};          // its identity
-  int64_t assigned_us = INT64_MAX;  // when it learned of the assignment to which it refers
+  std::string member = {};          // see Membership::identity
+  int64_t assigned_us = INT64_MAX;  // when the member received the corresponding assignment
 };
 
 // A committed offset that the group's coordinator returned.
@@ -119,7 +119,7 @@ struct CommittedOffset {
 inline constexpr int64_t share_lock_ms = 1000;
 inline constexpr int share_delivery_limit = 10;
 
-// A member of the share group got a record.
+// A record delivered to a share group member.
 struct ShareDelivery {
   Partition partition;
   int64_t offset = 0;
@@ -128,15 +128,15 @@ struct ShareDelivery {
   std::string member;
   int64_t asked_us = 0;
   int64_t got_us = 0;
-  int64_t held_until_us = 0;  // it had the lock until then at least, unless the partition's leader changed
+  int64_t held_until_us = 0;  // the lock was held at least until then, unless the leader changed
 };
-// It said what became of the record.
+// A member's acknowledgment of a record.
 struct ShareAnswer {
   Partition partition;
   int64_t offset = 0;
   bool ends = true;  // accepted or rejected, not released
   int64_t invoked_us = 0;
-  int64_t stored_us = INT64_MAX;  // when it learned that the answer was stored
+  int64_t stored_us = INT64_MAX;  // when the broker confirmed the acknowledgment
 };
 
 struct History {
@@ -147,23 +147,23 @@ struct History {
   std::vector<CommittedOffset> committed;
   std::vector<TimeLookup> lookups;
   std::vector<Membership> memberships;
-  // Groups in which members go from epoch to epoch one by one, and that may begin anew with epoch 1.
+  // Groups whose members advance their epochs independently, and which may be recreated with epoch 1.
   std::set<std::string> groups_with_epochs;
   bool has_share_group = false;
   std::vector<ShareDelivery> share_deliveries;
   std::vector<ShareAnswer> share_answers;
-  std::set<Partition> shared_partitions;  // that the share group has read to the end
-  int share_keys = 0;                     // the share group reads in the order of so many keys; 0: in any order
-  std::map<Value, int> keys;              // of the records that have one
+  std::set<Partition> shared_partitions;  // partitions that the share group has fully consumed
+  int share_keys = 0;                     // number of keys for key-ordered delivery; 0 means unordered
+  std::map<Value, int> keys;              // the key of each keyed record
   // The clients use transactions and read committed data.
   bool has_transactions = false;
-  // For this long, a leader that was replaced may go on to answer with what it knows.
+  // How long a deposed leader may keep serving stale data.
   int64_t stale_us = 0;
   // The topic's retention settings; -1: unlimited.
   int64_t retention_ms = -1;
   int64_t retention_bytes = -1;
-  // Replicas have started at these offsets, because the leader had deleted what lies below. No request tells one the
-  // producers of those records, so as a leader it cannot recognize their retries.
+  // Offsets at which a follower truncated fully because the leader had deleted the earlier records. The protocol does
+  // not replicate the producer state for those records, so as leader this replica cannot detect their duplicates.
   std::map<Partition, std::set<int64_t>> replicated_from;
   // A read of a whole partition, from the log start offset to the end, after all other operations. Records that are
   // missing here are lost, unless they are below the log start offset.
@@ -171,7 +171,7 @@ struct History {
     Partition partition;
     int64_t log_start_offset = 0;
     std::vector<Read> read;
-    int64_t size_bytes = -1;  // of the log; -1: unknown
+    int64_t size_bytes = -1;  // log size, or -1 if unknown
   };
   std::vector<FinalRead> final_reads;
 };

@@ -56,7 +56,7 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
       for (const Value value : values)
         if (const int copies = ++places[value];
             copies > 2 || (copies == 2 && !is_retry_of_unknown_record(value, offset)))
-          findings.add(Anomaly::duplicate, "value {} of offset {} is also at {} offset {}", value,
+          findings.add(Anomaly::duplicate, "value {} at offset {} is also at {} offset {}", value,
                        observed.place.at(value).second, partition, offset);
       for (const Value value : values) {
         const auto writer = observed.writer.find(value);
@@ -68,7 +68,7 @@ void check_log(const History& history, const ObservedLogs& observed, Findings& f
       }
     }
   }
-  // Every value that was acknowledged or read must be there at the end.
+  // Every value that was acknowledged or read must be present in the final read.
   for (const History::FinalRead& final_read : history.final_reads) {
     std::set<Value> there;
     for (const Read& read : final_read.read) there.insert(read.value);

@@ -19,7 +19,7 @@ struct ObservedLog {
 
 struct ObservedLogs {
   std::map<Partition, ObservedLog> logs;
-  // The place of each value; the lowest one for duplicates.
+  // The partition and offset of each value; the lowest one for duplicates.
   std::map<Value, std::pair<Partition, int64_t>> place;
   std::map<Value, const Operation*> writer;
 

@@ -43,7 +43,7 @@ std::optional<int64_t> offset_of(const ObservedLogs& observed, const Sent& sent)
 
 void check_polls(const History& history, const ObservedLogs& observed, Findings& findings) {
   for (const auto& [process, operations] : by_process(history)) {
-    std::map<Partition, int64_t> last;  // offset that this process read
+    std::map<Partition, int64_t> last;  // last offset read by this process
     for (const Operation* operation : operations) {
       std::map<Partition, int64_t> in_this_poll;
       for (const Partition& partition : operation->repositioned) last.erase(partition);
@@ -103,7 +103,7 @@ void check_order(const History& history, const ObservedLogs& observed, Findings&
     sort_by(by_end, &Written::completed_us);
     std::vector<const Written*> by_start = by_end;
     sort_by(by_start, &Written::invoked_us);
-    const Written* highest = nullptr;  // of the writes that ended before the current one started
+    const Written* highest = nullptr;  // among the writes that completed before the current one started
     size_t ended = 0;
     for (const Written* write : by_start) {
       for (; ended < by_end.size() && by_end[ended]->completed_us < write->invoked_us; ++ended)

@@ -1,4 +1,5 @@
-// Checks what a share group got: each record until it was done, one member at a time, and in the order of its key.
+// Checks share group deliveries: each record is delivered until it is accepted or rejected, to one member at a time,
+// and in key order.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -11,12 +12,12 @@ namespace {
 
 struct Course {
   std::vector<const ShareDelivery*> deliveries;
-  int64_t may_end_us = INT64_MAX;  // when a member first said that the record is done
-  int64_t ended_us = INT64_MAX;    // when the first of these answers was stored for certain
+  int64_t may_end_us = INT64_MAX;  // when a member first sent a terminal acknowledgment
+  int64_t ended_us = INT64_MAX;    // when one was first confirmed
 };
 using Courses = std::map<std::pair<Partition, int64_t>, Course>;
 
-// The leader may give a record up after this delivery, without a word from any member.
+// At the delivery limit, the leader may archive the record without any acknowledgment.
 bool is_last(const ShareDelivery& delivery) { return delivery.delivery_count >= share_delivery_limit; }
 
 void check_record(const std::pair<Partition, int64_t>& where, const Course& course, int64_t stale_us,
@@ -24,13 +25,15 @@ void check_record(const std::pair<Partition, int64_t>& where, const Course& cour
   const auto& [partition, offset] = where;
   for (const ShareDelivery* later : course.deliveries) {
     if (later->asked_us - stale_us > course.ended_us)
-      findings.add(Anomaly::delivered_again, "offset {} of {} was done at {} us, but {} got it at {} us", offset,
-                   partition, course.ended_us, later->member, later->got_us);
-    if (stale_us > 0) continue;  // with its leader, a partition loses its locks
+      findings.add(Anomaly::delivered_again,
+                   "offset {} of {} was acknowledged at {} us, but was delivered to {} at {} us", offset, partition,
+                   course.ended_us, later->member, later->got_us);
+    if (stale_us > 0) continue;  // a leader change releases all acquisition locks
     for (const ShareDelivery* earlier : course.deliveries)
       if (earlier->got_us < later->asked_us && later->got_us < earlier->held_until_us)
-        findings.add(Anomaly::locked_twice, "offset {} of {} was locked by {} until {} us, but {} got it at {} us",
-                     offset, partition, earlier->member, earlier->held_until_us, later->member, later->got_us);
+        findings.add(Anomaly::locked_twice,
+                     "offset {} of {} was locked by {} until {} us, but was delivered to {} at {} us", offset,
+                     partition, earlier->member, earlier->held_until_us, later->member, later->got_us);
   }
 }
 
@@ -38,7 +41,7 @@ void check_record(const std::pair<Partition, int64_t>& where, const Course& cour
 
 void check_share_group(const History& history, Findings& findings) {
   if (!history.has_share_group) return;
-  // A power cut may bring back what retention had removed before the group got it.
+  // A power loss may bring back records that retention removed before they were delivered.
   const bool has_retention = history.retention_ms >= 0 || history.retention_bytes >= 0;
   Courses courses;
   for (const ShareDelivery& one : history.share_deliveries) {
@@ -55,13 +58,14 @@ void check_share_group(const History& history, Findings& findings) {
   for (const auto& [where, course] : courses) check_record(where, course, history.stale_us, findings);
 
   for (const History::FinalRead& log : history.final_reads) {
-    std::map<int, int64_t> free_us;  // by key: when the last of its records so far may have been done
+    std::map<int, int64_t> free_us;  // by key: the earliest time that all its earlier records may have completed
     for (const Read& record : log.read) {
       const auto found = courses.find({log.partition, record.offset});
       const bool is_done = found != courses.end() && found->second.may_end_us < INT64_MAX;
       if (!is_done && history.shared_partitions.contains(log.partition) && !has_retention)
-        findings.add(Anomaly::never_done, "no member was done with offset {} of {}, which was delivered {} times",
-                     record.offset, log.partition, found == courses.end() ? 0 : found->second.deliveries.size());
+        findings.add(Anomaly::never_done,
+                     "no member accepted or rejected offset {} of {}, which was delivered {} times", record.offset,
+                     log.partition, found == courses.end() ? 0 : found->second.deliveries.size());
       if (found == courses.end()) continue;
       for (const ShareDelivery* delivery : found->second.deliveries)
         if (delivery->value != record.value)
@@ -73,8 +77,8 @@ void check_share_group(const History& history, Findings& findings) {
       for (const ShareDelivery* delivery : found->second.deliveries)
         if (delivery->got_us < free)
           findings.add(Anomaly::overtaken,
-                       "{} got offset {} of {} at {} us, but one before it with key {} was not done", delivery->member,
-                       record.offset, log.partition, delivery->got_us, keyed->second);
+                       "{} received offset {} of {} at {} us, before an earlier record with key {} was completed",
+                       delivery->member, record.offset, log.partition, delivery->got_us, keyed->second);
       free = std::max(free, found->second.may_end_us);
     }
   }

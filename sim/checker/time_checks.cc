@@ -1,4 +1,4 @@
-// Checks lookups by time, and retention by time and size.
+// Checks timestamp lookups, and time- and size-based retention.
 #include <algorithm>
 
 #include "checker/observed_log.h"
@@ -8,7 +8,7 @@ namespace moldau::sim {
 namespace {
 
 // True if retention may have removed the record before the lookup. It may still be in the final read, because a power
-// cut can bring removed records back.
+// loss can bring removed records back.
 bool may_have_been_away(const History& history, const Read& read, const TimeLookup& lookup) {
   return history.retention_bytes >= 0 ||
          (history.retention_ms >= 0 && read.timestamp_ms + history.retention_ms < lookup.told_ms);
@@ -67,8 +67,9 @@ void check_retention(const History& history, const ObservedLogs& observed, Findi
       const std::map<int64_t, int64_t>& times = newest_ms[told.partition];
       const auto after = times.lower_bound(told.offset);
       if (after == times.begin() || std::prev(after)->second + history.retention_ms < told.told_ms) continue;
-      findings.add(Anomaly::removed_too_early, "{}: the log starts at offset {} at {} ms, after a value of {} ms",
-                   told.partition, told.offset, told.told_ms, std::prev(after)->second);
+      findings.add(Anomaly::removed_too_early,
+                   "{}: the log starts at offset {} at {} ms, past a record with timestamp {} ms", told.partition,
+                   told.offset, told.told_ms, std::prev(after)->second);
     }
   }
   for (const History::FinalRead& log : history.final_reads)

@@ -1,5 +1,4 @@
-// Checks that transactions take effect as a whole, and that groups which process records in transactions do so exactly
-// once.
+// Checks that transactions are atomic, and that transactional processors handle each record exactly once.
 #include <algorithm>
 
 #include "checker/observed_log.h"
@@ -45,14 +44,14 @@ void check_transactions(const History& history, const ObservedLogs& observed, Fi
     }
     if (visible != nullptr && missing != nullptr)
       findings.add(Anomaly::torn_transaction,
-                   "process {} sent value {} to {}, which is there, and {} to {}, which is not", operation.process,
+                   "process {} sent value {} to {}, which is visible, and {} to {}, which is not", operation.process,
                    visible->value, visible->partition, missing->value, missing->partition);
   }
 }
 
 void check_processing(const History& history, Findings& findings) {
   const std::map<Partition, FinalLog> logs = final_logs(history);
-  std::map<std::string, std::map<Value, Value>> made;  // group -> source -> what is visible of what was made from it
+  std::map<std::string, std::map<Value, Value>> made;  // group -> input value -> visible output value
   for (const Operation& operation : history.operations)
     for (const Sent& sent : operation.sent) {
       if (!sent.source) continue;
@@ -61,7 +60,7 @@ void check_processing(const History& history, Findings& findings) {
       if (log == logs.end() || !log->second.values.contains(sent.value)) continue;
       const auto [first, is_new] = of_group.try_emplace(*sent.source, sent.value);
       if (!is_new)
-        findings.add(Anomaly::processed_twice, "group {} made the values {} and {} from {}", operation.group,
+        findings.add(Anomaly::processed_twice, "group {} derived both {} and {} from value {}", operation.group,
                      first->second, sent.value, *sent.source);
     }
 
@@ -70,7 +69,7 @@ void check_processing(const History& history, Findings& findings) {
     int64_t& below = removed_below[told.partition];
     below = std::max(below, told.offset);
   }
-  std::map<std::pair<std::string, Partition>, int64_t> positions;  // the highest committed offset that was told
+  std::map<std::pair<std::string, Partition>, int64_t> positions;  // highest committed offset observed
   for (const CommittedOffset& told : history.committed) {
     int64_t& position = positions[{told.group, told.partition}];
     position = std::max(position, told.offset);
@@ -83,7 +82,7 @@ void check_processing(const History& history, Findings& findings) {
         if (read.offset >= removed_below[log.partition] && read.offset < position->second &&
             !of_group.contains(read.value))
           findings.add(Anomaly::never_processed,
-                       "group {} committed offset {} of {}, but made nothing from value {} at {}", group,
+                       "group {} committed offset {} of {}, but never processed value {} at offset {}", group,
                        position->second, log.partition, read.value, read.offset);
     }
 }

@@ -49,7 +49,7 @@ constexpr HeaderField header_fields[] = {{"base offset", {0, 8}},
 constexpr size_t unchecked_header_bytes = 16;  // neither the CRC nor a constant covers them
 constexpr size_t sector_bytes = 512;
 
-// Collects the damages of one file. Leaves out those that change nothing, or the same as an earlier one.
+// Collects the corruptions for one file, omitting no-ops and duplicates.
 class FileDamages {
  public:
   FileDamages(const std::string& path, const Bytes& bytes) : path_(path), bytes_(bytes) {}
@@ -102,7 +102,7 @@ void damage_batch(FileDamages& damages, std::string_view which, Range batch) {
   for (const auto& [name, field] : header_fields) {
     const auto detail = [&](const char* bit) { return fmt::format("{} bit of the {} batch's {}", bit, which, name); };
     damages.flip(detail("low"), batch.begin + field.end - 1, 0);
-    damages.flip(detail("high"), batch.begin + field.begin, 6);  // below the sign, which is easy to refuse
+    damages.flip(detail("high"), batch.begin + field.begin, 6);  // avoids the sign bit, which is easy to detect
     if (field.end <= unchecked_header_bytes) damages.flip(detail("ninth"), batch.begin + field.end - 2, 0);
   }
   damages.flip(fmt::format("a record of the {} batch", which), batch.end - 2, 0);
@@ -110,7 +110,7 @@ void damage_batch(FileDamages& damages, std::string_view which, Range batch) {
   damages.shorten(fmt::format("before the {} batch", which), batch.begin);
 }
 
-// The names, numbers and ids of a text; none if the bytes are no text.
+// The names, numbers and ids in a text file. Empty if the bytes are not text.
 std::vector<Range> words_of(const Bytes& bytes) {
   std::vector<Range> words;
   for (size_t at = 0; at < bytes.size(); ++at) {
@@ -136,7 +136,7 @@ void damage_text(FileDamages& damages, const Bytes& bytes, const std::vector<Ran
   }
 }
 
-// Index entries have 8 or 12 bytes, so these are the low bytes of the fields of the first and the last one.
+// Index entries are 8 or 12 bytes long, so these are the low bytes of the fields in the first and last entries.
 void damage_binary(FileDamages& damages, size_t size) {
   for (const size_t at : {size_t{0}, size_t{3}, size_t{7}, size_t{11}})
     if (at < size) damages.flip(fmt::format("byte {}", at), at, 1);
@@ -145,7 +145,7 @@ void damage_binary(FileDamages& damages, size_t size) {
     if (back <= size) damages.flip(fmt::format("byte {} from the end", back), size - back, 1);
 }
 
-// Removes what is at and below `path`, except for the files that remain and their directories.
+// Removes everything at and below `path`, except for the remaining files and their directories.
 void remove_others(Disk& disk, const std::string& path, const Files& remains) {
   std::vector<runtime::DirectoryEntry> entries;
   disk.list(path, entries);
@@ -213,7 +213,7 @@ std::vector<Damage> damages_of_directory(const std::string& path, const Files& o
 void inflict(const Damage& damage, runtime::simulated::Node& machine) {
   Disk& disk = machine.disk;
   const int64_t now_ms = machine.is_running() ? machine.environment()->wall_clock_ms() : 0;
-  int64_t newest_ms = now_ms;  // for files that are not there now
+  int64_t newest_ms = now_ms;  // used for files that do not exist yet
   for (const InodePtr& file : disk.every_file()) newest_ms = std::max(newest_ms, file->modified_ms);
   Files remains = copy_files(disk, damage.path);
   damage.change(remains);

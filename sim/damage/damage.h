@@ -1,7 +1,8 @@
-// Damage: what may happen to the files of one node. The sweep tries all of it, and the random worlds draw from it.
+// Corruption: the faults that can be injected into one node's files. The sweep tries all of them, and random worlds
+// draw from them.
 //
-// Called from outside all shards. Of a file's format it knows only whether it holds batches, text or other bytes, so a
-// new kind of file needs no change here.
+// Called from outside all shards. It distinguishes only between record batches, text and other binary data, so a new
+// file type needs no change here.
 #pragma once
 
 #include <functional>
@@ -14,7 +15,7 @@
 
 namespace moldau::sim {
 
-// The contents of files, by their paths.
+// File contents by path.
 using Files = std::map<std::string, Bytes>;
 
 // A copy of the file at `path`, or of all files below it.
@@ -22,19 +23,19 @@ using Files = std::map<std::string, Bytes>;
 
 struct Damage {
   std::string fault;                   // flip, zero, shorten, empty, delete, older copy, foreign copy
-  std::string detail;                  // which part; may be empty
-  std::string path;                    // of a file or a directory
-  std::function<void(Files&)> change;  // gets the files at and below `path`
+  std::string detail;                  // the affected part; may be empty
+  std::string path;                    // a file or directory
+  std::function<void(Files&)> change;  // applied to the files at and below `path`
 };
 
-// `older` is an earlier copy of the same volume, `foreign` one of another installation. Both may be empty, and must
-// outlive the damages.
+// `older` is an earlier copy of the same volume, and `foreign` is a volume from another cluster. Both may be empty, and
+// must outlive the returned corruptions.
 [[nodiscard]] std::vector<Damage> damages_of_file(const std::string& path, const Bytes& bytes, const Files& older);
 [[nodiscard]] std::vector<Damage> damages_of_directory(const std::string& path, const Files& older,
                                                        const Files& foreign);
 
-// Changes the page cache and the medium. If the node runs, files change in place and get the current time, as when
-// another process writes them. Otherwise they keep their times, as when the medium decays.
+// Changes both the page cache and the disk. If the node is running, files change in place and get a new modification
+// time, as if another process wrote them. Otherwise they keep their times, as with bit rot.
 void inflict(const Damage& damage, runtime::simulated::Node& machine);
 
 }  // namespace moldau::sim

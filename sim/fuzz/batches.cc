@@ -40,7 +40,7 @@ Bytes make_batch(std::string_view kind, bool is_transactional, const Values& kno
                  runtime::simulated::Random& random) {
   protocol::RecordBatchHeader header{.base_offset = Offset(0), .base_timestamp_ms = now_ms, .max_timestamp_ms = now_ms};
   const Bytes records = plain_records(kind, header.count);
-  const Codec codec = kind.starts_with("offsets") ? Codec::none  // only there does Kafka take them
+  const Codec codec = kind.starts_with("offsets") ? Codec::none  // Kafka accepts them only uncompressed
                       : records.size() > 20 << 20 ? Codec::zstd
                       : records.size() > 1000     ? static_cast<Codec>(random.between(1, 4))
                                                   : static_cast<Codec>(random.between(0, 4));

@@ -1,4 +1,4 @@
-// Record batches that a leader may accept, small on the wire and as large or as odd as possible inside.
+// Record batches that a leader may accept: small on the wire, but as large or unusual as possible once decompressed.
 #pragma once
 
 #include <array>
@@ -10,12 +10,12 @@
 
 namespace moldau::sim::fuzz {
 
-// Each is what its name says, in the two sizes that a node with little memory takes and does not take.
+// Each kind names the extreme part. A node with little memory accepts the regular sizes and rejects the huge ones.
 inline constexpr std::array extreme_batch_kinds{"value",           "huge-value",   "headers",        "huge-headers",
                                                 "records",         "huge-records", "offsets-repeat", "offsets-leap",
                                                 "times-alternate", "times-largest"};
 
-// `kind` is one of those, or anything else for a few small records. A transactional batch is of $producerId.
+// `kind` is one of the above; any other value gives a few small records. A transactional batch uses $producerId.
 [[nodiscard]] Bytes make_batch(std::string_view kind, bool is_transactional, const Values& known, int64_t now_ms,
                                runtime::simulated::Random& random);
 

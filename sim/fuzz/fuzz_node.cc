@@ -1,11 +1,11 @@
-// Sends a whole node valid but extreme requests of every API. See docs/internals/fuzzing.md.
+// Sends valid but extreme requests for every API to a complete node. See docs/internals/memory.md.
 //
 //   fuzz_node [--only REGEX] [--every N] [--part K] [--seed S] [--list] [--verbose]
 //
-// A round plays one story, in which one field of one request is extreme. Then time passes, the node restarts, and the
-// story is played again. --only runs the rounds whose names match, and --every N one of N rounds, of which --part says
-// which. The seed chooses versions, codecs and odd values. --verbose shows responses and the node's log. The exit code
-// is 1 if a round failed.
+// A round runs one scenario in which one field of one request is extreme. Then time advances, the node restarts, and
+// the scenario runs again. --only selects rounds by name. --every N splits the rounds into N parts, and --part selects
+// one. The seed chooses versions, codecs and unusual values. --verbose shows responses and the node's log. The exit
+// code is 1 if a round failed.
 #include <fmt/format.h>
 #include <regex.h>
 #include <sys/resource.h>
@@ -50,9 +50,9 @@ std::vector<Round> all_rounds() {
       if (!step.is_attacked) continue;
       attacked.insert(step.api);
       for (const Attack& attack : attacks_on(*step.api)) {
-        // The decoder fails before any handler sees such a request, so a few show it for all.
+        // The decoder rejects such requests before any handler sees them, so a few APIs are representative.
         if (attack.kind == "beyond" && step.api->name != "Fetch" && step.api->name != "ShareFetch") continue;
-        if (attack.kind == "flood" && attack.path.size() > 2) continue;  // the outer array holds as much
+        if (attack.kind == "flood" && attack.path.size() > 2) continue;  // the outer array uses as much memory
         const bool depends_on_topic = attack.path.back()->type->kind == protocol::ValueKind::records;
         for (const std::string& topic : std::span(story.topics).first(depends_on_topic ? story.topics.size() : 1))
           rounds.push_back({fmt::format("{}/{}/{}.{}/{}", story.name, topic, &step - story.steps.data() + 1,
@@ -62,7 +62,7 @@ std::vector<Round> all_rounds() {
     }
   for (const protocol::ApiInfo& api : protocol::api_table())
     if (!attacked.contains(&api) && !(api.broker_versions.is_empty() && api.controller_versions.is_empty())) {
-      fmt::print(stderr, "{} is in no story: add it to sim/fuzz/stories.cc\n", api.name);
+      fmt::print(stderr, "{} is not covered by any scenario: add it to sim/fuzz/stories.cc\n", api.name);
       std::exit(2);
     }
   return rounds;
@@ -88,7 +88,7 @@ void play(const Story& story, const Round* round, RequestMaker& maker, WatchedNo
   }
 }
 
-// Runs it in a copy of this process, so that each round begins with the same node.
+// Runs the round in a forked process, so that each round starts from the same node state.
 bool passes(const Round& round, RequestMaker prepared, WatchedNode& node, const Options& options) {
   if (const pid_t child = fork(); child != 0) {
     int status = 0;
@@ -105,7 +105,7 @@ bool passes(const Round& round, RequestMaker prepared, WatchedNode& node, const 
   play(*round.story, &round, maker, node, options);
   node.run_for(12'000);  // for timeouts, delivery and compaction
   node.restart();
-  node.run_for(500);  // the coordinators load
+  node.run_for(500);  // lets the coordinators load
   play(*round.story, nullptr, maker, node, options);
   _exit(0);
 }
@@ -126,7 +126,7 @@ int run(const Options& options) {
   set_log_sink([&options](LogLevel, std::string_view line) {
     if (options.is_verbose) fmt::print("    {}\n", line.substr(0, 300));
   });
-  static WatchedNode& node = *new WatchedNode;  // never destroyed, because it runs
+  static WatchedNode& node = *new WatchedNode;  // never destroyed, because it is still running
   RequestMaker maker({{"topic", "plain"},
                       {"groupId", "group"},
                       {"member", "member"},

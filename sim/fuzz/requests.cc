@@ -29,7 +29,7 @@ std::shared_ptr<void> new_message(const MessageType& type) { return {type.create
 
 void* field_in(void* message, const FieldType& field) { return static_cast<std::byte*>(message) + field.offset; }
 
-// Calls `visit` with the number at `value`, if it is one.
+// Calls `visit` with the number at `value` if `kind` is numeric.
 template <class Visit>
 void visit_number(ValueKind kind, void* value, Visit visit) {
   if (kind == ValueKind::int8) visit(*static_cast<int8_t*>(value));
@@ -87,7 +87,7 @@ struct Filling {
   const Step& step;
   const Attack* attack;
   int16_t version;
-  size_t attacked_count;  // of the attacked array
+  size_t attacked_count;  // length of the attacked array
   int64_t now_ms;
   Values known;
   Random random;
@@ -101,7 +101,7 @@ struct Filling {
   }
   [[nodiscard]] bool is_attacked() const { return leads_to_attack() && path.size() == attack->path.size(); }
 
-  // What the step or the defaults say of the current field. Looked up once, because arrays are long.
+  // The current field's value from the step or the defaults. Cached, because arrays are long.
   const std::string* given(std::string_view suffix = "") {
     const FieldType* const parent = path.size() > 1 ? path[path.size() - 2] : nullptr;
     const auto [found, is_new] = given_.try_emplace({parent, path.back(), suffix.empty()}, nullptr);
@@ -113,7 +113,7 @@ struct Filling {
     return nullptr;
   }
 
-  // `index` makes the element of an array differ from the others.
+  // `index` is used to make array elements distinct.
   void fill(const ValueType& type, void* value, size_t index) {
     if (type.kind == ValueKind::structure) return fill_fields(type, value, index);
     if (type.kind == ValueKind::unknown_tagged_fields) return;
@@ -166,13 +166,13 @@ struct Filling {
     }
     if (text != nullptr && *text != "null") set(kind, value, alternative(*text));
     if (index > 0) vary(kind, value, index);
-    // The strings of the structs around the array.
+    // Strings in the structs that enclose the array.
     const bool is_around = attack != nullptr && attack->kind == "named" && path.size() <= attack->path.size() &&
                            !is_attacked() && std::equal(path.begin(), path.end() - 1, attack->path.begin());
     if (is_around && kind == ValueKind::string) static_cast<std::string*>(value)->resize(8000, 'n');
     if (!is_attacked() || attack->is_on_array) return;
     make_extreme(kind, value);
-    if (is_variable) known[given_text->substr(1)] = text_of(kind, value);  // the story goes on with it
+    if (is_variable) known[given_text->substr(1)] = text_of(kind, value);  // later steps reuse the value
   }
 
   [[nodiscard]] std::string alternative(std::string_view text) const {

@@ -1,4 +1,5 @@
-// Makes the request of a story's step from the tables that schema/ generates, with one field taken to an extreme.
+// Builds the request for a scenario step from the tables generated from schema/, with one field set to an extreme
+// value.
 #pragma once
 
 #include <optional>
@@ -12,14 +13,14 @@
 
 namespace moldau::sim::fuzz {
 
-// What is done to which field of a request.
+// A request field and the mutation applied to it.
 struct Attack {
   std::vector<const protocol::FieldType*> path;  // from the request to the field
-  // Of a string or bytes: longest, odd. Of a number: largest, odd. Of records: a kind of batches.h. Of an array:
-  //   distinct, same   as many elements as the node takes
-  //   named            the same, and the strings around them are long
-  //   beyond           many more than it takes
-  //   flood            `distinct`, on many connections that read no response
+  // For strings and bytes: longest, odd. For numbers: largest, odd. For records: a kind from batches.h. For arrays:
+  //   distinct, same   as many elements as the node accepts
+  //   named            likewise, with long strings in the enclosing structs
+  //   beyond           far more elements than the node accepts
+  //   flood            `distinct`, on many connections that never read the response
   std::string kind;
   bool is_on_array = false;
 
@@ -31,18 +32,19 @@ struct Attack {
 
 class RequestMaker {
  public:
-  // `known` gives the first values of `$name`. `max_weight_bytes`: of a request that the node takes.
+  // `variables` holds the initial value of each `$name`. `max_weight_bytes` is the node's request weight limit.
   RequestMaker(Values known, size_t max_weight_bytes, uint64_t seed)
       : known(std::move(known)), max_weight_bytes_(max_weight_bytes), random_(seed) {}
 
   struct Request {
-    Bytes frame;  // with its size
+    Bytes frame;  // including the size prefix
     int16_t version = 0;
     Listener listener = Listener::broker;
   };
   // `attack` may be null.
   [[nodiscard]] Request make(const Step& step, const Attack* attack, int64_t now_ms);
-  // Learns ids and epochs from a response without its size. Returns its error codes, or null if it cannot be decoded.
+  // Captures ids and epochs from a response without its size prefix. Returns its error codes, or null if it cannot be
+  // decoded.
   [[nodiscard]] std::optional<std::string> learn(const Step& step, int16_t version, ByteView response);
 
   Values known;

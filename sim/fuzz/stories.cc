@@ -29,10 +29,10 @@ constexpr const char* defaults_text = R"(
   processId=process offlineLogDirs#=0 unreachableBrokers#=0 cordonedLogDirs=null
 )";
 
-// A line is `story NAME TOPICS...` or a step; a line with more indentation continues the one before. A step in
+// Each line is `scenario NAME TOPICS...` or a step; a further indented line continues the previous one. A step in
 // parentheses is not attacked.
 constexpr const char* preparation_text = R"(
-story preparation plain
+scenario preparation plain
   CreateTopics topics.name=plain numPartitions=3 replicationFactor=1 configs#=0
   CreateTopics topics.name=wide numPartitions=100 replicationFactor=1 configs#=0
   CreateTopics topics.name=compacted numPartitions=1 replicationFactor=1 configs.name=cleanup.policy value=compact
@@ -58,7 +58,7 @@ story preparation plain
 )";
 
 constexpr const char* stories_text = R"(
-story connection wide
+scenario connection wide
   ApiVersions clientSoftwareName=name clientSoftwareVersion=1 clusterId=null
   SaslHandshake mechanism=PLAIN
   SaslAuthenticate
@@ -70,7 +70,7 @@ story connection wide
   GetTelemetrySubscriptions
   PushTelemetry clientInstanceId=$clientInstanceId subscriptionId=$subscriptionId
 
-story records plain compacted recompressed delayed
+scenario records plain compacted recompressed delayed
   Produce transactionalId=null
   (Produce transactionalId=null)
   Fetch sessionEpoch=0
@@ -81,14 +81,14 @@ story records plain compacted recompressed delayed
   DescribeProducers
   DeleteRecords offset=1
 
-story ordered-queue plain
+scenario ordered-queue plain
   (ShareGroupHeartbeat groupId=ordered memberId=member memberEpoch=0)
   Produce transactionalId=null
   (ShareFetch groupId=ordered memberId=member acknowledgementBatches#=0 maxWaitMs=1000)
   (ShareAcknowledge groupId=ordered memberId=member shareSessionEpoch=1 firstOffset=0 lastOffset=0 acknowledgeTypes=3)
   (ShareFetch groupId=ordered memberId=member shareSessionEpoch=2 acknowledgementBatches#=0)
 
-story classic-group plain
+scenario classic-group plain
   JoinGroup
   JoinGroup
   SyncGroup assignments#=1
@@ -102,7 +102,7 @@ story classic-group plain
   OffsetDelete
   DeleteGroups
 
-story static-member plain
+scenario static-member plain
   JoinGroup groupInstanceId=$instanceId
   (SyncGroup groupInstanceId=$instanceId assignments#=1)
   (JoinGroup groupInstanceId=$instanceId memberId=)
@@ -110,7 +110,7 @@ story static-member plain
   OffsetFetch groups.memberId=null groups.memberEpoch=-1
   (DescribeGroups)
 
-story consumer-group wide
+scenario consumer-group wide
   ConsumerGroupHeartbeat memberId=$member memberEpoch=0 topicPartitions#=0
   ConsumerGroupHeartbeat memberId=$member
   (JoinGroup memberId=)
@@ -118,7 +118,7 @@ story consumer-group wide
   (OffsetCommit memberId=$member generationIdOrMemberEpoch=$memberEpoch)
   (ConsumerGroupHeartbeat memberId=$member memberEpoch=-1)
 
-story share-group plain
+scenario share-group plain
   ShareGroupHeartbeat memberId=$member memberEpoch=0
   (ShareGroupHeartbeat memberId=$member)
   ShareFetch memberId=$member acknowledgementBatches#=0 maxWaitMs=1000
@@ -131,7 +131,7 @@ story share-group plain
   DeleteShareGroupOffsets
   (DeleteGroups)
 
-story share-state plain
+scenario share-state plain
   InitializeShareGroupState
   ReadShareGroupState
   WriteShareGroupState deliveryState=2
@@ -139,7 +139,7 @@ story share-state plain
   (ShareFetch memberId=$member acknowledgementBatches#=0)
   DeleteShareGroupState
 
-story streams-group wide
+scenario streams-group wide
   StreamsGroupHeartbeat memberId=$member memberEpoch=0 activeTasks#=0 standbyTasks#=0 warmupTasks#=0 taskOffsets=null
     taskEndOffsets=null stateChangelogTopics.name=store topicConfigs#=0 repartitionSinkTopics=shuffled
     repartitionSourceTopics.name=shuffled copartitionGroups#=1 copartitionGroups.sourceTopics=0
@@ -151,7 +151,7 @@ story streams-group wide
   StreamsGroupTopologyDescriptionUpdate memberId=$member
   (StreamsGroupHeartbeat memberId=$member memberEpoch=-1 topology=null)
 
-story transaction plain
+scenario transaction plain
   InitProducerId producerId=-1 producerEpoch=-1
   AddPartitionsToTxn
   Produce records=transactional
@@ -165,7 +165,7 @@ story transaction plain
   WriteTxnMarkers
   (Fetch isolationLevel=1)
 
-story topics plain
+scenario topics plain
   CreateTopics topics.name=$newTopic numPartitions=2 replicationFactor=1 configs.name=retention.ms value=1000
   CreateTopics topics.name=placed numPartitions=-1 replicationFactor=-1 assignments#=1 brokerIds=1 configs#=0
   CreatePartitions count=4 assignments=null
@@ -176,7 +176,7 @@ story topics plain
   AlterReplicaLogDirs path=/more
   DeleteTopics topics.name=$newTopic topicId=AAAAAAAAAAAAAAAAAAAAAA
 
-story configs plain
+scenario configs plain
   IncrementalAlterConfigs resourceType=2 resourceName=$topic configs.name=leader.replication.throttled.replicas
     configOperation=2 value=0:1
   IncrementalAlterConfigs resourceType=32 configs.name=consumer.session.timeout.ms value=50000
@@ -189,7 +189,7 @@ story configs plain
   DescribeClientQuotas matchType=2 match=null
   UpdateFeatures feature=group.version maxVersionLevel=1
 
-story security plain
+scenario security plain
   CreateAcls resourceType=2
   DescribeAcls operation=1 permissionType=1
   DeleteAcls operation=1 permissionType=1
@@ -197,7 +197,7 @@ story security plain
     saltedPassword=0123456789abcdef0123456789abcdef
   DescribeUserScramCredentials name=$resourceName
 
-story tokens plain
+scenario tokens plain
   SaslHandshake listener=sasl mechanism=PLAIN
   SaslAuthenticate listener=sasl authBytes=hex:00610062
   CreateDelegationToken listener=sasl ownerPrincipalType=User ownerPrincipalName=a
@@ -205,7 +205,7 @@ story tokens plain
   DescribeDelegationToken listener=sasl
   ExpireDelegationToken listener=sasl
 
-story brokers plain
+scenario brokers plain
   BrokerRegistration logDirs=AAAAAAAAAAgAAAAAAAAACA features.minSupportedVersion=0 features#=7
     features.name=$features
   BrokerHeartbeat currentMetadataOffset=1000000
@@ -218,7 +218,7 @@ story brokers plain
   UnregisterBroker
   UnregisterController
 
-story quorum __cluster_metadata
+scenario quorum __cluster_metadata
   DescribeQuorum
   Fetch listener=CONTROLLER topicId=AAAAAAAAAAAAAAAAAAAAAQ replicaState.replicaId=2 currentLeaderEpoch=1
     lastFetchedEpoch=0
@@ -250,7 +250,7 @@ std::vector<Story> read_stories(std::string text) {
     std::istringstream words(line);
     std::string first;
     if (!(words >> first)) continue;
-    if (first == "story") {
+    if (first == "scenario") {
       words >> all.emplace_back().name;
       for (std::string topic; words >> topic;) all.back().topics.push_back(topic);
       continue;
@@ -265,8 +265,8 @@ std::vector<Story> read_stories(std::string text) {
 }  // namespace
 
 const Story& preparation() {
-  static const Story story = read_stories(preparation_text).front();
-  return story;
+  static const Story scenario = read_stories(preparation_text).front();
+  return scenario;
 }
 
 const std::vector<Story>& stories() {

@@ -1,7 +1,7 @@
-// The fuzzer's stories: short sequences of valid requests that lead into each part of a node.
+// The fuzzer's scenarios: short sequences of valid requests that exercise each part of a node.
 //
-// Only the values that matter are written down. schema/ supplies the fields, so a new field is attacked without a
-// change here, and the fuzzer refuses to run until a new API has a story.
+// Only the relevant values are specified. schema/ supplies the fields, so a new field is attacked without a change
+// here, and the fuzzer does not run until a new API has a scenario.
 #pragma once
 
 #include <map>
@@ -12,29 +12,29 @@
 
 namespace moldau::sim::fuzz {
 
-// By the name of a field, or `parent.field`. The text `null`; a number, uuid or string; `hex:` and bytes; or `$name`:
-// what the story's requests and responses last had in a field of that name. `field#` has the size of an array, whose
-// elements take turns among alternatives `a|b`.
+// Keyed by field name or `parent.field`. A value is `null`; a number, UUID or string; `hex:` followed by bytes; or
+// `$name`, the last value of that field in the scenario's requests and responses. `field#` sets an array's size, and
+// its elements cycle through the alternatives in `a|b`.
 using Values = std::map<std::string, std::string, std::less<>>;
 
-enum class Listener : uint8_t { broker, controller, sasl };  // on the ports from 9092 on
+enum class Listener : uint8_t { broker, controller, sasl };  // on consecutive ports starting at 9092
 
 struct Step {
   const protocol::ApiInfo* api = nullptr;
   Values values;
-  bool is_attacked = true;  // false if the step is attacked in another story
+  bool is_attacked = true;  // false if the step is attacked in another scenario
 };
 
 struct Story {
   std::string name;
-  std::vector<std::string> topics;  // of which one is $topic
+  std::vector<std::string> topics;  // candidates for $topic
   std::vector<Step> steps;
 };
 
-// Creates what the other stories need. Is played once, without an attack.
+// Creates the resources that the other scenarios need. Runs once, without an attack.
 [[nodiscard]] const Story& preparation();
 [[nodiscard]] const std::vector<Story>& stories();
-// For fields that a step does not name. Others keep the default of the schema, and arrays have one element.
+// Values for fields that a step does not set. All other fields keep their schema default, and arrays have one element.
 [[nodiscard]] const Values& default_values();
 
 }  // namespace moldau::sim::fuzz

@@ -24,8 +24,8 @@ size_t heap_peak_bytes = 0;
 }  // namespace
 
 void* operator new(size_t size) {
-  constexpr size_t hopeless_bytes = size_t{3} << 29;  // do not wait for the turn's end
-  if (size > hopeless_bytes - heap_bytes) fail_round("the node takes more than 1.5 GiB of memory");
+  constexpr size_t hopeless_bytes = size_t{3} << 29;  // fail without waiting for the turn to end
+  if (size > hopeless_bytes - heap_bytes) fail_round("the node used more than 1.5 GiB of memory");
   void* const memory = std::malloc(size);
   heap_bytes += malloc_usable_size(memory);
   heap_peak_bytes = std::max(heap_peak_bytes, heap_bytes);
@@ -45,8 +45,8 @@ namespace moldau::sim::fuzz {
 
 using runtime::task;
 
-// One connection must not make the node take more than a third of its limit. With many, each shard holds its budget for
-// requests, the largest holder and the newest request, which are an eighth each (broker::RequestMemory).
+// One connection must not make the node use more than a third of its limit. With many connections, each shard holds its
+// request budget, the largest holder and the newest request, which are one eighth each (broker::RequestMemory).
 static size_t max_growth_bytes(bool is_flooded) { return WatchedNode::memory_limit_bytes / (is_flooded ? 2 : 3); }
 
 static int64_t cpu_us() {
@@ -55,7 +55,7 @@ static int64_t cpu_us() {
   return now.tv_sec * 1'000'000 + now.tv_nsec / 1000;
 }
 
-// A turn may take several times as long as sorting the most elements that a request can have. Quadratic work on them
+// A turn may take several times as long as sorting the maximum number of elements in a request. Quadratic work on them
 // takes hundreds of times as long.
 static int64_t measure_max_turn_us() {
   const size_t weight =
@@ -123,20 +123,20 @@ WatchedNode::WatchedNode()
 void WatchedNode::boot() {
   world_.boot(machine_, [this](runtime::Environment& environment) -> task<void> {
     node_ = std::make_unique<server::Node>(environment, fuzzed_config());
-    node_->on_fatal = [](const std::string& why) { fail_round("the node stops: " + why); };
+    node_->on_fatal = [](const std::string& why) { fail_round("the node hit a fatal error: " + why); };
     if (const auto started = co_await node_->start(); !started)
-      fail_round("the node does not start: " + started.error());
+      fail_round("the node failed to start: " + started.error());
     while (!should_stop_) co_await runtime::sleep_ms(500);
     co_await node_->stop();
     node_ = nullptr;
   });
   if (!run_until([this] { return node_ != nullptr && node_->is_ready(); }, 600'000))
-    fail_round("the node does not get ready");
+    fail_round("the node did not become ready");
 }
 
 void WatchedNode::restart() {
   should_stop_ = true;
-  if (!run_until([this] { return !machine_.is_running(); }, 600'000)) fail_round("the node does not stop");
+  if (!run_until([this] { return !machine_.is_running(); }, 600'000)) fail_round("the node did not shut down");
   should_stop_ = false;
   for (ConnectionPtr& connection : connections_) flooding_.push_back(std::move(connection));
   boot();
@@ -152,8 +152,7 @@ bool WatchedNode::run_until(const std::function<bool()>& done, int64_t limit_ms)
     const int64_t turn_us = cpu_us() - turn_began_us_;
     longest_turn_us_ = std::max(longest_turn_us_, turn_us);
     if (turn_us > max_turn_us_)
-      fail_round(
-          fmt::format("a turn takes {} ms of CPU time; the limit is {} ms", turn_us / 1000, max_turn_us_ / 1000));
+      fail_round(fmt::format("a turn took {} ms of CPU time; the limit is {} ms", turn_us / 1000, max_turn_us_ / 1000));
     const size_t others_bytes = baseline_bytes_ + client_bytes_ + flooded_frame_.size();
     if (heap_peak_bytes <= others_bytes + peak_bytes_) continue;
     peak_bytes_ = heap_peak_bytes - others_bytes;
@@ -162,7 +161,7 @@ bool WatchedNode::run_until(const std::function<bool()>& done, int64_t limit_ms)
     size_t disk_bytes = 0;
     for (const auto& file : machine_.disk.every_file()) disk_bytes += file->seen.capacity() + file->kept.capacity();
     if (peak_bytes_ > budget_bytes + disk_bytes)
-      fail_round(fmt::format("the node takes {} MiB of memory; the budget is {} MiB", (peak_bytes_ - disk_bytes) >> 20,
+      fail_round(fmt::format("the node used {} MiB of memory; the budget is {} MiB", (peak_bytes_ - disk_bytes) >> 20,
                              budget_bytes >> 20));
   }
   return true;
@@ -175,7 +174,7 @@ void WatchedNode::run_for(int64_t duration_ms) {
 int64_t WatchedNode::wall_clock_ms() const { return client_.environment()->wall_clock_ms(); }
 
 std::string WatchedNode::take_peaks() {
-  return fmt::format("{} MiB, a turn of {} % of the limit", std::exchange(peak_bytes_, 0) >> 20,
+  return fmt::format("{} MiB, longest turn {} % of the limit", std::exchange(peak_bytes_, 0) >> 20,
                      std::exchange(longest_turn_us_, 0) * 100 / max_turn_us_);
 }
 
@@ -189,7 +188,7 @@ task<void> WatchedNode::send(ConnectionPtr& connection, const Bytes& frame, List
   if (connection == nullptr) {
     const runtime::Address address{machine_.host, static_cast<uint16_t>(9092 + std::to_underlying(listener))};
     auto connected = co_await client_.environment()->network().connect(address, 1000);
-    if (!connected) fail_round("the node takes no connection");
+    if (!connected) fail_round("the node did not accept the connection");
     connection = std::move(*connected);
   }
   const runtime::OutputPart part{.bytes = frame};
@@ -222,7 +221,7 @@ std::optional<Bytes> WatchedNode::exchange(const Bytes& frame, Listener listener
     }
     has_response = has_size && co_await read_fully(*connection, response);
   });
-  if (!run_until([&] { return is_sent; }, 600'000)) fail_round("the node does not read the request");
+  if (!run_until([&] { return is_sent; }, 600'000)) fail_round("the node did not read the request");
   if (!run_until([&] { return has_response.has_value(); }, 15'000)) {
     on_client([&connection]() -> task<void> { co_return connection->close(); });
     run_until([&] { return has_response.has_value(); }, 1000);

@@ -1,8 +1,8 @@
-// WatchedNode: a whole node with a memory limit of 512 MiB in a simulated world, and connections to it.
+// MonitoredNode: a complete node with a 512 MiB memory limit in a simulated world, and client connections to it.
 //
-// The process ends with exit code 1 as soon as the node stops by itself, takes more than its budget of memory, or keeps
-// a shard busy for too long. Memory is what operator new has handed out, less the simulated disk. A turn is measured in
-// CPU time, against a fixed piece of work, so that the limit suits any machine, load and sanitizer.
+// The process exits with code 1 as soon as the node stops unexpectedly, exceeds its memory budget, or blocks a shard
+// for too long. Memory use is the total allocated by operator new, minus the simulated disk. Each turn is measured in
+// CPU time relative to a calibration workload, so that the limit suits any machine, load and sanitizer.
 #pragma once
 
 #include <deque>
@@ -27,13 +27,13 @@ class WatchedNode {
   void run_for(int64_t duration_ms);
   [[nodiscard]] int64_t wall_clock_ms() const;
 
-  // Returns the response without its size; null if none comes within a few seconds, or the connection closes.
+  // Returns the response without its size prefix, or null if it times out or the connection closes.
   [[nodiscard]] std::optional<Bytes> exchange(const Bytes& frame, Listener listener);
   // Sends the frame on each of `count` new connections, which stay open and read nothing.
   void flood(Bytes frame, Listener listener, int count);
 
   [[nodiscard]] server::Node& node() { return *node_; }
-  // The largest figures since the last call, as text.
+  // Formats and resets the peak memory use and turn duration.
   [[nodiscard]] std::string take_peaks();
 
  private:
@@ -50,7 +50,7 @@ class WatchedNode {
   std::unique_ptr<server::Node> node_;
   bool should_stop_ = false;
   runtime::Scope client_tasks_;
-  std::deque<std::function<runtime::task<void>()>> client_work_;  // kept for the captures
+  std::deque<std::function<runtime::task<void>()>> client_work_;  // keeps the lambda captures alive
   ConnectionPtr connections_[3];                                  // by Listener
   std::deque<ConnectionPtr> flooding_;
   Bytes flooded_frame_;

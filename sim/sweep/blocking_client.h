@@ -1,5 +1,5 @@
-// BlockingClient: a client process whose calls run the world until they have their result, so that a scenario is a
-// plain function.
+// BlockingClient: a client process whose calls run the world until they complete, so that a scenario can be a plain
+// function.
 //
 // Called from outside all shards. Never destroyed.
 #pragma once
@@ -21,7 +21,7 @@ class BlockingClient {
     nodes.run_until([this] { return cluster_.has_value(); });
   }
 
-  // Calls a function of `client/`, which takes the cluster and then these arguments.
+  // Calls a `client/` function with the cluster followed by these arguments.
   template <class Result, class... Parameters>
   Result call(runtime::task<Result> (*function)(client::Cluster&, Parameters...),
               std::type_identity_t<Parameters>... arguments) {

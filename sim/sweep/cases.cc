@@ -12,7 +12,7 @@ namespace moldau::sim {
 
 namespace {
 
-constexpr size_t offset_digits = 20;  // at the start of the names of segments and snapshots
+constexpr size_t offset_digits = 20;  // the prefix of segment and snapshot file names
 
 std::string directory_of(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
@@ -50,7 +50,7 @@ std::vector<Case> list_cases(const Files& files, const Files& older, const Files
   std::set<std::string> directories;
   std::map<std::pair<std::string, std::string>, std::string> newest;  // the path, by owner and kind
   for (const auto& [path, bytes] : files) {
-    if (path.ends_with(".deleted")) continue;  // gone in a moment
+    if (path.ends_with(".deleted")) continue;  // about to be removed
     directories.insert(directory_of(path));
     std::string& chosen = newest[{owner_of(directory_of(path)), kind_of(path, files)}];
     if (chosen.empty() || !bytes.empty()) chosen = path;

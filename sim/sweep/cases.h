@@ -1,4 +1,4 @@
-// The damages that the sweep tries on a volume: all that damage/damage.h knows, for one file of each kind.
+// The corruptions that the sweep tries on a volume: everything in damage/damage.h, applied to one file of each kind.
 #pragma once
 
 #include <string>
@@ -10,14 +10,14 @@ namespace moldau::sim {
 
 struct Case {
   std::string owner;  // a topic, or "volume"
-  std::string kind;   // of file, such as "closed .index" or "directory"
+  std::string kind;   // the file kind, such as "closed .index" or "directory"
   Damage damage;
 
-  // The same in every situation.
+  // Independent of the situation.
   [[nodiscard]] std::string name() const;
 };
 
-// Finds the kinds of files by looking at `files`. See damages_of_directory() for the others.
+// Derives the file kinds from `files`. For `older` and `foreign`, see directory_corruptions().
 [[nodiscard]] std::vector<Case> list_cases(const Files& files, const Files& older, const Files& foreign);
 
 }  // namespace moldau::sim

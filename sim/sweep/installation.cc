@@ -17,7 +17,7 @@ using State = Situation::State;
 
 static int after(int id) { return id % static_cast<int>(node_ids.size()) + 1; }
 
-// --- the past ---
+// --- building history ---
 
 void Installation::prepare(int restarts) {
   for (const int id : node_ids) nodes_.start(id);
@@ -36,8 +36,8 @@ void Installation::prepare(int restarts) {
       write_rounds(2);
     }
   ledger_.delete_records_before(25);
-  ledger_.write_once();  // above that offset: a replica that starts there cannot know earlier producers
-  // The cleaner removes the tombstones so far. Later ones stay.
+  ledger_.write_once();  // after the deletion: a replica that starts there has no earlier producer state
+  // Let the cleaner remove the existing tombstones. Later ones are retained.
   nodes_.run_for(8 * second_us);
   configure(compacted_topic, {"delete.retention.ms", std::nullopt});
   controller_ = active_controller();
@@ -48,7 +48,7 @@ void Installation::prepare(int restarts) {
   }
   ledger_.check_leaders();
   ledger_.check_replicas();
-  // Checkpoints and cleaners catch up. The last round is newer than what they have written.
+  // Let the checkpoints and cleaners catch up, so that only the last round is newer than their state.
   nodes_.run_for(12 * second_us);
   write_rounds(1);
   ledger_.leave_transaction_open();
@@ -64,10 +64,10 @@ std::map<int, Files> Installation::retire() {
   return volumes;
 }
 
-// --- an operator's work ---
+// --- operator actions ---
 
 void Installation::configure(const std::string& topic, client::ConfigChange change) {
-  nodes_.insist("a new setting",
+  nodes_.insist("a config change",
                 [&] { return problem_of(client_.call(client::alter_topic_configs, topic, {change}, false)); });
 }
 
@@ -77,7 +77,7 @@ void Installation::write_rounds(int count) {
 
 void Installation::await_all() {
   for (const int id : node_ids)
-    nodes_.insist("a node to be in sync or to say what to do",
+    nodes_.insist("a node to be in sync or report an actionable error",
                   [&] { return nodes_.stays_out(id) ? "" : nodes_.lag_of(id); });
 }
 
@@ -97,9 +97,9 @@ int Installation::active_controller() {
   return id;
 }
 
-// Of every partition.
+// Makes the node the leader of every partition.
 void Installation::make_leader(int id) {
-  nodes_.insist("a preferred election", [&]() -> std::string {
+  nodes_.insist("a preferred leader election", [&]() -> std::string {
     if (nodes_.stays_out(id)) return "";
     if (std::string lag = nodes_.lag_of(id); !lag.empty()) return lag;
     std::vector<client::NewReplicas> orders;
@@ -117,7 +117,7 @@ void Installation::make_leader(int id) {
   });
 }
 
-// Gives the node two chances. It need not take them: it may have lost its vote.
+// Triggers up to two elections. The node need not win, because it may no longer be able to vote.
 void Installation::make_active_controller(int id) {
   for (int chance = 0; chance < 2 && !nodes_.stays_out(id); ++chance) {
     const int active = active_controller();
@@ -126,7 +126,7 @@ void Installation::make_active_controller(int id) {
   }
 }
 
-// --- a case ---
+// --- running a case ---
 
 void Installation::reach(Situation situation) {
   situation_ = situation;
@@ -138,13 +138,13 @@ void Installation::reach(Situation situation) {
   if (situation.role == Role::last_to_stop)
     for (const int id : {after(victim_), after(after(victim_))}) end(id);
   if (situation.state != State::running) end(victim_);
-  // A node that was killed returns at once, while it still has its roles. One that was stopped misses something.
+  // A killed node restarts immediately, while it still holds its roles. A stopped node misses some writes.
   if (situation.state != State::stopped || situation.role == Role::last_to_stop) return;
   ledger_.create_topic("meanwhile", 2);
   write_rounds(1);
 }
 
-// Lets the victim lead if the cluster thinks that it may, and checks everything.
+// Makes the victim the leader if the cluster considers it eligible, and runs all checks.
 void Installation::examine_victim() {
   await_all();
   make_leader(victim_);
@@ -165,7 +165,7 @@ std::string Installation::suffer(const Damage* damage) {
   if (situation_.state == State::running) {
     ledger_.glance();
     examine_victim();
-    // Many files are read only by the next process.
+    // Many files are read only at startup.
     if (!nodes_.stays_out(victim_)) restart(victim_);
   }
   examine_victim();
@@ -175,7 +175,8 @@ std::string Installation::suffer(const Damage* damage) {
     write_rounds(1);
     ledger_.check_replicas();
   }
-  nodes_.insist("a complaint to end or to last", [&] { return nodes_.stays_out(victim_) ? "" : nodes_.complaint(); });
+  nodes_.insist("a reported problem to clear or persist",
+                [&] { return nodes_.stays_out(victim_) ? "" : nodes_.complaint(); });
   return nodes_.complaint();
 }
 

@@ -1,8 +1,8 @@
-// Installation: a cluster with a past, and the course of one case of the sweep in it.
+// SweepCluster: a cluster with some history, and the steps of one sweep case in it.
 //
-// prepare() fills the cluster, reach() brings it to the moment of the damage, and suffer() inflicts the damage
-// and checks the promise. The caller forks between these steps, so that all cases share the earlier ones. Each throws
-// BrokenPromise. Never destroyed.
+// prepare() populates the cluster, enter() brings it into the situation under test, and corrupt_and_verify() injects
+// the corruption and checks the guarantees. The caller forks between these steps, so that all cases share the earlier
+// ones. Each step may throw InvariantViolation. Never destroyed.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,7 @@ class Installation {
   Installation(std::string name, uint64_t seed)
       : nodes_(seed), client_(nodes_), ledger_(nodes_, client_, std::move(name)) {}
 
-  // Each node is restarted `restarts` times on the way, which raises the epochs.
+  // Restarts each node `restarts` times along the way, which bumps the epochs.
   void prepare(int restarts);
 
   [[nodiscard]] runtime::simulated::World& world() { return nodes_.world; }
@@ -39,12 +39,13 @@ class Installation {
   [[nodiscard]] std::map<int, Files> retire();
 
   void reach(Situation situation);
-  // The node that is to be damaged, its files, and its files of an earlier day.
+  // The node to be corrupted, its current files, and an older copy of them.
   [[nodiscard]] int victim() const { return victim_; }
   [[nodiscard]] Files files() const { return copy_files(nodes_.machine(victim_).disk, volume_path); }
   [[nodiscard]] const Files& older_files() const { return older_.at(victim_); }
 
-  // Returns what the victim says if it stays out, and nothing if it is in sync again. Null: no damage.
+  // Returns the victim's reported problem if it cannot rejoin, or an empty string if it is back in sync. A null
+  // `corruption` runs the control case.
   [[nodiscard]] std::string suffer(const Damage* damage);
 
  private:

@@ -1,7 +1,8 @@
-// Ledger: uses a cluster as applications do, remembers all that was acknowledged, and checks the cluster against that.
+// Ledger: uses a cluster as applications do, records everything that was acknowledged, and checks the cluster against
+// that record.
 //
-// It repeats each request until it succeeds, so no outcome stays unknown. An error is allowed for a while; wrong data
-// throws BrokenPromise at once. Each topic has one partition. Called from outside all shards.
+// It retries each request until it succeeds, so no outcome stays unknown. Transient errors are allowed; wrong data
+// throws InvariantViolation immediately. Each topic has one partition. Called from outside all shards.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +28,7 @@ class Ledger {
  public:
   using Configs = std::vector<std::pair<std::string, std::string>>;
 
-  // `installation` becomes part of each value.
+  // `cluster_name` becomes part of each record value.
   Ledger(ThreeNodes& nodes, BlockingClient& client, std::string installation)
       : nodes_(nodes), client_(client), installation_(std::move(installation)) {}
 
@@ -38,25 +39,25 @@ class Ledger {
   void create_topic(const std::string& name, int16_t replicas, Configs configs = {});
   // Writes to each topic, commits and aborts a transaction, commits an offset, and accepts the new records.
   void write_round();
-  // A batch of a producer that writes nothing else.
+  // Writes one batch from a producer that writes nothing else.
   void write_once();
   void leave_transaction_open();
-  // If there is one.
+  // Does nothing if no transaction is open.
   void abort_open_transaction();
-  // Of the plain topic.
+  // Applies to the plain topic.
   void delete_records_before(int64_t offset);
-  // Sends the last batch of each idempotent producer again.
+  // Resends the last batch of each idempotent producer.
   void repeat_batches();
   // Fetches and accepts whatever the share group has not accepted yet.
   void work_off();
 
   // --- ledger_checks.cc ---
 
-  // Reads each topic from its leader once, as far as that goes without an error.
+  // Reads each topic from its leader once, stopping at the first error.
   void glance();
-  // Checks topics, the group's offset, and lookups of offsets at the leaders.
+  // Checks the records, the group's committed offset, and ListOffsets results on the leaders.
   void check_leaders();
-  // Reads everything from each replica, unless its node stays out, and compares their batches and metadata.
+  // Reads every replica in full, except on a node that is out of service, and compares batches and metadata.
   void check_replicas();
 
  private:
@@ -68,7 +69,7 @@ class Ledger {
   struct Log {
     int64_t start_offset = 0;
     int64_t end_offset = 0;
-    std::map<int64_t, Record> records;  // those that a reader of committed data may see, by offset
+    std::map<int64_t, Record> records;  // records visible with read_committed, by offset
   };
   struct Batch {
     std::string topic;
@@ -79,7 +80,7 @@ class Ledger {
     std::optional<std::string> transactional_id;
     int64_t id = -1;
     int16_t epoch = -1;
-    std::map<std::string, int32_t> sequences;  // the next ones, by topic
+    std::map<std::string, int32_t> sequences;  // next sequence, by topic
     std::map<std::string, Batch> last_batches;
   };
   using Batches = std::map<int64_t, Bytes>;  // by base offset
@@ -91,7 +92,7 @@ class Ledger {
   void end_transaction(bool commits);
   [[nodiscard]] std::string fetch_and_accept();
 
-  // These return what is in the way, or nothing.
+  // These return an error message, or an empty string on success.
   [[nodiscard]] std::string read(int broker, const std::string& topic, int64_t from, Batches& batches);
   [[nodiscard]] std::string look_up(const std::string& topic, int64_t timestamp_ms, int64_t least, int64_t most);
   [[nodiscard]] std::string compare_replicas(const std::string& topic);
@@ -115,7 +116,7 @@ class Ledger {
   int64_t share_members_ = 0;
 };
 
-// The text of an error code or of a failed call; empty if all went well.
+// The message for an error code or a failed call; empty on success.
 [[nodiscard]] inline std::string problem_of(protocol::ErrorCode code) {
   return code == protocol::ErrorCode::none ? "" : std::string(protocol::error_name(code));
 }

@@ -21,7 +21,7 @@ namespace {
 
 constexpr auto committed_only = client::Isolation::read_committed;
 
-// Followers answer it too.
+// Uses the debugging consumer id, so that followers serve it too.
 protocol::FetchRequest fetch_request(const std::string& topic, Uuid topic_id, int64_t offset) {
   protocol::FetchRequest request;
   request.replica_id = request.replica_state.replica_id = replicas::debugging_consumer_id;
@@ -64,15 +64,15 @@ std::string Ledger::read(int broker, const std::string& topic, int64_t from, Bat
   const Log& log = logs_.at(topic);
   const auto place = [&](int64_t offset) { return fmt::format("offset {} of {} on node {}", offset, topic, broker); };
   std::map<int64_t, Record> unread(log.records.lower_bound(from), log.records.end());
-  std::map<std::string, int64_t> outdated;  // keys whose newest record so far is not their last one
+  std::map<std::string, int64_t> outdated;  // keys whose last record read is not their latest
   for (int64_t offset = from; offset < log.end_offset;) {
     const auto reply = client_.ask<protocol::FetchResponse>(broker, fetch_request(topic, topic_ids_.at(topic), offset));
     if (!reply) return fmt::format("{}: {}", place(offset), problem_of(reply));
-    if (reply->message.responses.empty()) return fmt::format("{}: no answer", place(offset));
+    if (reply->message.responses.empty()) return fmt::format("{}: empty response", place(offset));
     const auto& answer = reply->message.responses.front().partitions.at(0);
-    // A consumer would go on elsewhere.
+    // A real consumer would reset its offset and skip records.
     if (answer.error_code == protocol::ErrorCode::offset_out_of_range && broker == nodes_.leader_of(topic))
-      throw BrokenPromise{fmt::format("a record is lost: {} is out of range", place(offset))};
+      throw BrokenPromise{fmt::format("record lost: {} is out of range", place(offset))};
     if (answer.error_code != protocol::ErrorCode::none)
       return fmt::format("{}: {}", place(offset), problem_of(answer.error_code));
 
@@ -81,7 +81,7 @@ std::string Ledger::read(int broker, const std::string& topic, int64_t from, Bat
       const auto written = unread.find(record.offset);
       if (written == unread.end() || written->second.key != text_of(record.key) ||
           written->second.value != text_of(record.value))
-        throw BrokenPromise{fmt::format("a reader gets a wrong record: {} is {}={}", place(record.offset),
+        throw BrokenPromise{fmt::format("wrong record read: {} is {}={}", place(record.offset),
                                         text_of(record.key).value_or(""), text_of(record.value).value_or("null"))};
       outdated.erase(written->second.key);
       if (written->second.value && is_replaced(topic, record.offset)) outdated[written->second.key] = record.offset;
@@ -89,25 +89,26 @@ std::string Ledger::read(int broker, const std::string& topic, int64_t from, Bat
     }
     for (const auto& [passed, record] : unread)
       if (passed < fetched.next_offset && record.value && !is_replaced(topic, passed))
-        throw BrokenPromise{fmt::format("a reader skips a record: {}", place(passed))};
+        throw BrokenPromise{fmt::format("record skipped: {}", place(passed))};
     if (fetched.next_offset > skip_repeated_markers(answer.records.bytes, log.end_offset))
-      throw BrokenPromise{fmt::format("a reader passes the end: it goes on at {}", place(fetched.next_offset))};
+      throw BrokenPromise{
+          fmt::format("read past the log end offset: the next position is {}", place(fetched.next_offset))};
     if (fetched.error) return fmt::format("{}: {}", place(offset), fetched.error->message);
-    if (fetched.next_offset == offset) return fmt::format("{}: nothing comes", place(offset));
+    if (fetched.next_offset == offset) return fmt::format("{}: no records returned", place(offset));
     protocol::BatchCursor cursor(answer.records.bytes);
     for (auto batch = cursor.next(); batch && *batch; batch = cursor.next())
       batches[(*batch)->base_offset.value()] = to_bytes((*batch)->bytes);
     offset = fetched.next_offset;
   }
   for (const auto& [key, offset] : outdated)
-    throw BrokenPromise{fmt::format("a deleted key is back: {} at {}", key, place(offset))};
+    throw BrokenPromise{fmt::format("deleted key reappeared: {} at {}", key, place(offset))};
   return "";
 }
 
 void Ledger::glance() {
   for (const auto& [topic, log] : logs_) {
     Batches batches;
-    nodes_.world.trace("glance", read(nodes_.leader_of(topic), topic, log.start_offset, batches));
+    nodes_.world.trace("spot check", read(nodes_.leader_of(topic), topic, log.start_offset, batches));
   }
 }
 
@@ -125,17 +126,18 @@ std::string Ledger::look_up(const std::string& topic, int64_t timestamp_ms, int6
   if (answer.error_code != protocol::ErrorCode::none)
     return fmt::format("{}: {}", topic, problem_of(answer.error_code));
   if (answer.offset >= least && answer.offset <= most) return "";
-  const std::string found = fmt::format("{} instead of {} for time {} in {}", answer.offset, most, timestamp_ms, topic);
-  // The high watermark of a new leader may still be behind.
+  const std::string found =
+      fmt::format("{} instead of {} for timestamp {} in {}", answer.offset, most, timestamp_ms, topic);
+  // A new leader's high watermark may still be lagging.
   if (answer.offset < 0) return found;
-  throw BrokenPromise{"a lookup finds a wrong offset: " + found};
+  throw BrokenPromise{"ListOffsets returned a wrong offset: " + found};
 }
 
 void Ledger::check_leaders() {
   nodes_.insist("the group's offset", [&] {
     const auto offsets = client_.call(client::committed_offsets, group_name, committed_only);
     if (offsets && (offsets->size() != 1 || offsets->front().offset != committed_offset_))
-      throw BrokenPromise{fmt::format("a committed offset is lost: {} instead of {}",
+      throw BrokenPromise{fmt::format("committed offset lost: {} instead of {}",
                                       offsets->empty() ? -1 : offsets->front().offset, committed_offset_)};
     return problem_of(offsets);
   });
@@ -146,7 +148,8 @@ void Ledger::check_leaders() {
   for (const std::string topic : {plain_topic, transactional_topic})
     for (const auto& [offset, record] : logs_.at(topic).records) {
       if (offset % stride != 0) continue;
-      // The marker before a transaction is written after its EndTxn was answered, and may be newer than its records.
+      // The previous transaction's marker is written after the EndTxn response, so its timestamp may be newer than this
+      // transaction's records.
       int64_t least = offset;
       while (topic == transactional_topic && logs_.at(topic).records.contains(least)) --least;
       nodes_.insist("a lookup", [&] { return look_up(topic, record.timestamp_ms, least, offset); });
@@ -165,27 +168,28 @@ std::string Ledger::compare_replicas(const std::string& topic) {
     Batches batches;
     if (std::string problem = read(id, topic, logs_.at(topic).start_offset, batches); !problem.empty()) return problem;
     if (!first) first = batches;
-    // Each replica compacts by itself.
-    if (topic != compacted_topic && batches != *first) return fmt::format("{} has other batches on node {}", topic, id);
+    // Replicas compact independently.
+    if (topic != compacted_topic && batches != *first)
+      return fmt::format("{} has different batches on node {}", topic, id);
   }
   return "";
 }
 
 std::string Ledger::compare_metadata() const {
   const metadata::MetadataImagePtr newest = nodes_.metadata();
-  if (!newest) return "no sound node is ready";
+  if (!newest) return "no healthy node is ready";
   for (const auto& [name, id] : topic_ids_)
     if (const metadata::Topic* topic = newest->find_topic(name); topic == nullptr || topic->id != id)
-      throw BrokenPromise{fmt::format("a topic is lost: {}", name)};
+      throw BrokenPromise{fmt::format("topic lost: {}", name)};
   for (const int id : node_ids)
     if (const auto image = nodes_.metadata(id); !nodes_.stays_out(id) && !(image && same_content(*image, *newest)))
-      return fmt::format("node {} has other metadata", id);
+      return fmt::format("node {} has different metadata", id);
   return "";
 }
 
 void Ledger::check_replicas() {
-  for (const auto& [topic, log] : logs_) nodes_.insist("equal replicas", [&] { return compare_replicas(topic); });
-  nodes_.insist("equal metadata", [&] { return compare_metadata(); });
+  for (const auto& [topic, log] : logs_) nodes_.insist("identical replicas", [&] { return compare_replicas(topic); });
+  nodes_.insist("identical metadata", [&] { return compare_metadata(); });
   nodes_.check_segments();
 }
 

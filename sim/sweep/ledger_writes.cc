@@ -28,7 +28,7 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr int32_t write_timeout_ms = 2000;
-constexpr int16_t produce_by_name_version = 12;  // the leader adds its partition to a transaction (KIP-890)
+constexpr int16_t produce_by_name_version = 12;  // adds partitions to a transaction implicitly (KIP-890)
 
 template <class Response>
 runtime::task<client::client_result<client::Reply<Response>>> ask_coordinator(client::Cluster& cluster,
@@ -60,7 +60,7 @@ void Ledger::create_topic(const std::string& name, int16_t replicas, Configs con
                                    {.name = name, .partitions = 1, .replication_factor = replicas, .configs = configs});
     if (!made && made.error().code != ErrorCode::topic_already_exists) return made.error().message;
     const metadata::MetadataImagePtr image = nodes_.metadata();
-    if (!image || image->find_topic(name) == nullptr) return "no node knows it";
+    if (!image || image->find_topic(name) == nullptr) return "it is not in any node's metadata";
     topic_ids_[name] = image->find_topic(name)->id;
     return "";
   });
@@ -85,7 +85,7 @@ void Ledger::init(Producer& producer) {
 // --- records ---
 
 Ledger::Record Ledger::new_record(std::string key) {
-  nodes_.run_for(1000);  // each has a time of its own
+  nodes_.run_for(1000);  // gives each record a unique timestamp
   return {std::move(key), fmt::format("{} {}", installation_, ++values_), client_.wall_clock_ms()};
 }
 
@@ -105,7 +105,7 @@ int64_t Ledger::send(const Producer& producer, const Batch& batch) {
     if (!reply) return fmt::format("{}: {}", batch.topic, problem_of(reply));
     const auto& answer = reply->message.responses.at(0).partition_responses.at(0);
     if (answer.error_code == ErrorCode::out_of_order_sequence_number)
-      throw BrokenPromise{fmt::format("a producer is forgotten: {} refuses its sequence number", batch.topic)};
+      throw BrokenPromise{fmt::format("producer state lost: {} returned OUT_OF_ORDER_SEQUENCE_NUMBER", batch.topic)};
     offset = answer.base_offset;
     return answer.error_code == ErrorCode::none ? ""
                                                 : fmt::format("{}: {}", batch.topic, problem_of(answer.error_code));
@@ -126,11 +126,11 @@ void Ledger::write(Producer& producer, const std::string& topic, const std::vect
   Batch& batch = producer.last_batches[topic] = {.topic = topic, .bytes = builder.finish()};
   batch.base_offset = send(producer, batch);
   Log& log = logs_[topic];
-  // A new coordinator may write a marker again. Reading shows that nothing else lies in between.
+  // A new coordinator may rewrite a marker. Later reads verify that the gap contains nothing else.
   if (producer.transactional_id) log.end_offset = std::max(log.end_offset, batch.base_offset);
   if (batch.base_offset != log.end_offset)
-    throw BrokenPromise{
-        fmt::format("a write gets a wrong offset: {} instead of {} in {}", batch.base_offset, log.end_offset, topic)};
+    throw BrokenPromise{fmt::format("write acknowledged at a wrong offset: {} instead of {} in {}", batch.base_offset,
+                                    log.end_offset, topic)};
   for (const Record& record : records) {
     if (is_visible) log.records[log.end_offset] = record;
     ++log.end_offset;
@@ -144,7 +144,7 @@ void Ledger::repeat_batches() {
     for (const auto& [topic, batch] : producer->last_batches)
       if (const int64_t offset = send(*producer, batch); offset != batch.base_offset)
         throw BrokenPromise{
-            fmt::format("a repeated batch is written twice: at {} and {} of {}", batch.base_offset, offset, topic)};
+            fmt::format("retried batch was duplicated: at offsets {} and {} of {}", batch.base_offset, offset, topic)};
 }
 
 void Ledger::delete_records_before(int64_t offset) {
@@ -153,7 +153,7 @@ void Ledger::delete_records_before(int64_t offset) {
   auto& topic = request.topics.emplace_back();
   topic.name = plain_topic;
   topic.partitions.emplace_back().offset = offset;
-  nodes_.insist("the deletion of records", [&] {
+  nodes_.insist("DeleteRecords to succeed", [&] {
     const auto reply = client_.ask<protocol::DeleteRecordsResponse>(nodes_.leader_of(plain_topic), request);
     return reply ? problem_of(reply->message.topics.at(0).partitions.at(0).error_code) : problem_of(reply);
   });
@@ -179,7 +179,7 @@ void Ledger::end_transaction(bool commits) {
   request.producer_id = transactional_.id;
   request.producer_epoch = transactional_.epoch;
   request.committed = commits;
-  nodes_.insist("the end of a transaction", [&] {
+  nodes_.insist("EndTxn to succeed", [&] {
     const auto reply = client_.call(ask_coordinator<protocol::EndTxnResponse>, request.transactional_id, request);
     if (!reply) return problem_of(reply);
     transactional_.epoch = reply->message.producer_epoch;
@@ -217,9 +217,9 @@ std::string Ledger::fetch_and_accept() {
     problem = problem_of(topic.partitions.at(0).error_code);
     for (const auto& range : topic.partitions.at(0).acquired_records) {
       if (range.first_offset < accepted_until_)
-        throw BrokenPromise{fmt::format("an accepted record returns: offset {}", range.first_offset)};
+        throw BrokenPromise{fmt::format("accepted record was redelivered: offset {}", range.first_offset)};
       if (range.first_offset > delivered_until_)
-        throw BrokenPromise{fmt::format("the share group skips a record: offset {}", delivered_until_)};
+        throw BrokenPromise{fmt::format("the share group skipped a record: offset {}", delivered_until_)};
       delivered_until_ = std::max(delivered_until_, range.last_offset + 1);
       auto& batch = accepted.emplace_back();
       batch.first_offset = range.first_offset;
@@ -235,10 +235,10 @@ void Ledger::work_off() {
   const int64_t end = logs_[plain_topic].end_offset;
   nodes_.insist("the share group's progress", [&]() -> std::string {
     if (std::string problem = fetch_and_accept(); !problem.empty()) return problem;
-    if (delivered_until_ < end) return fmt::format("it does not get offset {}", delivered_until_);
+    if (delivered_until_ < end) return fmt::format("offset {} has not been delivered", delivered_until_);
     const auto offsets = client_.call(client::share_group_offsets, share_group_name);
     if (!offsets) return problem_of(offsets);
-    return offsets->size() == 1 && offsets->front().left == 0 ? "" : "its state lacks accepted records";
+    return offsets->size() == 1 && offsets->front().left == 0 ? "" : "its persisted state still shows lag";
   });
   accepted_until_ = end;
 }
@@ -258,7 +258,7 @@ void Ledger::write_round() {
   write(transactional_, transactional_topic, {new_record("committed"), new_record("committed")});
   end_transaction(true);
   committed_offset_ = logs_[plain_topic].end_offset;
-  nodes_.insist("the commit of an offset", [&] {
+  nodes_.insist("an offset commit", [&] {
     return problem_of(client_.call(client::commit_offsets, group_name,
                                    {{.partition = {plain_topic, 0}, .offset = committed_offset_}}, {}));
   });

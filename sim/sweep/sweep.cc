@@ -1,14 +1,13 @@
-// Damages the files of one node of three in every way, each time in a copy of the same simulated cluster, and checks
-// that nothing else suffers. See docs/internals/simulation.md.
+// Applies every possible corruption to the files of one node out of three, each time in a copy of the same simulated
+// cluster, and checks that clients and the other nodes are unaffected. See docs/internals/simulation.md.
 //
 //   sweep [--only REGEX] [--every 12] [--list] [--verbose] [--trace]
 //
-// A case is a damage in one of 12 situations. --every 1 runs all cases, --every 12 each damage of a file in one
-// situation, and
-// --every 120 a tenth of those. --only runs the cases whose names match (an extended regular expression); without
-// --every, all of them. --list only names the cases, --verbose also names those that pass, and --trace prints their
-// events and logs (without --only, also those of the preparation). The output ends with a table of outcomes. The exit
-// code is 1 if a case failed.
+// A case is one corruption in one of 12 situations. --every 1 runs all cases, --every 12 runs each file corruption in
+// one situation, and --every 120 runs a tenth of those. --only selects cases by name (an extended regular expression);
+// without --every, it runs all matches. --list only lists the cases, --verbose also prints those that pass, and --trace
+// prints their events and logs (including the setup phase, unless --only is given). The output ends with a table of
+// outcomes. The exit code is 1 if a case failed.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <regex.h>
@@ -38,7 +37,7 @@ namespace {
 constexpr const char* role_names[] = {"leader", "follower", "active controller", "last to stop"};
 constexpr const char* state_names[] = {"stopped", "killed", "running"};
 constexpr size_t situations = std::size(role_names) * std::size(state_names);
-constexpr int case_limit_seconds = 30;  // of CPU time
+constexpr int case_limit_seconds = 30;  // CPU time
 
 struct Settings {
   std::string only;
@@ -76,7 +75,7 @@ Settings parse(int argc, char** argv) {
 
 // --- processes ---
 
-// Runs `work` in a copy of this process. Returns what it returns, or "fails: ..." if it throws or crashes.
+// Runs `work` in a forked process. Returns its result, or "fails: ..." if it throws or crashes.
 std::string in_child(const std::function<std::string()>& work) {
   int ends[2];
   if (pipe(ends) != 0) std::exit(2);
@@ -102,7 +101,7 @@ std::string in_child(const std::function<std::string()>& work) {
   waitpid(child, &status, 0);
   if (status == 0) return said;
   const char* how = WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "exit";
-  return fmt::format("fails: the process ends: {}: {}", how, said.substr(0, said.find('\n')));
+  return fmt::format("fails: the process terminated: {}: {}", how, said.substr(0, said.find('\n')));
 }
 
 void trace(runtime::simulated::World& world) {
@@ -171,14 +170,14 @@ std::string run_case(Installation& installation, const Case& tried, const Settin
   const itimerval limit{.it_value = {.tv_sec = case_limit_seconds}};
   setitimer(ITIMER_PROF, &limit, nullptr);
   if (settings.traces) {
-    fmt::print("node {} suffers at {}\n", installation.victim(), tried.damage.path);
+    fmt::print("corrupting node {} at {}\n", installation.victim(), tried.damage.path);
     trace(installation.world());
   }
   const std::string complaint = installation.suffer(tried.damage.path.empty() ? nullptr : &tried.damage);
   return complaint.empty() ? "in sync" : "out: " + complaint;
 }
 
-// Damages of whole directories are few, and much depends on their situation.
+// Directory-level corruptions are few and depend heavily on the situation, so they are sampled more densely.
 bool is_sampled(const Case& candidate, size_t situation, size_t every) {
   if (candidate.damage.path.empty()) return true;
   if (candidate.kind == "directory" || candidate.kind == "volume") every = std::max<size_t>(every / situations, 1);
@@ -231,7 +230,7 @@ int sweep(const Settings& settings) {
   }
   if (settings.lists) return 0;
   table.print();
-  if (table.total[Table::fails] > 0) fmt::print("repeat a case with: ./dev sim --sweep --only 'NAME$' --trace\n");
+  if (table.total[Table::fails] > 0) fmt::print("reproduce a case with: ./dev sim --sweep --only 'NAME$' --trace\n");
   return table.total[Table::fails] == 0 && table.total != Table::Counts{} ? 0 : 1;
 }
 
@@ -242,7 +241,7 @@ int main(int argc, char** argv) {
   try {
     return moldau::sim::sweep(moldau::sim::parse(argc, argv));
   } catch (const moldau::sim::BrokenPromise& broken) {
-    fmt::print("before any damage: {}\n", broken.what);
+    fmt::print("setup failed before any corruption: {}\n", broken.what);
     return 1;
   }
 }

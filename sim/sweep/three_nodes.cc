@@ -16,7 +16,7 @@ constexpr uint64_t index_max_bytes = 1200;
 constexpr int64_t watch_every_us = 2000;
 constexpr int64_t lasting_complaint_us = 15 * second_us;
 
-// Small files and short times. All that bears on durability has its default.
+// Uses small files and short intervals. All durability-related configs keep their defaults.
 metadata::LoadedConfig config_of(int id) {
   const std::string properties = fmt::format(
       "process.roles=broker,controller\nnode.id={0}\nlog.dirs={1}\n"
@@ -32,24 +32,24 @@ metadata::LoadedConfig config_of(int id) {
       "log.retention.check.interval.ms=5000\nlog.segment.delete.delay.ms=500\n",
       id, volume_path, index_max_bytes);
   auto loaded = metadata::load_node_config({.file_name = "server.properties", .file_bytes = properties});
-  if (!loaded) throw BrokenPromise{fmt::format("the configuration is refused: {}", loaded.error())};
+  if (!loaded) throw BrokenPromise{fmt::format("invalid configuration: {}", loaded.error())};
   return std::move(*loaded);
 }
 
-// "The node is opening its logs" and the like say what it does, not what to do.
+// Progress messages, such as "the node is opening its logs", are not actionable.
 bool is_advice(const std::string& obstacle) { return !obstacle.starts_with("the node is ") || obstacle.contains(':'); }
 
 bool is_ever_compacted(const std::string& path) {
   return path.contains("/compacted-") || (path.contains("/__") && !path.contains("/__cluster_metadata-"));
 }
 
-// A metadata segment may go once a snapshot reaches to the first one that is left.
+// A metadata log segment may be deleted once a snapshot covers everything before the first remaining segment.
 bool is_replaced_by_snapshot(const runtime::simulated::Disk& disk, const std::string& path) {
   if (!path.contains("/__cluster_metadata-")) return false;
   const std::vector<std::string> names = disk.files(path.substr(0, path.rfind('/')));
   std::optional<std::string> first_segment;
   std::string newest_snapshot;
-  for (const std::string& name : names) {  // offsets have 20 digits, so names compare as they do
+  for (const std::string& name : names) {  // offsets have 20 digits, so names sort in offset order
     if (name.ends_with(".log")) first_segment = std::min(name, first_segment.value_or(name));
     if (name.ends_with(".checkpoint")) newest_snapshot = std::max(newest_snapshot, name);
   }
@@ -89,11 +89,11 @@ void ThreeNodes::start(int id) {
 }
 
 void ThreeNodes::stop(int id) {
-  // A suspect that ends by itself meanwhile is started again, and then asked again.
-  insist("an orderly stop", [&] {
+  // A victim that fails during shutdown is restarted, so repeat the request.
+  insist("a clean shutdown", [&] {
     member(id).process->is_asked_to_stop = true;
     if (node(id) != nullptr && !node(id)->is_ready()) node(id)->give_up_start();
-    return machine(id).is_running() ? fmt::format("node {} still runs", id) : "";
+    return machine(id).is_running() ? fmt::format("node {} is still running", id) : "";
   });
 }
 
@@ -101,7 +101,7 @@ void ThreeNodes::kill(int id) { world.kill(machine(id)); }
 
 server::Node* ThreeNodes::node(int id) const { return machine(id).is_running() ? member(id).process->node : nullptr; }
 
-// --- the watch ---
+// --- monitoring ---
 
 void ThreeNodes::suspect(int id) {
   suspect_ = id;
@@ -119,18 +119,20 @@ void ThreeNodes::check_segments() const {
     const bool is_there = machine(segment.id).disk.find(segment.path, file) == 0 && file == segment.file;
     if (!is_there && !is_ever_compacted(segment.path) &&
         !is_replaced_by_snapshot(machine(segment.id).disk, segment.path))
-      throw BrokenPromise{fmt::format("a sound node cuts committed data: {} removed {}", segment.id, segment.path)};
+      throw BrokenPromise{
+          fmt::format("a healthy node discarded committed data: node {} removed {}", segment.id, segment.path)};
   }
 }
 
 void ThreeNodes::watch_sound_nodes() const {
   for (const int id : node_ids)
     if (const auto& process = member(id).process; id != suspect_ && process && !process->failure.empty())
-      throw BrokenPromise{fmt::format("a sound node ends: {} says: {}", id, process->failure)};
+      throw BrokenPromise{fmt::format("healthy node {} failed: {}", id, process->failure)};
   for (const Segment& segment : committed_)
     if (segment.file->seen.size() < segment.size_bytes)
-      throw BrokenPromise{fmt::format("a sound node cuts committed data: {} truncated {} from {} to {} bytes",
-                                      segment.id, segment.path, segment.size_bytes, segment.file->seen.size())};
+      throw BrokenPromise{
+          fmt::format("a healthy node discarded committed data: node {} truncated {} from {} to {} bytes", segment.id,
+                      segment.path, segment.size_bytes, segment.file->seen.size())};
 }
 
 void ThreeNodes::watch_suspect() {
@@ -156,7 +158,7 @@ bool ThreeNodes::stays_out(int id) const {
 void ThreeNodes::run_until(const std::function<bool()>& done) {
   const int64_t deadline_us = world.now_us() + 2 * patience_us;
   while (!done()) {
-    if (!world.step() || world.now_us() > deadline_us) throw BrokenPromise{"a request hangs"};
+    if (!world.step() || world.now_us() > deadline_us) throw BrokenPromise{"a request hung"};
     if (world.now_us() < watched_us_ + watch_every_us) continue;
     watched_us_ = world.now_us();
     watch_sound_nodes();
@@ -175,8 +177,8 @@ void ThreeNodes::insist(std::string_view goal, const std::function<std::string()
   for (int64_t pause_us = 20'000;; pause_us = std::min(2 * pause_us, second_us / 2)) {
     const std::string obstacle = attempt();
     if (obstacle.empty()) return;
-    world.trace("waits for", fmt::format("{}: {}", goal, obstacle));
-    if (world.now_us() > deadline_us) throw BrokenPromise{fmt::format("waited in vain for {}: {}", goal, obstacle)};
+    world.trace("waiting for", fmt::format("{}: {}", goal, obstacle));
+    if (world.now_us() > deadline_us) throw BrokenPromise{fmt::format("timed out waiting for {}: {}", goal, obstacle)};
     run_for(pause_us);
   }
 }
@@ -203,7 +205,7 @@ int ThreeNodes::leader_of(std::string_view topic) const {
 
 std::string ThreeNodes::lag_of(int id) const {
   if (node(id) == nullptr) return fmt::format("node {} is down", id);
-  if (!node(id)->is_ready()) return fmt::format("node {} says: {}", id, node(id)->obstacle());
+  if (!node(id)->is_ready()) return fmt::format("node {} is not ready: {}", id, node(id)->obstacle());
   const metadata::MetadataImagePtr image = metadata();
   if (!image || !image->is_active(id) || image->find_broker(id)->epoch != node(id)->broker().replicas.broker_epoch)
     return fmt::format("node {} is fenced", id);

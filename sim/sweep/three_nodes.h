@@ -1,4 +1,4 @@
-// ThreeNodes: a simulated cluster of three nodes that are brokers and controllers, and a watch over the sound ones.
+// ThreeNodes: a simulated cluster of three combined broker/controller nodes, with invariant checks on the healthy ones.
 //
 // Called from outside all shards; its functions run the world until they are done. Never destroyed, because killed
 // processes still refer to it.
@@ -24,9 +24,9 @@ namespace moldau::sim {
 inline constexpr std::array node_ids{1, 2, 3};
 inline constexpr const char* volume_path = "/data";
 inline constexpr int64_t second_us = 1'000'000;
-inline constexpr int64_t patience_us = 45 * second_us;  // for anything that must happen
+inline constexpr int64_t patience_us = 45 * second_us;  // limit for any expected event
 
-// Thrown, outside all coroutines, when the cluster has not kept its promise. The world must not run afterwards.
+// Thrown, outside all coroutines, when the cluster violates a guarantee. The world must not run afterward.
 struct BrokenPromise {
   std::string what;
 };
@@ -38,40 +38,41 @@ class ThreeNodes {
   runtime::simulated::World world;
 
   [[nodiscard]] runtime::simulated::Node& machine(int id) const { return *member(id).machine; }
-  // Does nothing if the node runs. Does not wait.
+  // Does nothing if the node is already running. Does not wait.
   void start(int id);
-  // An orderly stop.
+  // Shuts the node down cleanly.
   void stop(int id);
   void kill(int id);
 
-  // From now on only this node may end, and it is started again twice. The others must keep the records that they have
-  // now, all of which must be committed.
+  // From now on only this node may fail, and it is restarted up to twice. The others must keep their current records,
+  // all of which must be committed.
   void suspect(int id);
-  // Throws if a sound node has removed such a segment. Truncations are noticed while the world runs.
+  // Throws if a healthy node has removed a segment with such records. Truncations are detected while the world runs.
   void check_segments() const;
 
   void run_until(const std::function<bool()>& done);
   void run_for(int64_t duration_us);
-  // Repeats `attempt`, which returns what is in the way, until that is nothing. Throws if it takes too long.
+  // Retries `attempt` until it returns an empty error message. Throws on timeout.
   void insist(std::string_view goal, const std::function<std::string()>& attempt);
 
-  // The newest metadata of this node, or of all sound ones; null if there is none.
+  // The latest metadata on this node, or on any healthy node; null if there is none.
   [[nodiscard]] metadata::MetadataImagePtr metadata(int id) const;
   [[nodiscard]] metadata::MetadataImagePtr metadata() const;
-  // Of the topic's only partition, as the sound nodes know it; -1 if there is none.
+  // The leader of the topic's only partition according to the healthy nodes; -1 if there is none.
   [[nodiscard]] int leader_of(std::string_view topic) const;
-  // Why the node's current process does not serve or is not in every ISR; empty if it is.
+  // Why the node's current process is not serving or not in every ISR; empty if it is fully in sync.
   [[nodiscard]] std::string lag_of(int id) const;
-  // What the suspect tells its operator now: why it ended, or what its health check says. Empty: nothing.
+  // The problem that the victim currently reports to its operator: a fatal error or a health check message. Empty if
+  // none.
   [[nodiscard]] const std::string& complaint() const { return complaint_; }
-  // Whether this is the suspect, and it has ended for good or has complained for a long time.
+  // Whether this node is the victim and has either failed permanently or reported a problem for a long time.
   [[nodiscard]] bool stays_out(int id) const;
 
  private:
   struct Process {
-    server::Node* node = nullptr;  // while there is one
+    server::Node* node = nullptr;  // null when not running
     bool is_asked_to_stop = false;
-    std::string failure;  // why it ended by itself
+    std::string failure;  // the fatal error, if any
   };
   struct Member {
     runtime::simulated::Node* machine = nullptr;
@@ -95,7 +96,7 @@ class ThreeNodes {
   int suspect_ = 0;
   int restarts_left_ = 2;
   std::string complaint_;
-  int64_t content_us_ = 0;  // when the suspect last had no complaint
+  int64_t content_us_ = 0;  // when the victim last reported no problem
   std::vector<Segment> committed_;
   int64_t watched_us_ = 0;
 };
