@@ -34,7 +34,7 @@ TEST(MetricsText, counters_and_gauges_carry_help_type_and_escaped_labels) {
   EXPECT_THAT(text, HasSubstr("moldau_lag -1\n"));
 }
 
-TEST(MetricsText, a_histogram_is_cumulative_in_seconds_and_ends_in_infinity) {
+TEST(MetricsText, histogram_is_cumulative_in_seconds_with_inf_bucket) {
   MetricRegistry registry;
   auto& latency = registry.histogram("moldau_latency_seconds", "Latency.", {{"api", "Fetch"}});
   latency.record_us(5);
@@ -62,7 +62,7 @@ TEST(ProcessMetrics, include_memory_open_files_and_the_build) {
   }
 }
 
-TEST(HttpAnswers, health_readiness_and_metrics_have_their_own_paths) {
+TEST(HttpResponses, health_readiness_and_metrics_have_their_own_paths) {
   FakeNode node;
   node.registry.counter("moldau_x_total", "X.").add(1);
   EXPECT_EQ(answer_http("GET", "/health", node, "1").status, 200);
@@ -71,7 +71,7 @@ TEST(HttpAnswers, health_readiness_and_metrics_have_their_own_paths) {
   const HttpAnswer not_ready = answer_http("GET", "/ready?verbose", node, "1");
   EXPECT_EQ(not_ready.status, 503);
   EXPECT_THAT(not_ready.body, HasSubstr("loading partition 3 of 9"));
-  EXPECT_EQ(answer_http("GET", "/health", node, "1").status, 200) << "a node that loads is healthy";
+  EXPECT_EQ(answer_http("GET", "/health", node, "1").status, 200) << "a node that is still loading is healthy";
   EXPECT_THAT(answer_http("GET", "/metrics", node, "1").body, HasSubstr("moldau_x_total 1\n"));
   EXPECT_EQ(answer_http("GET", "/metricsx", node, "1").status, 404);
   EXPECT_EQ(answer_http("POST", "/metrics", node, "1").status, 405);
@@ -80,7 +80,7 @@ TEST(HttpAnswers, health_readiness_and_metrics_have_their_own_paths) {
   EXPECT_EQ(answer_http("GET", "/health", node, "1").body, "failed: shard 2 hangs\n");
 }
 
-TEST(HttpAnswers, a_scrape_may_choose_how_finely_it_wants_partitions) {
+TEST(HttpResponses, scrape_can_select_topic_or_partition_granularity) {
   FakeNode node;
   for (const auto& [target, detail] : {std::pair{"/metrics", Detail::suitable},
                                        {"/metrics?by=topic", Detail::topics},

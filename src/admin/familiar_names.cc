@@ -12,9 +12,9 @@ namespace {
 struct FamiliarName {
   std::string_view own;
   std::string_view familiar;
-  std::string_view own_label = {};  // which is called `familiar_label` there; empty: none
+  std::string_view own_label = {};  // renamed to `alias_label`; empty if no label is renamed
   std::string_view familiar_label = {};
-  bool is_by_topic = false;  // without partitions, and with one more series: the sum of all topics
+  bool is_by_topic = false;  // aggregate by topic, and add a series with the total of all topics
 };
 
 constexpr FamiliarName names[] = {
@@ -53,7 +53,7 @@ void add_familiar_names(std::vector<MetricFamily>& families) {
     if (found == families.end()) continue;
     MetricFamily& copy = added.emplace_back(*found);
     copy.name = name.familiar;
-    if (!copy.name.ends_with("_total")) copy.kind = MetricKind::gauge;  // as the JMX exporter calls it
+    if (!copy.name.ends_with("_total")) copy.kind = MetricKind::gauge;  // as the JMX exporter reports it
     for (MetricSample& sample : copy.samples)
       for (auto& [label, value] : sample.labels)
         if (label == name.own_label) label = name.familiar_label;

@@ -1,5 +1,5 @@
-// Gives metrics the names under which dashboards and alerts for Apache Kafka look for them: those of kafka_exporter,
-// and those that the JMX exporter makes of Kafka's beans in lower case.
+// Metric aliases for existing Apache Kafka dashboards and alerts: the names used by kafka_exporter, and the lowercase
+// names that the JMX exporter derives from Kafka's MBeans.
 #pragma once
 
 #include <vector>
@@ -8,7 +8,7 @@
 
 namespace moldau::admin {
 
-// Adds a copy of each family that has such a name.
+// Adds a renamed copy of each family that has an alias.
 void add_familiar_names(std::vector<MetricFamily>& families);
 
 }  // namespace moldau::admin

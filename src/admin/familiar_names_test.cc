@@ -5,7 +5,7 @@
 namespace moldau::admin {
 namespace {
 
-TEST(FamiliarNames, are_copies_with_the_labels_that_dashboards_expect) {
+TEST(MetricAliases, are_copies_with_labels_that_dashboards_expect) {
   std::vector<MetricFamily> families{
       {.name = "moldau_group_lag_records",
        .help = "Records that a group has not read.",
@@ -24,7 +24,7 @@ TEST(FamiliarNames, are_copies_with_the_labels_that_dashboards_expect) {
             (MetricLabels{{"consumergroup", "billing"}, {"topic", "orders"}, {"partition", "0"}}));
 }
 
-TEST(FamiliarNames, tell_records_by_topic_and_in_all_as_kafka_does) {
+TEST(MetricAliases, report_records_per_topic_and_in_total_like_kafka) {
   std::vector<MetricFamily> families{{.name = "moldau_partition_records_total",
                                       .help = "Records appended.",
                                       .kind = MetricKind::counter,

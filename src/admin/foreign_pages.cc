@@ -12,22 +12,22 @@ HttpAnswer error_response(const HttpRequest& request, int status, std::string_vi
 }
 
 std::optional<HttpAnswer> reject_foreign_page(const HttpRequest& request, const HostNames& names) {
-  // A page can point its own name at this node, and is then of the same origin. The API does not rely on recognizing
-  // browsers.
+  // With DNS rebinding, a page resolves its own host name to this node and becomes same-origin. API requests are always
+  // checked, so the API does not depend on browser detection.
   const bool is_known_host = names.contains(request.host) || parse_ip_address(request.host);
   if (!is_known_host && (request.is_from_browser || request.is_for_api()))
-    return error_response(request, 421, "this node does not know the host name in the URL",
+    return error_response(request, 421, "unknown host name in the Host header",
                           "Use the node's IP address, or add the name to moldau.http.allowed.hosts");
 
-  // Another port of the same host is `same-site`. Links to a page stay possible.
+  // Another port on the same host counts as `same-site`. Following a link to a page is still allowed.
   const bool is_cross_origin = request.fetch_site == "cross-site" || request.fetch_site == "same-site";
   if (is_cross_origin && (request.fetch_destination != "document" || request.is_for_api()))
-    return error_response(request, 403, "the request comes from another site", "Open the URL in a tab of its own");
+    return error_response(request, 403, "cross-origin requests are not allowed", "Open the URL directly in a new tab");
 
   const bool is_typed_url = request.fetch_site == "none";
   const bool needs_header = !request.only_reads() || (request.is_from_browser && !is_typed_url);
   if (request.is_for_api() && needs_header && !request.has_page_header)
-    return error_response(request, 403, "the header X-Moldau is missing", "Send X-Moldau: 1 with each request");
+    return error_response(request, 403, "the X-Moldau header is missing", "Send X-Moldau: 1 with each request");
   return std::nullopt;
 }
 

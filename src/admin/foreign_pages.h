@@ -1,7 +1,7 @@
-// Keeps web pages of other origins, which run in the browser of somebody who can reach the HTTP port, from reading its
-// responses (DNS rebinding) and from causing requests (cross-site request forgery). No I/O.
+// Cross-origin protection. Prevents third-party web pages, running in a browser that can reach the HTTP port, from
+// reading responses (DNS rebinding) or triggering requests (cross-site request forgery). Performs no I/O.
 //
-// Probes and scrapers are not browsers, and may call the node by any name.
+// Probes and scrapers are not browsers, and may use any Host header.
 #pragma once
 
 #include <optional>
@@ -13,13 +13,13 @@
 
 namespace moldau::admin {
 
-// The names by which browsers may call the node, in lower case. IP addresses are always allowed.
+// The lowercase host names that browsers may use for this node. IP addresses are always allowed.
 using HostNames = std::set<std::string, std::less<>>;
 
-// Returns the error response if a foreign page may have sent the request: 421 for an unknown host name, 403 otherwise.
+// Returns an error response if the request may come from another origin: 421 for an unknown Host header, otherwise 403.
 [[nodiscard]] std::optional<HttpAnswer> reject_foreign_page(const HttpRequest& request, const HostNames& names);
 
-// An error as the client expects it: JSON below /api/, otherwise text. Neither text may need escapes in JSON.
+// Builds an error response: JSON under /api/, otherwise plain text. `message` and `advice` must not need JSON escaping.
 [[nodiscard]] HttpAnswer error_response(const HttpRequest& request, int status, std::string_view message,
                                         std::string_view advice);
 

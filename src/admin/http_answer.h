@@ -1,4 +1,4 @@
-// Answers HTTP requests for /health, /ready and /metrics. Does no I/O; runs on the HTTP server's threads.
+// Handles HTTP requests for /health, /ready and /metrics. Performs no I/O; runs on the HTTP server's threads.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ struct HttpAnswer {
 
 // Whether the target is /health, /ready or /metrics.
 [[nodiscard]] bool is_for_programs(std::string_view target);
-// What a request for /metrics asks for; null for every other request.
+// The level of detail requested by a /metrics request; null for any other request.
 [[nodiscard]] std::optional<Detail> scrape_detail(std::string_view method, std::string_view target);
 
 // /health returns 200, or 503 with a line for each failure; then a line for each problem that an operator should fix.

@@ -30,7 +30,7 @@ namespace http = boost::beast::http;
 using tcp = asio::ip::tcp;
 
 constexpr uint32_t request_max_bytes = 8 * 1024;
-constexpr uint64_t body_max_bytes = 1024 * 1024;  // of a request to a page
+constexpr uint64_t body_max_bytes = 1024 * 1024;  // for page requests
 constexpr std::chrono::seconds step_timeout{10};
 
 IpAddress address_of(const tcp::endpoint& endpoint) {
@@ -63,28 +63,29 @@ HttpRequest describe(http::request<http::string_body>& message, const IpAddress&
           .fetch_site = text("Sec-Fetch-Site"),
           .fetch_destination = text("Sec-Fetch-Dest"),
           .local_address = local,
-          // The sidecar of a service mesh passes remote requests from a loopback address to the pod's own.
+          // A service mesh sidecar forwards remote requests from a loopback address to the pod's address, so check both
+          // ends.
           .is_loopback = is_loopback(peer) && is_loopback(local),
           .is_forwarded = has_any({"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP", "Via"})};
 }
 
 class Session;
 
-// What the sessions of a server share. Used on its I/O thread.
+// State shared by a server's sessions. Used only on the I/O thread.
 struct Shared {
   MetricsSource& source;
   std::string version;
   Pages* pages = nullptr;
   HostNames names;
   std::function<void()> on_scrape;
-  std::vector<Session*> sessions;  // the open ones, the oldest first
+  std::vector<Session*> sessions;  // open sessions, oldest first
 
-  // Closes connections other than `kept` until the rest are within the limits.
+  // Evicts connections other than `exempt` until the limits are met.
   void enforce_limits(const Session& kept);
   [[nodiscard]] bool has_room_for_page_request(size_t body_bytes) const;
 };
 
-// One connection. Its pending operation owns it, or whoever prepares its response.
+// One connection. Owned by its pending I/O operation or by the handler that is preparing its response.
 class Session : public std::enable_shared_from_this<Session> {
  public:
   Session(tcp::socket socket, Shared& shared) : stream_(std::move(socket)), shared_(shared) {
@@ -94,14 +95,14 @@ class Session : public std::enable_shared_from_this<Session> {
   }
   ~Session() { std::erase(shared_.sessions, this); }
 
-  ConnectionLoad load;  // protected while the pages have the request
+  ConnectionLoad load;  // protected while the page handler has the request
   struct Scrape {
     Detail detail;
     std::string target;
     std::shared_ptr<Session> self;
-    bool is_collecting = false;  // the collection that runs began after this request
+    bool is_collecting = false;  // the running collection started after this request arrived
   };
-  std::optional<Scrape> scrape;  // while it waits for metrics
+  std::optional<Scrape> scrape;  // set while waiting for metrics
 
   void start() {
     shared_.enforce_limits(*this);
@@ -119,7 +120,7 @@ class Session : public std::enable_shared_from_this<Session> {
     stream_.close();
   }
 
-  // `answer` is shared by all scrapes of one collection.
+  // All scrapes served by one collection share `response`.
   void write(std::shared_ptr<const HttpAnswer> answer) {
     if (!is_open()) return;
     answer_ = std::move(answer);
@@ -195,7 +196,7 @@ class Session : public std::enable_shared_from_this<Session> {
                                      });
     shared_.pages->answer(std::move(request),
                           [self = shared_from_this(), executor = stream_.get_executor()](HttpAnswer answer) mutable {
-                            // The session goes along: it belongs to the server's thread.
+                            // Move the session into the handler, so that it is released on the server's thread.
                             asio::post(executor, [self = std::move(self), answer = std::move(answer)]() mutable {
                               self->write(std::move(answer));
                             });
@@ -208,7 +209,7 @@ class Session : public std::enable_shared_from_this<Session> {
   beast::flat_buffer buffer_{2 * request_max_bytes};
   http::request_parser<http::string_body> parser_;
   std::stop_source cancellation_;
-  char unexpected_ = 0;  // a client sends nothing after its request, so the read for this ends when it disconnects
+  char unexpected_ = 0;  // clients send nothing after the request, so reading into this detects a disconnect
   std::shared_ptr<const HttpAnswer> answer_;
   http::response<http::span_body<const char>> response_;
 };
@@ -265,8 +266,9 @@ class BeastServer final : public HttpServer {
     if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
     if (error) {
       return fmt::format(
-          "cannot listen on {}:{}: {}. Set moldau.http.listener to a free address, or to nothing to disable HTTP", host,
-          port, error.message());
+          "cannot listen on {}:{}: {}. Set moldau.http.listener to a free address, or to an empty value to disable "
+          "HTTP",
+          host, port, error.message());
     }
     port_ = acceptor_.local_endpoint(error).port();
     accept();
@@ -281,7 +283,7 @@ class BeastServer final : public HttpServer {
     acceptor_.async_accept([this](beast::error_code error, tcp::socket socket) {
       if (error == asio::error::operation_aborted) return;
       if (error) {
-        // Usually the process has no free file descriptor. Retrying at once would spin.
+        // Usually the process is out of file descriptors. Retrying immediately would spin.
         retry_.expires_after(std::chrono::milliseconds(100));
         retry_.async_wait([this](beast::error_code cancelled) {
           if (!cancelled) accept();
@@ -293,7 +295,7 @@ class BeastServer final : public HttpServer {
     });
   }
 
-  // Collects metrics for the oldest scrape that waits, and for all others that ask for the same.
+  // Collects metrics for the oldest pending scrape and all others with the same level of detail.
   void collect() {
     const auto oldest =
         std::ranges::find_if(shared_.sessions, [](const Session* one) { return one->scrape.has_value(); });

@@ -59,20 +59,20 @@ TEST_F(HttpServerTest, head_has_a_length_and_no_body) {
   EXPECT_THAT(answer, ::testing::EndsWith("\r\n\r\n"));
 }
 
-TEST_F(HttpServerTest, malformed_and_oversized_requests_are_refused) {
+TEST_F(HttpServerTest, malformed_and_oversized_requests_are_rejected) {
   EXPECT_THAT(talk(server->port(), std::string("\x16\x03\x01\x02\x00\x01\r\n\r\n", 10)), StartsWith("HTTP/1.1 400 "));
   EXPECT_THAT(talk(server->port(), "GET /" + std::string(20'000, 'a') + " HTTP/1.1\r\n\r\n"), StartsWith("HTTP/1.1 4"));
   EXPECT_THAT(talk(server->port(), "GET /health HTTP/1.1\r\nHost: x\r\n\r\n"), StartsWith("HTTP/1.1 200 "))
       << "still serves";
 }
 
-TEST_F(HttpServerTest, the_error_for_a_used_port_names_the_setting) {
+TEST_F(HttpServerTest, port_in_use_error_names_the_setting) {
   const auto second = HttpServer::start("127.0.0.1", server->port(), node, "1");
   ASSERT_FALSE(second);
   EXPECT_THAT(second.error(), HasSubstr("moldau.http.listener"));
 }
 
-// Connections that send something, and read only when they are told to.
+// Connections that send a request and read only on demand.
 struct Clients {
   boost::asio::io_context context;
   std::list<boost::asio::ip::tcp::socket> sockets;
@@ -166,7 +166,7 @@ TEST_F(HttpPagesTest, slow_requests_get_only_their_share_of_the_connections) {
   EXPECT_THAT(talk(server->port(), get_text("/health")), StartsWith("HTTP/1.1 200 "));
 }
 
-TEST_F(HttpPagesTest, bodies_are_limited_each_and_together) {
+TEST_F(HttpPagesTest, body_size_is_limited_per_request_and_in_total) {
   const auto post = [](size_t bytes) {
     return "POST /api/slow HTTP/1.1\r\nHost: own.example\r\nX-Moldau: 1\r\nContent-Length: " + std::to_string(bytes) +
            "\r\n\r\n";
@@ -179,7 +179,7 @@ TEST_F(HttpPagesTest, bodies_are_limited_each_and_together) {
   EXPECT_THAT(talk(server->port(), post(1) + "x"), StartsWith("HTTP/1.1 503 "));
 }
 
-TEST_F(HttpPagesTest, a_request_is_cancelled_when_its_client_disconnects) {
+TEST_F(HttpPagesTest, request_is_canceled_when_client_disconnects) {
   Clients clients;
   clients.open(server->port(), 1, get_text("/api/slow"));
   pages.wait_for(1);
@@ -196,7 +196,7 @@ TEST_F(HttpPagesTest, a_proxy_on_this_machine_does_not_make_a_request_local) {
               testing::EndsWith("remote"));
 }
 
-TEST_F(HttpPagesTest, only_programs_may_use_any_host_name) {
+TEST_F(HttpPagesTest, only_non_browser_clients_may_use_any_host_name) {
   for (const char* path : {"/health", "/ready", "/metrics"}) {
     EXPECT_EQ(status_of(path, "Host: pod.example\r\nUser-Agent: kube-probe/1.33\r\n"), "200");
     EXPECT_EQ(status_of(path, "Host: Own.Example:1\r\nUser-Agent: Mozilla/5.0\r\n"), "200");
@@ -207,13 +207,13 @@ TEST_F(HttpPagesTest, only_programs_may_use_any_host_name) {
   EXPECT_EQ(status_of("/api/now", "Host: foreign.example\r\n"), "421");
 }
 
-TEST_F(HttpPagesTest, other_sites_may_link_and_nothing_else) {
+TEST_F(HttpPagesTest, cross_site_requests_are_rejected_except_links) {
   const std::string browser = "Host: 10.0.0.1\r\nUser-Agent: Mozilla/5.0\r\n";
   const std::string link = browser + "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: document\r\n";
   EXPECT_EQ(status_of("/metrics", link), "200");
   EXPECT_EQ(status_of("/api/now", link), "403");
   EXPECT_EQ(status_of("/metrics", browser + "Sec-Fetch-Site: same-site\r\nSec-Fetch-Dest: image\r\n"), "403");
-  EXPECT_EQ(status_of("/api/now", browser), "403") << "without TLS, browsers do not say where a request comes from";
+  EXPECT_EQ(status_of("/api/now", browser), "403") << "without TLS, browsers do not send Sec-Fetch-Site";
   EXPECT_EQ(status_of("/api/now", browser + "X-Moldau: 1\r\n"), "200");
   EXPECT_EQ(status_of("/api/now", browser + "Sec-Fetch-Site: none\r\n"), "200");
   EXPECT_THAT(talk(server->port(), get_text("/metrics")), HasSubstr("frame-ancestors 'none'"));

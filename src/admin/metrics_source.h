@@ -1,7 +1,6 @@
-// MetricsSource: the interface through which the HTTP server gets a node's metrics and readiness. collect() runs on
-// a thread of its own. It may read the shards' registries directly, which are thread-safe; it must ask the shards for
-// everything else, and limit how long it waits. The other functions run meanwhile on the server's thread, and never
-// wait.
+// MetricsSource: the interface through which the HTTP server gets a node's metrics and readiness. collect() runs on a
+// dedicated thread. It may read the shards' thread-safe registries directly, but must query the shards for everything
+// else, with a timeout. The other functions run concurrently on the server's thread and must not block.
 #pragma once
 
 #include <string>
@@ -11,7 +10,7 @@
 
 namespace moldau::admin {
 
-// Whether partitions have series of their own, or only their topics. `suitable` leaves it to the source.
+// Whether series are per partition or per topic. `automatic` lets the source decide.
 enum class Detail : uint8_t { suitable, partitions, topics };
 
 class MetricsSource {
@@ -28,9 +27,9 @@ class MetricsSource {
   };
   [[nodiscard]] virtual Readiness readiness() = 0;
 
-  // What an operator should mend although the node runs, a sentence each.
+  // Non-fatal problems that an operator should fix, one message each.
   [[nodiscard]] virtual std::vector<std::string> problems() { return {}; }
-  // Why the node should be restarted, a sentence each.
+  // Reasons to restart the node, one message each.
   [[nodiscard]] virtual std::vector<std::string> failures() { return {}; }
 };
 

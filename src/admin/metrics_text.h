@@ -8,8 +8,8 @@
 
 namespace moldau::admin {
 
-// Histograms are converted to seconds, so their names should end in _seconds. Only every second bucket from 32 µs
-// on appears, to keep the output short. Omits families without samples.
+// Histograms are converted to seconds, so their names should end in _seconds. To keep the output short, only every
+// other bucket is included, starting at 32 µs. Omits families without samples.
 [[nodiscard]] std::string metrics_text(const std::vector<MetricFamily>& families);
 
 }  // namespace moldau::admin

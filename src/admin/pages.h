@@ -1,4 +1,4 @@
-// Pages: what else the HTTP server serves, besides health and metrics.
+// PageHandler: serves the HTTP paths other than health checks and metrics, such as the console.
 #pragma once
 
 #include <functional>
@@ -12,7 +12,7 @@ class Pages {
  public:
   virtual ~Pages() = default;
 
-  // Calls `tell` once, on any thread, perhaps later. Called on the server's thread, which it must not block.
+  // Must call `respond` exactly once, from any thread, possibly later. Runs on the server's thread and must not block.
   using Tell = std::move_only_function<void(HttpAnswer)>;
   virtual void answer(HttpRequest request, Tell tell) = 0;
 };

@@ -41,7 +41,7 @@ std::optional<double> boot_time_seconds() {
   return std::nullopt;
 }
 
-// Adds what the process has read from disks and written to them. Linux may refuse to tell it.
+// Adds the process's disk I/O counters, if /proc/self/io is readable.
 void add_disk_bytes(std::vector<MetricFamily>& families) {
   std::ifstream file("/proc/self/io");
   for (std::string name; file >> name;) {
@@ -77,12 +77,13 @@ std::vector<MetricFamily> process_metrics(std::string_view version) {
     const auto ticks = static_cast<double>(::sysconf(_SC_CLK_TCK));
     families.push_back(single("process_cpu_seconds_total", "CPU time used, user and system.", MetricKind::counter,
                               (field(14) + field(15)) / ticks));
-    gauge("process_threads", "Threads of the process.", field(20));
+    gauge("process_threads", "Number of threads in the process.", field(20));
     gauge("process_virtual_memory_bytes", "Virtual memory.", field(23));
     gauge("process_resident_memory_bytes", "Resident memory.",
           field(24) * static_cast<double>(::sysconf(_SC_PAGESIZE)));
     if (const auto boot = boot_time_seconds())
-      gauge("process_start_time_seconds", "Start of the process, in seconds since 1970.", *boot + field(22) / ticks);
+      gauge("process_start_time_seconds", "Process start time, in seconds since the Unix epoch.",
+            *boot + field(22) / ticks);
   }
   add_disk_bytes(families);
   if (const int count = open_files(); count >= 0) gauge("process_open_fds", "Open file descriptors.", count);
@@ -90,10 +91,10 @@ std::vector<MetricFamily> process_metrics(std::string_view version) {
   if (::getrlimit(RLIMIT_NOFILE, &limit) == 0)
     gauge("process_max_fds", "The limit on open file descriptors.", static_cast<double>(limit.rlim_cur));
   const struct mallinfo2 heap = ::mallinfo2();
-  gauge("moldau_heap_bytes", "Bytes of the heap that are in use.", static_cast<double>(heap.uordblks + heap.hblkhd));
+  gauge("moldau_heap_bytes", "Heap bytes in use.", static_cast<double>(heap.uordblks + heap.hblkhd));
   families.push_back(
       {"moldau_build_info",
-       "Always 1; the labels say what this is.",
+       "Always 1; the labels identify the build.",
        MetricKind::gauge,
        {MetricSample{.labels = {{"version", std::string(version)}, {"compiler", __VERSION__}}, .value = 1}}});
   return families;

@@ -1,4 +1,4 @@
-// Metrics of this process: memory, CPU time, open files, threads, and the build. Thread-safe.
+// Process metrics: memory, CPU time, open files, threads, and build information. Thread-safe.
 #pragma once
 
 #include <string_view>

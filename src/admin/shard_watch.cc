@@ -21,7 +21,7 @@ void ShardWatch::tick() {
     if (waited == 0) shard.post([ticks = shard.waited_ticks] { *ticks = 0; });
     const bool hangs = waited >= hung_ticks;
     if (hangs && !shard.is_reported) log_error("{}", hang_text(shard.name, waited));
-    if (!hangs && shard.is_reported) log_info("{} responds again", shard.name);
+    if (!hangs && shard.is_reported) log_info("{} is responding again", shard.name);
     shard.is_reported = hangs;
   }
 }

@@ -1,7 +1,7 @@
-// ShardWatch: finds shards that hang. It keeps one empty job posted to each shard. A busy shard runs that in its next
-// turn; one that is blocked or in an endless loop does not.
+// ShardWatch: a watchdog that detects hung shards. It keeps one no-op job posted to each shard. A busy shard runs the
+// job in its next turn; a shard that is blocked or in an infinite loop does not.
 //
-// It counts its own ticks instead of reading a clock, so a process that was suspended as a whole has no hung shard.
+// It counts ticks instead of reading a clock, so suspending the whole process does not cause a false alarm.
 #pragma once
 
 #include <atomic>
@@ -20,16 +20,16 @@ class ShardWatch {
 
   // `post` runs a job on the shard, and is called by tick(). Add all shards before the first tick.
   void add(std::string name, std::function<void(std::function<void()>)> post);
-  // Call it once in each interval, from one thread. Logs when a shard begins and ceases to hang.
+  // Call once per interval, from a single thread. Logs when a shard hangs and when it recovers.
   void tick();
-  // A sentence for each shard that hangs. From any thread.
+  // One message per hung shard. Thread-safe.
   [[nodiscard]] std::vector<std::string> hung_shards() const;
 
  private:
   struct Watched {
     std::string name;
     std::function<void(std::function<void()>)> post;
-    // For how many ticks the job has waited; 0 once it has run. The job may outlive the watch.
+    // The number of ticks that the job has been pending; 0 once it has run. The job may outlive the watch.
     std::shared_ptr<std::atomic<int>> waited_ticks = std::make_shared<std::atomic<int>>(0);
     bool is_reported = false;
   };

@@ -8,7 +8,7 @@
 namespace moldau::admin {
 namespace {
 
-TEST(ShardWatch, names_a_shard_that_hangs_and_not_one_that_is_slow) {
+TEST(ShardWatch, reports_hung_shard_but_not_slow_shard) {
   ShardWatch watch;
   std::vector<std::function<void()>> queues[2];
   for (int i = 0; i < 2; ++i)

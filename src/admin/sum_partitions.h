@@ -1,4 +1,4 @@
-// Reduces the series of partitions to one for each topic, for nodes with more partitions than Prometheus should store.
+// Aggregates per-partition series by topic, for nodes with more partitions than Prometheus should store.
 #pragma once
 
 #include <vector>
@@ -7,7 +7,8 @@
 
 namespace moldau::admin {
 
-// Removes the label `partition` and adds up what has the same labels then. Of seconds and ratios, the highest counts.
+// Removes the `partition` label and sums samples whose remaining labels match. Seconds and ratios use the maximum
+// instead.
 void sum_partitions(MetricFamily& family);
 void sum_partitions(std::vector<MetricFamily>& families);
 

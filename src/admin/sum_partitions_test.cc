@@ -14,7 +14,7 @@ MetricFamily lags(std::string name) {
                       {.labels = {{"group", "billing"}, {"topic", "orders"}, {"partition", "1"}}, .value = 5}}};
 }
 
-TEST(SumPartitions, records_are_added_up_and_of_ages_the_highest_counts) {
+TEST(SumPartitions, sums_record_counts_and_takes_maximum_of_ages) {
   std::vector<MetricFamily> families{lags("moldau_group_lag_records"), lags("moldau_group_lag_seconds")};
   sum_partitions(families);
   ASSERT_EQ(families[0].samples.size(), 2u);
