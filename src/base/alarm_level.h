@@ -1,5 +1,5 @@
-// The levels of the memory alarm. Each rejects one more kind of growth, so that the usual flood, of new groups or
-// producers, stops before it disturbs running applications. See docs/internals/memory.md.
+// Memory alarm levels. Each level rejects one more kind of growth, so that the most common overload, a flood of new
+// groups or producers, is stopped before it affects running applications. See docs/internals/memory.md.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@ namespace moldau {
 
 enum class AlarmLevel : uint8_t { none, no_new_ids, no_new_members, no_growth };
 
-// For operators.
+// Describes what is rejected at `level`, for operator-facing messages.
 [[nodiscard]] constexpr std::string_view rejected_at(AlarmLevel level) {
   switch (level) {
     case AlarmLevel::none:

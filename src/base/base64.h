@@ -1,5 +1,5 @@
-// Base64 (RFC 4648): with the standard alphabet and padding (section 4), and the form for URLs without padding
-// (section 5).
+// Base64 (RFC 4648): the standard alphabet with padding (section 4), and the URL-safe alphabet without padding (section
+// 5).
 #pragma once
 
 #include <optional>
@@ -12,7 +12,7 @@ namespace moldau {
 
 [[nodiscard]] std::string to_base64(ByteView bytes);
 [[nodiscard]] std::string to_base64url(ByteView bytes);
-// Return null for anything that the functions above would not produce.
+// Strict decoders: they return null unless the input is canonically encoded.
 [[nodiscard]] std::optional<Bytes> from_base64(std::string_view text);
 [[nodiscard]] std::optional<Bytes> from_base64url(std::string_view text);
 

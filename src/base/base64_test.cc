@@ -5,7 +5,7 @@
 namespace moldau {
 namespace {
 
-TEST(Base64, reads_only_what_it_writes) {
+TEST(Base64, round_trips_and_rejects_non_canonical_input) {
   for (const std::string text : {"", "a", "ab", "abc", "\x01\xff\x7f?>"}) {
     EXPECT_EQ(as_text(*from_base64(to_base64(as_bytes(text)))), text);
     EXPECT_EQ(as_text(*from_base64url(to_base64url(as_bytes(text)))), text);

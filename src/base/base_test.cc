@@ -8,9 +8,9 @@
 namespace moldau {
 namespace {
 
-TEST(Crc32c, matches_the_check_value_of_the_catalogue) { EXPECT_EQ(crc32c(as_bytes("123456789")), 0xE3069283U); }
+TEST(Crc32c, matches_standard_check_value) { EXPECT_EQ(crc32c(as_bytes("123456789")), 0xE3069283U); }
 
-TEST(Crc32c, continues_where_it_left_off) {
+TEST(Crc32c, can_be_computed_incrementally) {
   EXPECT_EQ(crc32c(as_bytes("6789"), crc32c(as_bytes("12345"))), crc32c(as_bytes("123456789")));
 }
 
@@ -22,7 +22,7 @@ TEST(Bytes, big_endian_numbers_survive_a_round_trip) {
   EXPECT_EQ(from_hex("00fF"), (Bytes{std::byte{0}, std::byte{0xff}}));
 }
 
-TEST(Uuid, text_is_base64url_without_padding) {
+TEST(Uuid, string_form_is_unpadded_base64url) {
   const Uuid id{0x0102030405060708, 0x090a0b0c0d0e0f10};
   EXPECT_EQ(id.to_string(), "AQIDBAUGBwgJCgsMDQ4PEA");
   EXPECT_EQ(Uuid::parse("AQIDBAUGBwgJCgsMDQ4PEA"), id);
@@ -31,7 +31,7 @@ TEST(Uuid, text_is_base64url_without_padding) {
   EXPECT_LT((Uuid{-1, 0}), (Uuid{0, 0})) << "Kafka compares the halves as signed numbers";
 }
 
-TEST(Ids, step_and_distance) {
+TEST(Ids, support_addition_and_subtraction) {
   EXPECT_EQ(Offset(5) + 2, Offset(7));
   EXPECT_EQ(Offset(7) - Offset(5), 2);
 }

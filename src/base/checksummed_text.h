@@ -1,5 +1,5 @@
-// Text files of Moldau's own end with a line `crc32c=XXXXXXXX`, so that a flipped bit or a short file is never taken
-// for what was written. Pure functions, for any thread.
+// Moldau-specific text files end with a `crc32c=XXXXXXXX` line, so that bit flips and truncation are detected. These
+// functions are pure and thread-safe.
 #pragma once
 
 #include <optional>

@@ -5,7 +5,7 @@
 namespace moldau {
 namespace {
 
-TEST(ChecksummedText, no_flipped_bit_and_no_shorter_file_is_believed) {
+TEST(ChecksummedText, detects_every_bit_flip_and_truncation) {
   const std::string file = with_checksum("offset 42\n");
   EXPECT_EQ(without_checksum(file), "offset 42\n");
   for (size_t size = 0; size < file.size(); ++size) EXPECT_FALSE(without_checksum(file.substr(0, size))) << size;

@@ -5,8 +5,8 @@
 
 namespace moldau {
 
-// Asks the kernel to back the untouched part of this memory with huge pages. This is only advice: the contents stay the
-// same, and a refusal is ignored.
+// Advises the kernel to back the untouched part of this memory with huge pages. Best effort: the contents do not
+// change, and errors are ignored.
 void prefer_huge_pages(void* memory, size_t bytes);
 
 }  // namespace moldau

@@ -1,5 +1,5 @@
-// Strong types for Kafka's numeric ids. Generated messages carry plain integers; handlers convert them, and all code
-// behind the handlers uses these types.
+// Strong types for Kafka's numeric ids. Generated messages carry plain integers; request handlers convert them, and all
+// layers below the handlers use these types.
 #pragma once
 
 #include <cstdint>

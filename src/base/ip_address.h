@@ -1,4 +1,4 @@
-// IP addresses and subnets as values, read from text without allocating.
+// Value types for IP addresses and subnets, with allocation-free parsers.
 #pragma once
 
 #include <array>
@@ -13,28 +13,28 @@
 namespace moldau {
 
 struct IpAddress {
-  std::array<std::byte, 16> bytes{};  // in network order; the first four of an IPv4 address
+  std::array<std::byte, 16> bytes{};  // network byte order; IPv4 uses the first four bytes
   uint8_t size = 0;                   // 4 or 16
 
   [[nodiscard]] ByteView view() const { return ByteView(bytes).first(size); }
-  // The IPv4 address that an IPv6 address of the form ::ffff:10.0.0.1 stands for; any other address as it is.
+  // Converts an IPv4-mapped IPv6 address (::ffff:10.0.0.1) to IPv4; returns any other address unchanged.
   [[nodiscard]] IpAddress unmapped() const;
   friend auto operator<=>(const IpAddress&, const IpAddress&) = default;
 };
 
-// Ignores a zone (%eth0). Null if `text` is no address.
+// Ignores a zone suffix (%eth0). Returns null if `text` is not a valid address.
 [[nodiscard]] std::optional<IpAddress> parse_ip_address(std::string_view text);
 
-// All addresses that begin with the same bits.
+// A CIDR block: all addresses with a common prefix.
 struct Subnet {
-  IpAddress address;  // any of the subnet
+  IpAddress address;  // any address in the subnet
   uint8_t prefix_bits = 0;
 
   [[nodiscard]] bool contains(const IpAddress& other) const;
   friend auto operator<=>(const Subnet&, const Subnet&) = default;
 };
 
-// Reads ADDRESS/BITS (CIDR), such as 10.1.0.0/16 or fd00::/8. Null if `text` is no subnet.
+// Parses CIDR notation, such as 10.1.0.0/16 or fd00::/8. Returns null if `text` is not a valid subnet.
 [[nodiscard]] std::optional<Subnet> parse_subnet(std::string_view text);
 
 }  // namespace moldau

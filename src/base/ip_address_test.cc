@@ -9,7 +9,7 @@ bool is_in(std::string_view address, std::string_view subnet) {
   return parse_subnet(subnet).value().contains(parse_ip_address(address).value());
 }
 
-TEST(Subnet, contains_what_begins_with_its_bits) {
+TEST(Subnet, contains_addresses_with_matching_prefix) {
   EXPECT_TRUE(is_in("10.1.2.3", "10.1.0.0/16"));
   EXPECT_FALSE(is_in("10.2.2.3", "10.1.0.0/16"));
   EXPECT_TRUE(is_in("10.1.2.3", "10.1.2.2/31"));
@@ -22,13 +22,13 @@ TEST(Subnet, contains_what_begins_with_its_bits) {
   EXPECT_FALSE(is_in("::1", "0.0.0.0/0"));
 }
 
-TEST(Subnet, is_an_address_and_its_number_of_bits) {
+TEST(Subnet, rejects_invalid_cidr_notation) {
   for (const char* text : {"", "/", "10.0.0.0", "10.0.0.0/", "10.0.0.0/33", "10.0.0/8", "10.0.0.0/-1", "10.0.0.0/8/8",
                            "::/129", "example.com/8", "10.0.0.0/255.0.0.0"})
     EXPECT_FALSE(parse_subnet(text)) << text;
 }
 
-TEST(IpAddress, in_ipv6_form_stands_for_an_ipv4_address) {
+TEST(IpAddress, unmaps_ipv4_mapped_addresses) {
   EXPECT_EQ(parse_ip_address("::ffff:10.0.0.1")->unmapped(), parse_ip_address("10.0.0.1"));
   EXPECT_EQ(parse_ip_address("::fffe:10.0.0.1")->unmapped(), parse_ip_address("::fffe:10.0.0.1"));
 }

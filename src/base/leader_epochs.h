@@ -1,7 +1,9 @@
-// LeaderEpochs: at which offset each leader epoch of a partition began, as `leader-epoch-checkpoint` keeps it.
+// LeaderEpochs: the leader epoch cache of a partition. It maps each leader epoch to its start offset and is persisted
+// in `leader-epoch-checkpoint`. Followers use it to find where their log diverges from the leader's; truncating to the
+// high watermark instead could lose committed records (KIP-101).
 //
-// Plain data without I/O; the Log writes the file when it changes. Entries rise in epoch and in start offset. Rules are
-// KIP-101's and KIP-320's. Kafka: LeaderEpochFileCache.
+// Plain data without I/O; the Log rewrites the file on each change. Both epochs and start offsets are strictly
+// increasing. The rules follow KIP-101 and KIP-320. Kafka: LeaderEpochFileCache.
 #pragma once
 
 #include <optional>
@@ -19,7 +21,7 @@ struct EpochEntry {
 };
 
 struct EpochEnd {
-  LeaderEpoch epoch;  // the one found: the epoch asked for, or the largest below it
+  LeaderEpoch epoch;  // the requested epoch, or the largest known epoch below it
   Offset end_offset;
   friend bool operator==(const EpochEnd&, const EpochEnd&) = default;
 };
@@ -31,13 +33,17 @@ class LeaderEpochs {
   [[nodiscard]] std::optional<EpochEntry> earliest() const;
   [[nodiscard]] std::optional<LeaderEpoch> epoch_of(Offset offset) const;
 
-  // `epoch` begins at `start_offset`; entries that contradict it go. True: something changed. Both are not negative.
+  // Records that `epoch` starts at `start_offset` and removes conflicting entries. Both arguments must be non-negative.
+  // Returns true if the cache changed.
   bool assign(LeaderEpoch epoch, Offset start_offset);
-  // The end of `epoch` in a log that ends at `log_end_offset`; null if nothing is known of it or a later one.
+  // Returns the end offset of `epoch`: the start offset of the next epoch, or `log_end_offset` for the latest one.
+  // Returns null if neither `epoch` nor a later epoch is known. The result includes the matched epoch so that a
+  // follower can also truncate epochs that the leader never saw (KIP-279).
   [[nodiscard]] std::optional<EpochEnd> end_of(LeaderEpoch epoch, Offset log_end_offset) const;
-  // Forgets epochs that begin at `end_offset` or later. True: something changed.
+  // Removes epochs that start at or after `end_offset`. Returns true if the cache changed.
   bool truncate_from_end(Offset end_offset);
-  // Forgets epochs that ended before `start_offset`; the one that holds it begins there. True: something changed.
+  // Removes epochs that end before `start_offset`, and advances the start of the epoch that contains it to that offset.
+  // Returns true if the cache changed.
   bool truncate_from_start(Offset start_offset);
   void clear() { entries_.clear(); }
 

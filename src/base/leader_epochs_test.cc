@@ -5,7 +5,7 @@
 namespace moldau {
 namespace {
 
-TEST(LeaderEpochs, answer_where_an_epoch_ends) {
+TEST(LeaderEpochs, return_end_offset_for_epoch) {
   LeaderEpochs epochs;
   EXPECT_EQ(epochs.end_of(LeaderEpoch(1), Offset(9)), std::nullopt);
   epochs.assign(LeaderEpoch(1), Offset(0));
@@ -17,7 +17,7 @@ TEST(LeaderEpochs, answer_where_an_epoch_ends) {
   EXPECT_EQ(epochs.end_of(LeaderEpoch(5), Offset(9)), std::nullopt);
 }
 
-TEST(LeaderEpochs, forget_what_contradicts_a_new_epoch) {
+TEST(LeaderEpochs, remove_entries_that_conflict_with_a_new_epoch) {
   LeaderEpochs epochs;
   epochs.assign(LeaderEpoch(1), Offset(0));
   epochs.assign(LeaderEpoch(2), Offset(5));

@@ -1,4 +1,4 @@
-// Upper and lower case for ASCII letters. All other bytes stay unchanged, independent of the locale.
+// Locale-independent ASCII case conversion. All other bytes are left unchanged.
 #pragma once
 
 #include <string>

@@ -1,7 +1,7 @@
-// LineLimit: which of the lines that clients can provoke go to the log, so that no client fills it or hides another.
+// LogRateLimiter: rate-limits client-triggered log lines, so that no client can flood the log or crowd out another.
 //
-// Within a minute, each line passes once, and each source has a number of lines of its own. What was held back is
-// counted and told with the first line of a later minute.
+// Each distinct line is logged once per source per minute, and each source has its own quota of lines. Suppressed lines
+// are counted and reported along with the first line of a later interval.
 #pragma once
 
 #include <cstdint>
@@ -16,23 +16,23 @@ class LineLimit {
  public:
   static constexpr int64_t interval_ms = 60'000;
   static constexpr size_t max_lines_of_source = 50;
-  static constexpr size_t max_lines = 1000;  // of all sources
+  static constexpr size_t max_lines = 1000;  // across all sources
 
   // `now_ms` is monotonic.
   explicit LineLimit(std::function<int64_t()> now_ms) : now_ms_(std::move(now_ms)) {}
 
   struct HeldBack {
-    std::string source;  // empty: of sources without a line of their own
-    std::string line;    // empty: lines beyond the limit
+    std::string source;  // empty: sources that had no line logged
+    std::string line;    // empty: lines over the limit
     uint64_t times = 0;
   };
-  // Once after the end of each interval: what it held back. To be called before admits().
+  // Returns the lines suppressed in an interval, once, after it has ended. Call before should_log().
   [[nodiscard]] std::vector<HeldBack> take_held_back();
   [[nodiscard]] bool admits(const std::string& source, const std::string& line);
 
  private:
   struct Source {
-    std::map<std::string, uint64_t> again;  // by line: how often it came after the first time
+    std::map<std::string, uint64_t> again;  // repeat count by line
     uint64_t others = 0;
   };
 

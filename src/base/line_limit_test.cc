@@ -14,14 +14,14 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using HeldBack = LineLimit::HeldBack;
 
-struct LineLimitTest : testing::Test {
+struct LogRateLimiterTest : testing::Test {
   int64_t now_ms = LineLimit::interval_ms;
   LineLimit limit{[this] { return now_ms; }};
 
   void SetUp() override { EXPECT_THAT(limit.take_held_back(), IsEmpty()); }
 };
 
-TEST_F(LineLimitTest, passes_each_line_once_a_minute_and_counts_the_rest) {
+TEST_F(LogRateLimiterTest, logs_each_line_once_per_minute_and_counts_repeats) {
   EXPECT_TRUE(limit.admits("a", "wrong password"));
   EXPECT_FALSE(limit.admits("a", "wrong password"));
   EXPECT_FALSE(limit.admits("a", "wrong password"));
@@ -37,7 +37,7 @@ TEST_F(LineLimitTest, passes_each_line_once_a_minute_and_counts_the_rest) {
   EXPECT_TRUE(limit.admits("a", "wrong password"));
 }
 
-TEST_F(LineLimitTest, a_noisy_source_hides_no_other) {
+TEST_F(LogRateLimiterTest, noisy_source_does_not_suppress_other_sources) {
   size_t passed = 0;
   for (int i = 0; i < 100'000; ++i) passed += limit.admits("noisy", "no user " + std::to_string(i)) ? 1 : 0;
   EXPECT_EQ(passed, LineLimit::max_lines_of_source);
@@ -46,7 +46,7 @@ TEST_F(LineLimitTest, a_noisy_source_hides_no_other) {
   EXPECT_THAT(limit.take_held_back(), ElementsAre(HeldBack{"noisy", "", 100'000 - LineLimit::max_lines_of_source}));
 }
 
-TEST_F(LineLimitTest, many_sources_come_to_a_total) {
+TEST_F(LogRateLimiterTest, enforces_global_limit_across_sources) {
   for (size_t i = 0; i < LineLimit::max_lines; ++i) EXPECT_TRUE(limit.admits(std::to_string(i), "x"));
   EXPECT_FALSE(limit.admits("one more", "x"));
   EXPECT_FALSE(limit.admits("and one", "x"));

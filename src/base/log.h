@@ -1,4 +1,4 @@
-// The process's own log: one line per event, by default to standard error.
+// Application logging: one line per event, by default to standard error.
 //
 // `log_info("loaded {} partitions in {} ms", n, ms)`. Never log secrets or the contents of records. Rate-limit
 // everything that a client can trigger, so that it cannot fill the disk.

@@ -49,7 +49,7 @@ const std::shared_ptr<MetricRegistry::Series>& MetricRegistry::find_or_make(std:
                                                                             MetricLabels labels) {
   auto& slot = by_key_[key_of(name, labels)];
   if (slot) {
-    MOLDAU_ASSERT_MSG(slot->kind == kind, "a metric has one kind");
+    MOLDAU_ASSERT_MSG(slot->kind == kind, "a metric cannot be registered again with a different kind");
     return slot;
   }
   slot = std::make_shared<Series>();

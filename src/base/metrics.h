@@ -1,10 +1,10 @@
-// Metrics: counters, gauges and latency histograms that a scrape reads while they change.
+// Metrics: counters, gauges and latency histograms that can be scraped while they are being updated.
 //
 // Each shard owns one MetricRegistry and is the only writer of its metrics, so updates need neither locks nor atomic
-// read-modify-write instructions. `collect` may run on any other thread at the same time: each value is consistent in
-// itself, but the values need not belong to the same moment. A metric lives until its registry is destroyed or the
-// metric is retired (because its topic was deleted, for example). Values that are cheap to compute on demand (log
-// sizes, lag) do not belong here: the code that answers a scrape builds their MetricFamily itself.
+// read-modify-write instructions. `collect` may run concurrently on any other thread: each value is read atomically,
+// but the values do not form a consistent snapshot. A metric lives until its registry is destroyed or the metric is
+// retired (because its topic was deleted, for example). Values that are cheap to compute on demand (log sizes, lag) do
+// not belong here: the scrape handler builds their MetricFamily directly.
 #pragma once
 
 #include <array>
@@ -114,7 +114,8 @@ class MetricRegistry {
   Gauge& gauge(std::string_view name, std::string_view help, MetricLabels labels = {});
   LatencyHistogram& histogram(std::string_view name, std::string_view help, MetricLabels labels = {});
 
-  // Like `counter`, for callers that may still count after `retire`. Owner only, but any thread may drop the pointer.
+  // Like `counter`, for callers that may still increment it after `retire`. Owner only, but any thread may drop the
+  // pointer.
   [[nodiscard]] std::shared_ptr<Counter> shared_counter(std::string_view name, std::string_view help,
                                                         MetricLabels labels);
 

@@ -1,16 +1,16 @@
-// Mutants: faults planted on purpose, to prove that the tests find them.
+// Mutants: deliberately injected bugs, used to verify that the tests catch them (mutation testing).
 //
-// `if (MOLDAU_MUTANT("crc-unchecked")) return;` is true in a test program while the environment variable MOLDAU_MUTANT
-// holds that name. The program `moldau` lacks the code that sets active_mutant (tests/programs/select_mutant.cc), and
-// packages are compiled without mutants. Place a mutant beside the line that it breaks, and add it to
-// tests/data/mutants.
+// In `if (MOLDAU_MUTANT("crc-unchecked")) return;`, the condition is true in a test binary if the MOLDAU_MUTANT
+// environment variable is set to that name. The `moldau` binary does not link the code that sets active_mutant
+// (tests/programs/select_mutant.cc), and packages are compiled without mutants. Place a mutant next to the line that it
+// breaks, and add it to tests/data/mutants.
 #pragma once
 
 #include <string_view>
 
 namespace moldau {
 
-// Null, or the name of the mutant that is on. Constant once main() has begun.
+// The name of the active mutant, or null. Constant once main() has started.
 extern const char* active_mutant;
 
 [[nodiscard, gnu::cold]] bool is_active_mutant(std::string_view name);

@@ -1,6 +1,6 @@
-// NamedNumber: an integer with a type of its own, so that the compiler tells an offset from an epoch or a producer id.
+// NamedNumber: a strongly typed integer, so that the compiler can distinguish an offset from an epoch or a producer id.
 //
-// Conversion from and to the plain integer is explicit, and only numbers of the same type compare.
+// Conversions to and from the plain integer are explicit, and only numbers of the same type are comparable.
 #pragma once
 
 #include <fmt/format.h>
@@ -22,7 +22,7 @@ class NamedNumber {
   [[nodiscard]] constexpr Number value() const { return value_; }
   friend constexpr auto operator<=>(NamedNumber, NamedNumber) = default;
 
-  // The difference of two numbers and steps from one; meaningful for offsets and epochs, not for ids.
+  // Arithmetic; meaningful for offsets and epochs, but not for ids.
   friend constexpr Number operator-(NamedNumber a, NamedNumber b) { return a.value_ - b.value_; }
   friend constexpr NamedNumber operator+(NamedNumber a, Number n) {
     return NamedNumber(static_cast<Number>(a.value_ + n));

@@ -146,7 +146,7 @@ class PersistentMap {
  private:
   static int height_of(const NodePtr& node) { return node ? node->height : 0; }
 
-  // Not inlined: copies of these two in each other and in their callers were a tenth of this library's code.
+  // Not inlined: inlined copies of these two functions accounted for a tenth of this library's code size.
   [[gnu::noinline]] static NodePtr node_of(const value_type& entry, NodePtr left, NodePtr right) {
     return std::make_shared<const Node>(entry, std::move(left), std::move(right));
   }

@@ -57,7 +57,7 @@ TEST(PersistentMap, finds_by_string_view) {
   EXPECT_EQ(map.find(std::string_view("c")), nullptr);
 }
 
-TEST(PersistentMap, equality_does_not_depend_on_the_order_of_insertion) {
+TEST(PersistentMap, equality_is_independent_of_insertion_order) {
   PersistentMap<int, int> up;
   PersistentMap<int, int> down;
   for (int i = 0; i < 100; ++i) up.insert_or_assign(i, i), down.insert_or_assign(99 - i, 99 - i);

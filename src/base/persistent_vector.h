@@ -1,7 +1,8 @@
-// PersistentVector: a sequence whose copies share the elements that neither has changed.
+// PersistentVector: a copy-on-write sequence whose copies share unmodified elements.
 //
-// Elements lie in chunks. A copy takes a pointer for each chunk, and a change copies only its own. Any thread may read
-// a vector that nobody changes. While a copy is being changed, the vector that it was made from must stay alive.
+// Elements are stored in chunks. Copying the vector copies one pointer per chunk, and a write copies only the affected
+// chunk. Any thread may read a vector that is not being modified. While a copy is being modified, the original must
+// stay alive.
 #pragma once
 
 #include <algorithm>
@@ -53,7 +54,7 @@ class PersistentVector {
   }
   [[nodiscard]] const T& front() const { return at(0); }
 
-  // The element for changing. The reference is valid until the vector grows or is copied.
+  // Returns a mutable reference to the element, valid until the vector grows or is copied.
   [[nodiscard]] T& edit(size_t position) { return unshare(chunks_[position / chunk_size])[position % chunk_size]; }
   void push_back(T value) {
     if (size() % chunk_size == 0) chunks_.push_back(std::make_shared<Chunk>());

@@ -1,4 +1,4 @@
-// Formats times, durations, sizes, counts and foreign text for people to read.
+// Human-readable formatting of timestamps, durations, sizes, counts and untrusted strings.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +17,10 @@ namespace moldau {
 [[nodiscard]] std::string count_text(int64_t count);
 // "1 partition", "1,234 partitions".
 [[nodiscard]] std::string counted(size_t count, std::string_view noun);
-// Replaces control characters and bytes that are not UTF-8 by \n, \t or \xNN.
+// Escapes control characters and invalid UTF-8 bytes as \n, \t or \xNN.
 [[nodiscard]] std::string printable(std::string_view text);
 [[nodiscard]] bool is_utf8(std::string_view text);
-// Replaces each byte that is not UTF-8 with U+FFFD.
+// Replaces each invalid UTF-8 byte with U+FFFD.
 [[nodiscard]] std::string to_utf8(std::string text);
 
 }  // namespace moldau

@@ -5,7 +5,7 @@
 namespace moldau {
 namespace {
 
-TEST(Readable, durations_sizes_and_counts_are_rounded_for_reading) {
+TEST(Readable, formats_durations_sizes_and_counts) {
   EXPECT_EQ(duration_text(850), "850 ms");
   EXPECT_EQ(duration_text(12'560), "12.5 s");
   EXPECT_EQ(duration_text(200'000), "3m 20s");
@@ -19,14 +19,14 @@ TEST(Readable, durations_sizes_and_counts_are_rounded_for_reading) {
   EXPECT_EQ(count_text(-123), "-123");
 }
 
-TEST(Readable, only_valid_utf8_counts_as_text) {
+TEST(Readable, detects_and_replaces_invalid_utf8) {
   for (const char* text : {"", "a", "größer", "€", "\U0001F600"}) EXPECT_TRUE(is_utf8(text)) << text;
   for (const char* text : {"\xff", "\xc3", "\xc0\x80", "\xe0\x80\x80", "\xed\xa0\x80", "\xf5\x80\x80\x80", "a\x80"})
     EXPECT_FALSE(is_utf8(text));
   EXPECT_EQ(to_utf8("ö\xFF\xC3"), "ö\uFFFD\uFFFD");
 }
 
-TEST(Readable, printable_text_is_valid_utf8_whatever_the_bytes_are) {
+TEST(Readable, printable_escapes_control_characters_and_invalid_utf8) {
   EXPECT_EQ(printable("größer\n€\x1b"), "größer\\n€\\x1b");
   EXPECT_EQ(printable("\xff€\xe2\x82"), "\\xff€\\xe2\\x82");
 }

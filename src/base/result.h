@@ -1,8 +1,8 @@
-// Operating errors as values: `result<T, E>` is std::expected; MOLDAU_TRY and MOLDAU_CO_TRY pass an error to the
+// Operational errors as values: `result<T, E>` is std::expected; MOLDAU_TRY and MOLDAU_CO_TRY propagate an error to the
 // caller.
 //
 // Each module has its own error type (storage::Error, runtime::IoError, ...), and the broker maps them to Kafka's error
-// codes in one place. Operating errors never throw, and no exception leaves a coroutine.
+// codes in one place. Operational errors are never thrown, and no exception may escape a coroutine.
 #pragma once
 
 #include <expected>

@@ -1,5 +1,5 @@
-// Words: reads a text word by word, for files of Moldau's own. After a word that is missing or no number, failed() is
-// true and the values mean nothing. Any thread.
+// TokenReader: a whitespace tokenizer for Moldau-specific text files. After a missing or malformed token, failed() is
+// true and the returned values are meaningless. Usable on any thread.
 #pragma once
 
 #include <algorithm>
