@@ -1,4 +1,4 @@
-// ACLs at work: who adds one changes at once what clients may do on the connections that they have.
+// ACL enforcement: a change takes effect immediately, including on existing connections.
 #include <gmock/gmock.h>
 
 #include "protocol/messages/create_acls_request.h"
@@ -92,7 +92,7 @@ task<void> acl_story(TestBroker& broker) {
   EXPECT_EQ(co_await read_offsets(broker), ErrorCode::topic_authorization_failed);
 }
 
-TEST(Acls, apply_to_open_connections_at_once) {
+TEST(Acls, apply_to_open_connections_immediately) {
   with_broker(
       acl_story, 2,
       {"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin"});

@@ -123,12 +123,12 @@ std::array<ApiHandler, table_size> make_table(ListenerRole role) {
     const protocol::ApiInfo& info = protocol::api_info(entry.key);
     protocol::VersionRange versions = offered_versions(info, role);
     if (versions.is_empty()) continue;
-    // ApiVersions offers Produce from version 0, because old librdkafka releases derive their features from that range
-    // (KAFKA-18659). As in Kafka, only versions from 3 on are served.
+    // ApiVersions advertises Produce from version 0, because old librdkafka releases detect features from that range
+    // (KAFKA-18659). As in Kafka, only version 3 and later are served.
     if (entry.key == ApiKey::produce) versions.min = 3;
     table[static_cast<size_t>(entry.key)] = {entry.handle, versions, info.name.data()};
   }
-  // A controller has no partitions for clients. Other nodes fetch the metadata log from it.
+  // A controller hosts no topic partitions; its Fetch API serves the metadata log.
   if (role == ListenerRole::controller)
     table[static_cast<size_t>(ApiKey::fetch)].handle = through_gate<ApiKey::fetch, handle_fetch_metadata_log>;
   return table;

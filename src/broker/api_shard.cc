@@ -23,7 +23,7 @@ static std::unique_ptr<security::Authorizer> make_authorizer(replicas::ReplicaSh
   if (!config) return security::allow_all();
   const auto count_denial = [&metrics = shard.metrics](protocol::ApiKey api) {
     metrics
-        .counter("moldau_denied_total", "Resources that clients were denied, by what they asked.",
+        .counter("moldau_denied_total", "Authorization denials, by API.",
                  {{"api", std::string(protocol::api_info(api).name)}})
         .add();
   };
@@ -41,8 +41,9 @@ ApiShard::ApiShard(replicas::ReplicaShard& of, SharedBuckets& buckets)
                      [&of] { return of.replicas.environment.memory_alarm() >= AlarmLevel::no_new_members; }),
       descriptions{MOLDAU_MUTANT("descriptions-unbounded") ? SIZE_MAX : memory_plan.descriptions_bytes},
       fetch_sessions(session_slots(of.replicas), of.replicas.environment.random(), SessionMemory::of(memory_plan)),
-      partition_reads(of.metrics.counter("moldau_fetch_partition_reads_total",
-                                         "Reads of a partition for a Fetch request, with or without records.")),
+      partition_reads(
+          of.metrics.counter("moldau_fetch_partition_reads_total",
+                             "Partition reads for Fetch requests, including those that returned no records.")),
       max_fetched_files(std::max<size_t>(
           of.replicas.environment.descriptor_limit() / 16 / of.replicas.environment.shards().size(), 16)),
       share_sessions(share_session_slots(of.replicas), of.shard.index(), SessionMemory::of(memory_plan)),
@@ -93,9 +94,9 @@ ApiMetrics& ApiShard::api_metrics(int16_t api_key) {
   ApiMetrics& of_api = api_metrics_[static_cast<size_t>(api_key)];
   if (of_api.requests == nullptr) {
     const std::string name(protocol::find_api(api_key)->name);
-    of_api.requests = &replicas.metrics.counter("moldau_requests_total", "Requests answered.", {{"api", name}});
+    of_api.requests = &replicas.metrics.counter("moldau_requests_total", "Requests completed.", {{"api", name}});
     of_api.latency = &replicas.metrics.histogram("moldau_request_latency_seconds",
-                                                 "Time from a request's arrival to its answer.", {{"api", name}});
+                                                 "Time from request arrival to response.", {{"api", name}});
   }
   return of_api;
 }

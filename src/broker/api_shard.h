@@ -1,4 +1,4 @@
-// ApiShard: the state that requests on one shard share: the authorizer, fetch sessions, and metrics.
+// ApiShard holds the state shared by all requests on one shard: the authorizer, fetch sessions, and metrics.
 //
 // Owned by the Broker, one per shard, and used on that shard only.
 #pragma once
@@ -31,8 +31,8 @@ class ApiShard {
 
   replicas::ReplicaShard& replicas;
   runtime::Shard& shard;
-  std::unique_ptr<security::Authorizer> authorizer;  // the gate of every request consults it
-  uint64_t acl_version = 0;                          // counts the changes of its ACLs
+  std::unique_ptr<security::Authorizer> authorizer;  // consulted by every request's gate
+  uint64_t acl_version = 0;                          // incremented on every ACL change
   Refusals refusals;
   const runtime::MemoryPlan memory_plan;
   RequestMemory request_memory;
@@ -40,24 +40,24 @@ class ApiShard {
   DescriptionTurns description_turns;
   runtime::Mutex regex_matching;  // see match_names.h
   FetchSessionCache fetch_sessions;
-  Counter& partition_reads;  // by fetches
-  // That one response keeps open on one shard. Several readers may catch up on more partitions than there are
-  // descriptors.
+  Counter& partition_reads;  // partition reads for Fetch requests
+  // The maximum number of files that one Fetch response keeps open per shard. Without it, consumers catching up on many
+  // partitions could exhaust the file descriptors.
   const size_t max_fetched_files;
   ShareSessions share_sessions;
   NotableWriters notable_writers;
   MeteredClients metered_clients;
 
-  // The newest metadata, empty before the first has arrived. A handler copies the pointer once and uses the same image
-  // until it returns.
+  // The latest metadata image; empty until the first one is published. A handler copies the pointer once and uses the
+  // same image until it returns.
   [[nodiscard]] const metadata::MetadataImagePtr& image() const;
   [[nodiscard]] ApiMetrics& api_metrics(int16_t api_key);
-  // Creates the counter of fetched bytes, so that metrics show a new partition with 0.
+  // Registers the fetched-bytes counter, so that a new partition is reported as 0.
   void show_fetched(const std::string& topic, int32_t partition);
   // Counts bytes that were sent to connections on this shard. The partition may live on any shard.
   void count_fetched(const replicas::PartitionKey& key, uint64_t bytes);
   void forget_fetched(const metadata::Topic& topic);
-  // Whether a topic that cannot be created on demand may be logged now: clients ask for it several times a second.
+  // Rate-limits logging of topic auto-creation failures, since clients retry several times per second.
   [[nodiscard]] bool may_log_missing_topic();
 
  private:

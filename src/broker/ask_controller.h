@@ -1,4 +1,4 @@
-// Asks the active controller for a client.
+// Sends a request to the active controller on behalf of a client.
 #pragma once
 
 #include "broker/broker.h"
@@ -6,8 +6,8 @@
 
 namespace moldau::broker {
 
-// On a broker's listener, returns once this node has applied the change, so that the client finds it here. On a
-// controller's listener the client is another node, which applies the change by itself.
+// On a broker listener, returns only after this node has applied the change, so that the client can read its own write.
+// On a controller listener, the client is another node, which waits for the change itself.
 template <class Request>
 [[nodiscard]] runtime::task<quorum::ControllerChannel::Response<Request>> ask_controller(const RequestContext& context,
                                                                                          security::Authorized access,

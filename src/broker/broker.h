@@ -1,7 +1,7 @@
-// Broker: everything that a request handler can use apart from its request: replicas, groups, the controller, and facts
-// about the cluster and the listeners.
+// Broker gives request handlers access to the node's components (replicas, coordinators and the controller channel) and
+// to cluster and listener information.
 //
-// Owned by the node, which also owns the parts that the broker refers to.
+// Owned by the node, which also owns the referenced components.
 #pragma once
 
 #include <atomic>
@@ -46,11 +46,10 @@ class Broker final : public replicas::Subscriber {
   ProducerIds producer_ids;
   LoggerLevel logger_level;
   telemetry::ClientTelemetry telemetry;  // on shard 0
-  runtime::Mutex decoding_telemetry;     // likewise
+  runtime::Mutex decoding_telemetry;     // on shard 0
   std::string cluster_id;
-  std::atomic<bool> is_unformatted{false};  // a voter that has no cluster id yet says only that
-  // Whether this node could go by a changed configuration, as far as files of its own decide it. The node sets it; from
-  // any shard.
+  std::atomic<bool> is_unformatted{false};  // a voter without a cluster id rejects most requests
+  // Validates a new configuration against local files. Set by the node; callable from any shard.
   using CheckOfConfig = std::function<runtime::task<result<void, std::string>>(metadata::ConfigMap effective)>;
   CheckOfConfig check_config;
   std::vector<metadata::ListenerEndpoint> advertised_listeners;  // port 0 is replaced by the bound port

@@ -15,7 +15,7 @@ using runtime::task;
 
 namespace {
 
-// Partitions and offsets that a shard looks at before it lets other work run.
+// The number of partitions or offsets that a shard processes before yielding.
 constexpr size_t looks_at_once = 500;
 
 struct ShardFacts {
@@ -51,14 +51,14 @@ LogFacts look_at(const metadata::Topic& topic, const metadata::Partition& descri
     facts.is_led = true;
     facts.is_under_replicated = leading->is_under_replicated();
     facts.is_under_min_isr = partition.is_under_min_isr();
-    // More than all replicas cannot be in sync.
+    // The effective min ISR is capped at the replication factor.
     const int32_t needed = std::min(partition.min_insync_replicas(), static_cast<int32_t>(described.replicas.size()));
     facts.is_at_min_isr = leading->isr_size() == needed;
   }
   return facts;
 }
 
-// Goes by the image, because the shard's own list may change in between.
+// Iterates over the image, because the shard's partition map may change across yields.
 task<void> look_at_logs(const metadata::MetadataImage& image, const replicas::ReplicaShard& shard,
                         std::vector<LogFacts>& logs) {
   const int32_t broker = shard.replicas.config.node_id.value();
@@ -83,7 +83,7 @@ std::vector<int32_t> partitions_of(const Hosts& hosts) {
 
 task<void> look_at_groups(const Broker& broker, const runtime::Shard& shard, ShardFacts& facts) {
   const auto& hosts = broker.groups.hosts_of(shard);
-  // Each offset becomes five samples, which are copied several times on their way into text.
+  // Each offset produces five samples, which are copied several times during rendering.
   size_t left_bytes = broker.replicas.environment.memory_limit_bytes() / 8 / broker.shards.size();
   const auto fits = [&](size_t label_bytes, size_t samples) {
     const size_t bytes = samples * (1000 + 4 * label_bytes);
@@ -125,7 +125,7 @@ task<ShardFacts> look_at_shard(const Broker& broker, const metadata::MetadataIma
   co_return facts;
 }
 
-// Measures a group's lag in a partition. The age is that of the first unread batch, by its newest timestamp.
+// Measures a group's lag in a partition. The time lag is based on the max timestamp of the first unconsumed batch.
 task<void> measure_age(replicas::Partition& partition, GroupOffset& offset, int64_t now_ms) {
   const std::shared_ptr<storage::Log> held = partition.shared_log();
   storage::Log& log = *held;
@@ -139,18 +139,16 @@ task<void> measure_age(replicas::Partition& partition, GroupOffset& offset, int6
   if (timestamp_ms >= 0) offset.lag->seconds = static_cast<double>(std::max<int64_t>(now_ms - timestamp_ms, 0)) / 1000;
 }
 
-// The node may coordinate a group whose partitions others lead. A follower's log tells the lag nearly as well.
+// This node may coordinate a group without leading its partitions. A follower's log gives a close estimate of the lag.
 struct LagCall {
   security::Authorized access;
   replicas::PartitionKey key;
   GroupOffset* offset = nullptr;
   int64_t now_ms = 0;
 
-  [[nodiscard]] bool takes(const replicas::Partition&) const { return true; }
-  [[nodiscard]] task<void> answer(replicas::Partition& partition) const {
-    return measure_age(partition, *offset, now_ms);
-  }
-  void refuse(protocol::ErrorCode) const {}
+  [[nodiscard]] bool accepts(const replicas::Partition&) const { return true; }
+  [[nodiscard]] task<void> run(replicas::Partition& partition) const { return measure_age(partition, *offset, now_ms); }
+  void reject(protocol::ErrorCode) const {}
 };
 
 task<void> measure_lag(const BrokerFacts& facts, replicas::Replicas& replicas, std::span<GroupOffset> offsets) {

@@ -1,7 +1,7 @@
-// What the shards know of a broker at the time of a scrape: its logs, groups and transactions, as plain values.
+// A snapshot of broker state for one metrics scrape: logs, groups and transactions, as plain values.
 //
-// Measured on the shards in steps of well under a millisecond, with other work in between. broker_metrics.h makes
-// metrics of them, which costs far more and needs no shard.
+// It is collected on the shards in steps of well under a millisecond, yielding in between. broker_metrics.h converts it
+// to metrics, which is far more expensive but can run on any thread.
 #pragma once
 
 #include <map>
@@ -17,7 +17,7 @@
 namespace moldau::broker {
 
 struct LogFacts {
-  // Of BrokerFacts::image.
+  // Pointers into BrokerStats::image.
   const metadata::Topic* topic = nullptr;
   const metadata::Partition* described = nullptr;
   uint64_t size_bytes = 0;
@@ -26,7 +26,7 @@ struct LogFacts {
   int64_t end_offset = 0;
   int64_t high_watermark = 0;
   int64_t unstable_records = 0;
-  // If this broker leads the partition.
+  // Set only if this broker leads the partition.
   bool is_led = false;
   bool is_under_replicated = false;
   bool is_under_min_isr = false;
@@ -47,17 +47,17 @@ struct GroupOffset {
 
 struct TransactionFacts {
   std::map<transactions::TransactionState, int> by_state;
-  int64_t oldest_start_ms = INT64_MAX;  // of the open ones
+  int64_t oldest_start_ms = INT64_MAX;  // among ongoing transactions
 };
 
 struct DirectoryFacts {
   std::string path;
-  std::string last_stop;  // how the previous run ended there
+  std::string last_stop;  // the type of the previous shutdown
   std::optional<runtime::DiskSpace> space;
 };
 
 struct BrokerFacts {
-  int32_t broker = -1;  // its id
+  int32_t broker = -1;  // broker id
   metadata::MetadataImagePtr image;
   bool is_controller = false;
   bool is_active_controller = false;
@@ -65,10 +65,10 @@ struct BrokerFacts {
   size_t missing_voters = 0;
   int64_t clock_ahead_ms = 0;
   int64_t wall_clock_ms = 0;
-  std::vector<std::vector<LogFacts>> logs;  // of each shard: to copy them into one list would keep shard 0 too long
+  std::vector<std::vector<LogFacts>> logs;  // per shard; merging the lists would block shard 0 too long
   std::vector<GroupOffset> offsets;
-  std::vector<std::pair<std::string, uint64_t>> members;  // of each group
-  size_t omitted_group_series = 0;                        // offsets and groups for which there was no memory
+  std::vector<std::pair<std::string, uint64_t>> members;  // member count by group
+  size_t omitted_group_series = 0;                        // offsets and groups omitted to limit memory
   groups::GroupStats groups;
   TransactionFacts transactions;
   std::vector<DirectoryFacts> directories;
@@ -76,7 +76,7 @@ struct BrokerFacts {
 
 inline auto all_logs(const BrokerFacts& facts) { return std::views::join(facts.logs); }
 
-// Call it on shard 0.
+// Must be called on shard 0.
 [[nodiscard]] runtime::task<BrokerFacts> measure_broker(Broker& broker);
 
 }  // namespace moldau::broker

@@ -17,40 +17,45 @@ void add_one(std::vector<MetricFamily>& all, std::string name, std::string help,
 
 void add_logs(std::vector<MetricFamily>& all, const BrokerFacts& facts, SeriesOf series) {
   LogFamilies logs(all, facts, series, [](const LogFacts&) { return true; });
-  logs.add("moldau_log_size_bytes", "Size of a partition's segments.",
+  logs.add("moldau_log_size_bytes", "Total size of a partition's log segments.",
            [](const LogFacts& log) { return log.size_bytes; });
-  logs.add("moldau_log_start_offset", "First offset of a partition.",
+  logs.add("moldau_log_start_offset", "Log start offset of a partition.",
            [](const LogFacts& log) { return log.start_offset; });
-  logs.add("moldau_log_end_offset", "Offset of the next record of a partition.",
+  logs.add("moldau_log_end_offset", "Log end offset of a partition.",
            [](const LogFacts& log) { return log.end_offset; });
-  logs.add("moldau_log_unstable_records", "Records that readers of committed records do not get yet.",
-           [](const LogFacts& log) { return log.unstable_records; });
-  logs.add("moldau_log_segments", "Segments of a partition.", [](const LogFacts& log) { return log.segments; });
+  logs.add(
+      "moldau_log_unstable_records",
+      "Records between the last stable offset and the high watermark, not yet visible to read_committed consumers.",
+      [](const LogFacts& log) { return log.unstable_records; });
+  logs.add("moldau_log_segments", "Number of log segments in a partition.",
+           [](const LogFacts& log) { return log.segments; });
 
-  // As the JMX exporter names what Apache Kafka tells of each partition.
+  // Apache Kafka's per-partition metrics, under their JMX exporter names.
   LogFamilies led(all, facts, series, [](const LogFacts& log) { return log.is_led; });
-  led.add("kafka_cluster_partition_replicascount", "Replicas of a partition.",
+  led.add("kafka_cluster_partition_replicascount", "Number of replicas of a partition.",
           [](const LogFacts& log) { return log.described->replicas.size(); });
-  led.add("kafka_cluster_partition_underminisr", "1 if a partition refuses acks=all.",
+  led.add("kafka_cluster_partition_underminisr",
+          "1 if the ISR is below min.insync.replicas, so acks=all writes are rejected.",
           [](const LogFacts& log) { return log.is_under_min_isr; });
-  led.add("kafka_cluster_partition_atminisr", "1 if a partition will refuse acks=all when one more replica is lost.",
+  led.add("kafka_cluster_partition_atminisr",
+          "1 if the ISR is at min.insync.replicas, so losing one more replica will block acks=all writes.",
           [](const LogFacts& log) { return log.is_at_min_isr; });
 }
 
 void add_leaderships(std::vector<MetricFamily>& all, const BrokerFacts& facts) {
   const auto count = [&](bool LogFacts::* is) { return std::ranges::count(all_logs(facts), true, is); };
-  add_one(all, "moldau_partitions", "Partitions of which this broker has a replica.",
+  add_one(all, "moldau_partitions", "Partition replicas hosted by this broker.",
           std::ranges::distance(all_logs(facts)));
   add_one(all, "moldau_leader_partitions", "Partitions that this broker leads.", count(&LogFacts::is_led));
-  add_one(all, "moldau_under_replicated_partitions", "Partitions that this broker leads and whose ISR lacks a replica.",
-          count(&LogFacts::is_under_replicated));
-  add_one(all, "moldau_under_min_isr_partitions",
-          "Partitions that this broker leads and that refuse acks=all, because the ISR is smaller than "
-          "min.insync.replicas.",
-          count(&LogFacts::is_under_min_isr));
+  add_one(all, "moldau_under_replicated_partitions",
+          "Partitions led by this broker that have a replica outside the ISR.", count(&LogFacts::is_under_replicated));
+  add_one(
+      all, "moldau_under_min_isr_partitions",
+      "Partitions led by this broker that reject acks=all writes because the ISR is smaller than min.insync.replicas.",
+      count(&LogFacts::is_under_min_isr));
 }
 
-// Of the whole cluster, as a controller sees it.
+// Cluster-wide metrics, reported by controllers.
 void add_cluster(std::vector<MetricFamily>& all, const BrokerFacts& facts) {
   const metadata::MetadataImage& image = *facts.image;
   size_t offline = 0;
@@ -64,13 +69,13 @@ void add_cluster(std::vector<MetricFamily>& all, const BrokerFacts& facts) {
   add_one(all, "moldau_active_controller", "1 on the active controller.", facts.is_active_controller);
   add_one(all, "moldau_missing_voters", "Voters that have not fetched from this active controller for 10 s.",
           facts.missing_voters);
-  add_one(all, "moldau_active_brokers", "Brokers of the cluster that serve.",
+  add_one(all, "moldau_active_brokers", "Active (unfenced) brokers in the cluster.",
           static_cast<int64_t>(image.brokers.size()) - fenced);
-  add_one(all, "moldau_fenced_brokers", "Brokers of the cluster that do not serve: down, cut off or full.", fenced);
-  add_one(all, "moldau_cluster_topics", "Topics of the cluster.", image.topics_by_id.size());
-  add_one(all, "moldau_cluster_partitions", "Partitions of the cluster.", image.partition_count);
-  add_one(all, "moldau_offline_partitions", "Partitions of the cluster that have no leader.", offline);
-  add_one(all, "moldau_not_preferred_leaders", "Partitions of the cluster that their first replica does not lead.",
+  add_one(all, "moldau_fenced_brokers", "Fenced brokers in the cluster: down, isolated or full.", fenced);
+  add_one(all, "moldau_cluster_topics", "Topics in the cluster.", image.topics_by_id.size());
+  add_one(all, "moldau_cluster_partitions", "Partitions in the cluster.", image.partition_count);
+  add_one(all, "moldau_offline_partitions", "Partitions in the cluster that have no leader.", offline);
+  add_one(all, "moldau_not_preferred_leaders", "Partitions in the cluster that are not led by their preferred replica.",
           led_by_others);
 }
 
@@ -85,23 +90,23 @@ void add_groups(std::vector<MetricFamily>& all, const BrokerFacts& facts) {
                               .value = *value});
   };
   using Value = std::optional<double>;
-  add("moldau_group_committed_offset", "Offset that a group has committed.",
+  add("moldau_group_committed_offset", "Committed offset of a group.",
       [](const GroupOffset& offset) -> Value { return static_cast<double>(offset.offset); });
-  add("moldau_group_lag_records", "Records that a group has not read.", [](const GroupOffset& offset) {
+  add("moldau_group_lag_records", "Consumer lag of a group, in records.", [](const GroupOffset& offset) {
     return offset.lag ? Value(static_cast<double>(offset.lag->records)) : std::nullopt;
   });
-  add("moldau_group_lag_seconds", "Age of the first record that a group has not read.",
+  add("moldau_group_lag_seconds", "Consumer lag of a group, as the age of the first unconsumed record.",
       [](const GroupOffset& offset) { return offset.lag ? Value(offset.lag->seconds) : std::nullopt; });
   MetricFamily& groups = family(all, "moldau_groups", "Groups by type and state.");
   for (const auto& [kind, count] : facts.groups.groups)
     groups.samples.push_back({.labels = {{"type", std::string(kind.first)}, {"state", std::string(kind.second)}},
                               .value = static_cast<double>(count)});
-  MetricFamily& members = family(all, "moldau_group_members", "Members of a group.");
+  MetricFamily& members = family(all, "moldau_group_members", "Number of members in a group.");
   for (const auto& [group, count] : facts.members)
     members.samples.push_back({.labels = {{"group", group}}, .value = static_cast<double>(count)});
-  add_one(all, "moldau_group_series_omitted", "Offsets and groups that this scrape had no memory for.",
+  add_one(all, "moldau_group_series_omitted", "Offsets and groups omitted from this scrape to limit memory use.",
           facts.omitted_group_series);
-  add_one(all, "moldau_group_rebalances", "Rebalances since this node coordinates the groups.",
+  add_one(all, "moldau_group_rebalances", "Rebalances since this node became the groups' coordinator.",
           facts.groups.rebalances);
 }
 
@@ -122,11 +127,11 @@ void add_transactions(std::vector<MetricFamily>& all, const TransactionFacts& fa
 
 void add_directories(std::vector<MetricFamily>& all, const std::vector<DirectoryFacts>& directories) {
   MetricFamily last_stops{
-      "moldau_log_directory_last_stop", "How the previous run ended in a log directory.", MetricKind::gauge, {}};
+      "moldau_log_directory_last_stop", "Type of the previous shutdown, by log directory.", MetricKind::gauge, {}};
   MetricFamily sizes{
-      "moldau_log_directory_size_bytes", "Size of the file system of a log directory.", MetricKind::gauge, {}};
+      "moldau_log_directory_size_bytes", "Total size of a log directory's file system.", MetricKind::gauge, {}};
   MetricFamily room{
-      "moldau_log_directory_free_bytes", "Free space in the file system of a log directory.", MetricKind::gauge, {}};
+      "moldau_log_directory_free_bytes", "Free space in a log directory's file system.", MetricKind::gauge, {}};
   for (const DirectoryFacts& directory : directories) {
     last_stops.samples.push_back({.labels = {{"directory", directory.path}, {"how", directory.last_stop}}, .value = 1});
     if (!directory.space) continue;
@@ -141,10 +146,10 @@ void add_directories(std::vector<MetricFamily>& all, const std::vector<Directory
 
 std::vector<MetricFamily> broker_metrics(const BrokerFacts& facts, SeriesOf series) {
   std::vector<MetricFamily> all;
-  add_one(all, "moldau_memory_alarm", "The level of the memory alarm, from 0 (none) to 3.",
+  add_one(all, "moldau_memory_alarm", "Memory alarm level, from 0 (none) to 3.",
           std::to_underlying(facts.memory_alarm));
   add_one(all, "moldau_clock_ahead_seconds",
-          "Seconds by which the wall clock has jumped ahead; 0 while the node accepts it.",
+          "Size of a forward wall clock jump, in seconds; 0 while the node trusts the clock.",
           static_cast<double>(facts.clock_ahead_ms) / 1000);
   add_one(all, "moldau_metadata_offset", "Offset of the newest metadata record that this node has applied.",
           facts.image->offset.value());

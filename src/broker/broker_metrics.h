@@ -1,5 +1,5 @@
-// The metrics of a broker that are measured on request, not counted as things happen: sizes and offsets of logs, groups
-// and their lag, the cluster as this node sees it. On any thread.
+// Broker metrics that are computed at scrape time instead of being updated continuously: log sizes and offsets, groups
+// and consumer lag, and this node's view of the cluster. Callable from any thread.
 #pragma once
 
 #include <vector>
@@ -11,12 +11,12 @@ namespace moldau::broker {
 
 enum class SeriesOf : uint8_t { partitions, topics };
 
-// A group's lag is given in records (high watermark minus committed offset) and in seconds (age of the first unread
-// batch, by its newest timestamp). With SeriesOf::topics, the values of a topic's logs are added up.
+// Consumer lag is reported in records (high watermark minus committed offset) and in seconds (age of the max timestamp
+// of the first unconsumed batch). With SeriesGranularity::topics, partition values are summed per topic.
 [[nodiscard]] std::vector<MetricFamily> broker_metrics(const BrokerFacts& facts, SeriesOf series);
 
-// Adds what kafka_exporter tells of a cluster, under its names. Each partition is there at one broker only, its leader,
-// and each topic at the leader of its first partition, so that sums over all brokers are right.
+// Adds metrics compatible with kafka_exporter. Each partition is reported only by its leader, and each topic only by
+// the leader of partition 0, so that sums across brokers are correct.
 void add_like_kafka_exporter(std::vector<MetricFamily>& all, const BrokerFacts& facts, SeriesOf series);
 
 }  // namespace moldau::broker

@@ -5,8 +5,8 @@
 namespace moldau::broker {
 namespace {
 
-// A cluster of two brokers with the topic `orders`. This broker, 1, leads its first partition, which lacks a replica,
-// and follows the second.
+// A two-broker cluster with the topic `orders`. The local broker, 1, leads partition 0, which is under-replicated, and
+// follows partition 1.
 struct Scene {
   BrokerFacts facts{.broker = 1};
 
@@ -15,7 +15,7 @@ struct Scene {
     topic->name = "orders";
     topic->partitions = {{.index = 0, .replicas = {1, 2}, .isr = {1}, .leader = 1},
                          {.index = 1, .replicas = {1, 2}, .isr = {1, 2}, .leader = 2}};
-    // Each shard has one of them.
+    // One partition per shard.
     facts.logs = {{{.topic = topic.get(),
                     .described = &topic->partitions[0],
                     .size_bytes = 100,
@@ -27,7 +27,7 @@ struct Scene {
     image->topics_by_id.insert_or_assign(topic->id, topic);
     facts.image = std::move(image);
   }
-  // The samples of a metric, as topic-partition=value, or name=value.
+  // Formats each sample of a metric as its label values followed by its value.
   std::string series(std::string_view name, SeriesOf of = SeriesOf::partitions) const {
     std::string text;
     for (const MetricFamily& family : broker_metrics(facts, of)) {
@@ -41,23 +41,23 @@ struct Scene {
   }
 };
 
-TEST(BrokerMetrics, tell_of_all_replicas_and_as_kafka_exporter_only_of_leaders) {
+TEST(BrokerMetrics, cover_all_replicas_but_kafka_exporter_metrics_only_leaders) {
   const Scene scene;
   EXPECT_EQ(scene.series("moldau_log_size_bytes"), "orders 0 100; orders 1 20; ");
   EXPECT_EQ(scene.series("moldau_partitions"), "2; ");
   EXPECT_EQ(scene.series("moldau_under_replicated_partitions"), "1; ");
   EXPECT_EQ(scene.series("kafka_topic_partition_current_offset"), "orders 0 7; ");
   EXPECT_EQ(scene.series("kafka_topic_partition_in_sync_replica"), "orders 0 1; ");
-  EXPECT_EQ(scene.series("kafka_topic_partitions"), "orders 2; ") << "told by the leader of the first partition";
+  EXPECT_EQ(scene.series("kafka_topic_partitions"), "orders 2; ") << "reported by the leader of partition 0";
 }
 
-TEST(BrokerMetrics, add_up_the_partitions_of_a_topic_on_request) {
+TEST(BrokerMetrics, can_be_aggregated_by_topic) {
   const Scene scene;
   EXPECT_EQ(scene.series("moldau_log_size_bytes", SeriesOf::topics), "orders 120; ");
-  EXPECT_EQ(scene.series("kafka_topic_partition_leader", SeriesOf::topics), "") << "ids of brokers have no sum";
+  EXPECT_EQ(scene.series("kafka_topic_partition_leader", SeriesOf::topics), "") << "broker ids cannot be summed";
 }
 
-TEST(BrokerMetrics, tell_no_lag_of_partitions_that_this_broker_cannot_see) {
+TEST(BrokerMetrics, omit_lag_for_partitions_without_a_local_replica) {
   Scene scene;
   scene.facts.offsets = {{.group = "billing", .topic = "orders", .partition = 0, .offset = 4, .lag = {{.records = 3}}},
                          {.group = "billing", .topic = "orders", .partition = 9, .offset = 2}};

@@ -1,5 +1,5 @@
-// Describes the client to src/metadata/, which answers with what this client may see: its listener, the version of its
-// request, and its permissions.
+// Describes a client to src/metadata/ (its listener, request version and permissions), so that responses include only
+// what the client is authorized to see.
 #pragma once
 
 #include "broker/broker.h"
@@ -9,8 +9,7 @@
 
 namespace moldau::broker {
 
-// Adapts a gate to the interface of src/metadata/. Checks that the API's line in schema/access.table does not list are
-// denied.
+// Adapts a gate to metadata::ClientAccess. Any check not listed for the API in schema/access.table is denied.
 template <protocol::ApiKey api>
 class GatedAccess final : public metadata::ClientAccess {
   using Operation = security::Operation;
@@ -38,7 +37,7 @@ class GatedAccess final : public metadata::ClientAccess {
  private:
   template <Operation operation, ResourceType type>
   [[nodiscard]] bool may(std::string_view name, bool log_if_denied) const {
-    if constexpr (Gate::asks(operation, type))
+    if constexpr (Gate::lists_check(operation, type))
       return gate_.template may<operation, type>(name, log_if_denied).has_value();
     else
       return false;

@@ -1,5 +1,5 @@
-// The access checks for settings: those of topics and groups need a permission on the topic or group, all others one on
-// the cluster.
+// Authorization for config resources. Topic and group configs require a permission on the topic or group; all others
+// require a cluster permission.
 #pragma once
 
 #include <optional>
@@ -11,7 +11,7 @@
 
 namespace moldau::broker {
 
-// The resource to authorize; null for a type that Kafka does not know, which is refused with another error.
+// The resource to authorize. Null for an unknown resource type, which is rejected with a different error.
 [[nodiscard]] inline std::optional<security::Resource> owner_of_config(int8_t config_type, std::string_view name) {
   switch (static_cast<metadata::ResourceType>(config_type)) {
     case metadata::ResourceType::topic:
@@ -28,7 +28,7 @@ namespace moldau::broker {
   return std::nullopt;
 }
 
-// The error if access to these settings is denied.
+// The authorization error for a config resource type.
 [[nodiscard]] inline protocol::ErrorCode config_denial(int8_t config_type) {
   switch (static_cast<metadata::ResourceType>(config_type)) {
     case metadata::ResourceType::topic:

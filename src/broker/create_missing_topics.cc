@@ -16,7 +16,7 @@ static CreateTopicsRequest::CreatableTopic describe_topic(const Broker& broker, 
   const metadata::NodeConfig& config = broker.config;
   CreateTopicsRequest::CreatableTopic topic;
   topic.name = name;
-  // What this broker's file leaves open, the controller's decides.
+  // If num.partitions is not set on this broker, the controller's default applies.
   topic.num_partitions = broker.replicas.given_config.contains("num.partitions") ? config.topics.num_partitions : -1;
   topic.replication_factor = config.topics.default_replication_factor;
   const auto set = [&topic](std::string key, std::string value) {
@@ -55,8 +55,8 @@ static CreateTopicsRequest::CreatableTopic describe_topic(const Broker& broker, 
     set("max.message.bytes", "1048576");
     set("message.timestamp.type", "LogAppendTime");
     set("unclean.leader.election.enable", "false");
-    // Each new leader of a schedule partition reads a whole partition, so it must be small. The entries of the last
-    // minute say what to deliver again if a power cut has truncated a target.
+    // A new leader of a schedule partition reads an entire journal partition, so the journal must stay small. The last
+    // minute of entries determines what to redeliver if a power loss truncated a target partition.
     set("segment.bytes", "1048576");
     set("delete.retention.ms", "600000");
     set("min.compaction.lag.ms", "60000");
@@ -86,13 +86,13 @@ runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::strin
   for (const auto& topic : response.topics) {
     const ErrorCode error = topic.error_code;
     if (error == ErrorCode::none)
-      log_info("created topic {} with {} partitions on demand", topic.name, topic.num_partitions);
+      log_info("auto-created topic {} with {} partitions", topic.name, topic.num_partitions);
     if (error == ErrorCode::none || error == ErrorCode::topic_already_exists || !shard.may_log_missing_topic())
       continue;
     std::string advice;
     if (error == ErrorCode::invalid_replication_factor)
       advice = fmt::format(" Set {}=1 in server.properties", factor_setting(topic.name));
-    log_warning("cannot create topic {} on demand: {}{}", topic.name, topic.error_message.value_or(""), advice);
+    log_warning("cannot auto-create topic {}: {}{}", topic.name, topic.error_message.value_or(""), advice);
   }
 }
 

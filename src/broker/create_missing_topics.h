@@ -1,4 +1,4 @@
-// Creates topics on demand: those that a Metadata request names (auto.create.topics.enable), and the coordinators' own.
+// Auto-creates topics: those in a Metadata request (auto.create.topics.enable) and the coordinators' internal topics.
 #pragma once
 
 #include <string>
@@ -9,9 +9,9 @@
 
 namespace moldau::broker {
 
-// Creates the topics that do not exist, with the node's defaults for ordinary topics and for coordinators' topics.
-// Returns when every shard knows them. Errors, such as an invalid name, are only logged. `requester`: the client whose
-// quota they count for; null for coordinators' topics, and for those of dead letters.
+// Creates the topics that do not exist, using the node's defaults for regular and internal topics. Returns once they
+// are visible on every shard. Errors, such as an invalid name, are only logged. `requester` is the client whose quota
+// is charged; it is null for internal and dead-letter topics.
 runtime::task<void> create_missing_topics(Broker& broker, std::vector<std::string> names,
                                           const controller::Requester* requester = nullptr);
 

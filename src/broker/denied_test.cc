@@ -1,6 +1,6 @@
-// A caller without any permission gets the same answers as from Apache Kafka, whose StandardAuthorizer had no ACLs:
-// 4.3.1, and 4.4.0 for the APIs that are new in it. testdata/denied.txt has one line per request, with API, version,
-// case, request and answer.
+// A caller with no permissions gets the same responses as from Apache Kafka running StandardAuthorizer without ACLs
+// (4.3.1, or 4.4.0 for APIs added in that release). testdata/denied.txt has one line per request: API, version, case
+// name, request and response.
 #include <gmock/gmock.h>
 
 #include <boost/json/serialize.hpp>
@@ -57,7 +57,7 @@ std::vector<Case> cases() {
   return all;
 }
 
-// Whether to compare the error message: only in successful answers and in denials.
+// Error messages are compared only for successful responses and authorization failures.
 bool counts(const boost::json::object& answer) {
   const auto code = static_cast<protocol::ErrorCode>(answer.at("errorCode").to_number<int16_t>());
   using enum protocol::ErrorCode;
@@ -65,7 +65,7 @@ bool counts(const boost::json::object& answer) {
          code == cluster_authorization_failed;
 }
 
-// Sorts arrays, because their order in Kafka's answers depends on its hash maps.
+// Sorts arrays, because their order in Kafka's responses depends on hash map iteration.
 boost::json::value sorted(const boost::json::value& value) {
   if (const auto* object = value.if_object()) {
     boost::json::object out;
@@ -111,7 +111,7 @@ void deny_everything(broker::Broker& broker) {
   for (auto& shard : broker.shards) shard->authorizer = std::make_unique<security::RuleAuthorizer>();
 }
 
-// Every text in the request that a topic may have as its name.
+// Collects every string in the request that is a valid topic name.
 void add_names(const boost::json::value& request, std::set<std::string>& names) {
   if (const auto* object = request.if_object())
     for (const auto& [key, member] : *object) add_names(member, names);
@@ -134,7 +134,7 @@ std::set<std::string> names_in(const Case& one) {
   return names;
 }
 
-// Makes a topic, and a group with an offset, of every name that some request contains.
+// Creates a topic and a group with a committed offset for every name that appears in a request.
 task<void> make_all_that_is_named(TestBroker& broker) {
   std::set<std::string> names;
   for (const Case& one : cases()) names.merge(names_in(one));
@@ -153,21 +153,21 @@ task<void> make_all_that_is_named(TestBroker& broker) {
   }
 }
 
-// The Kafka that gave the answers had no share groups and no streams groups.
+// The responses were recorded from a Kafka cluster with share groups and streams groups disabled.
 task<void> disable_newer_groups(TestBroker& broker) {
   protocol::UpdateFeaturesRequest request;
   for (const char* feature : {"share.version", "streams.version"}) {
     auto& update = request.feature_updates.emplace_back();
     update.feature = feature;
     update.max_version_level = 0;
-    update.upgrade_type = 2;  // a downgrade that loses nothing
+    update.upgrade_type = 2;  // safe downgrade
   }
   EXPECT_EQ((co_await broker.ask<protocol::UpdateFeaturesResponse>(request)).error_code, protocol::ErrorCode::none);
 }
 
 task<void> ask_all(TestBroker& broker) {
   co_await disable_newer_groups(broker);
-  broker.broker().cluster_id = "TW9sZGF1TW9sZGF1TW9sZA";  // of the Kafka cluster that gave these answers
+  broker.broker().cluster_id = "TW9sZGF1TW9sZGF1TW9sZA";  // the id of the recorded Kafka cluster
   deny_everything(broker.broker());
   for (const Case& one : cases()) {
     const Bytes answer = co_await broker.ask_frame(one.request);
@@ -176,17 +176,17 @@ task<void> ask_all(TestBroker& broker) {
   }
 }
 
-TEST(DeniedCaller, gets_what_kafka_answers) { with_broker(ask_all); }
+TEST(DeniedCaller, gets_the_same_responses_as_from_kafka) { with_broker(ask_all); }
 
-// Kafka had none of the topics and groups that the requests name.
+// None of the requested topics and groups existed in the recorded Kafka cluster.
 task<void> ask_all_about_what_exists(TestBroker& broker) {
   co_await make_all_that_is_named(broker);
   co_await ask_all(broker);
 }
-TEST(DeniedCaller, cannot_tell_what_exists) { with_broker(ask_all_about_what_exists); }
+TEST(DeniedCaller, cannot_detect_whether_resources_exist) { with_broker(ask_all_about_what_exists); }
 
-// With share groups, too: the same answers whether the groups and topics exist or not.
-TEST(DeniedCaller, learns_nothing_of_share_groups) {
+// With share groups enabled, responses also must not depend on whether the groups and topics exist.
+TEST(DeniedCaller, cannot_detect_whether_share_groups_exist) {
   const auto ask = [](TestBroker& broker, std::vector<std::string>& answers) -> task<void> {
     deny_everything(broker.broker());
     for (const Case& one : cases())
@@ -234,7 +234,7 @@ task<void> ask_as_a_node(TestBroker& broker) {
   }
   EXPECT_GT(asked, 10);
 }
-TEST(DeniedCaller, cannot_pass_for_a_node) { with_broker(ask_as_a_node); }
+TEST(DeniedCaller, cannot_call_cluster_action_apis) { with_broker(ask_as_a_node); }
 
 TEST(DeniedCaller, is_covered_for_every_api_that_is_served) {
   std::set<std::string> shown;
@@ -246,8 +246,8 @@ TEST(DeniedCaller, is_covered_for_every_api_that_is_served) {
   }
 }
 
-// A handler whose API has no line does not compile. This test covers the APIs without a handler.
-TEST(AccessTable, has_a_line_for_every_api) {
+// A handler fails to compile if its API has no access table entry. This test covers the APIs without a handler.
+TEST(AccessTable, has_an_entry_for_every_api) {
   for (const protocol::ApiInfo& api : protocol::api_table())
     EXPECT_EQ(std::ranges::count(security::access_table, api.key, &security::AccessLine::api), 1) << api.name;
 }

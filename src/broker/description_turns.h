@@ -1,8 +1,8 @@
-// DescriptionTurns: lets only a few requests of a shard describe stored state at once.
+// DescribeLimiter limits the number of concurrent describe and list requests on a shard.
 //
-// Such a request is small, its response may be large, and RequestMemory learns that only when the response is made. A
-// thousand that arrive together would all be made first. A turn ends by itself after a moment: a request that takes
-// longer waits for something, such as a commit, and must not hold up others.
+// These requests are small but their responses can be large, and RequestMemory accounts for a response only once it is
+// built. Without a limit, a burst of a thousand requests would build all its responses first. A slot expires after a
+// short time: a request that takes longer is waiting for something, such as a commit, and must not block others.
 //
 // Owned by the ApiShard, and used on its shard only.
 #pragma once

@@ -25,12 +25,12 @@ static Reply refuse(RefusalKind kind, std::string detail) {
   return reply;
 }
 
-// Changes of settings have a part that only this node can serve; see handlers/alter_configs.cc.
+// Config changes are partly handled on the local node; see handlers/alter_configs.cc.
 static bool is_forwarded_whole(const protocol::ApiInfo& api) {
   return api.is_forwarded && api.key != ApiKey::alter_configs && api.key != ApiKey::incremental_alter_configs;
 }
 
-// The controller checks the client's access, and answers with a header for the client (KIP-590).
+// The controller authorizes the client and returns a complete response, including the header (KIP-590).
 static task<Reply> forward(RequestContext& context, ByteView frame) {
   auto answer = co_await context.broker.controller.forward(
       {.frame = frame, .principal = &context.connection.principal, .client_host = context.connection.peer.host});
@@ -46,7 +46,7 @@ static task<Reply> forward(RequestContext& context, ByteView frame) {
   co_return reply;
 }
 
-// After version 0 of SaslHandshake, tokens come and go without headers.
+// After SaslHandshake version 0, SASL tokens are exchanged without Kafka headers.
 static task<Reply> answer_bare_token(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView token) {
   const auto progress = co_await take_sasl_token(broker, shard, connection, token);
   Reply reply;
@@ -65,17 +65,19 @@ static Reply refuse_before_login(RequestContext& context) {
   if (context.api_key == static_cast<int16_t>(ApiKey::api_versions) && connection.sasl->is_exchanging()) {
     protocol::ApiVersionsResponse response;
     response.error_code = protocol::ErrorCode::illegal_sasl_state;
-    context.version = 0;  // the one form that every client can read
+    context.version = 0;  // the only version that every client can parse
     Reply reply = make_reply(context, response);
     reply.closes = true;
     return reply;
   }
   if (connection.sasl->is_expired(context.received_us))
-    return refuse(RefusalKind::authentication,
-                  fmt::format("{} came after its login had ended; clients must log in again before that", name));
+    return refuse(
+        RefusalKind::authentication,
+        fmt::format("received {} after the SASL session expired; clients must re-authenticate before it expires",
+                    name));
   return refuse(RefusalKind::authentication,
-                fmt::format("{} came before it had logged in, which listener {} requires: set security.protocol and "
-                            "sasl.mechanism in the client",
+                fmt::format("received {} before SASL authentication, which listener {} requires: set security.protocol "
+                            "and sasl.mechanism in the client",
                             name, connection.listener_name));
 }
 
@@ -108,7 +110,7 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
     co_return refuse_before_login(context);
   if (broker.is_unformatted && !is_served_unformatted(static_cast<ApiKey>(context.api_key)))
     co_return refuse(RefusalKind::unanswered, "this node has not joined a cluster yet");
-  // ApiVersions answers every version, because clients use it to find out which versions are supported (KIP-511).
+  // ApiVersions responds to any version, because clients use it to discover the supported versions (KIP-511).
   const bool is_api_versions = context.api_key == static_cast<int16_t>(ApiKey::api_versions);
   if (!handler.versions.contains(context.version) && !is_api_versions)
     co_return refuse(RefusalKind::unsupported_version,
@@ -130,7 +132,7 @@ task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& con
   task<Reply> answer = is_for_controller                 ? forward(context, frame)
                        : describes_stored_state(api.key) ? shard.description_turns.run(handler.handle(context))
                                                          : handler.handle(context);
-  // Strangers must neither use up a client's quota nor fill the memory with names of clients.
+  // Unauthenticated clients must not consume another client's quota or fill memory with client ids.
   const bool is_known = connection.sasl == nullptr || connection.sasl->is_authenticated();
   const bool has_quotas = is_known && !shard.image()->client_quotas.empty() && !api.is_cluster_action;
   Reply reply = co_await (has_quotas ? serve_metered(context, std::move(answer)) : std::move(answer));

@@ -1,4 +1,4 @@
-// Reads the header of a request and calls the handler of its API.
+// Parses the request header and dispatches the request to its API handler.
 #pragma once
 
 #include <memory>
@@ -13,7 +13,7 @@ namespace moldau::broker {
 [[nodiscard]] bool may_overlap(ByteView frame);
 
 // Serves one request on the calling shard. `bytes` keeps `frame` alive. If the request is malformed, the reply contains
-// a refusal.
+// a rejection.
 runtime::task<Reply> serve_request(Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView frame,
                                    std::shared_ptr<void> bytes);
 

@@ -7,8 +7,8 @@
 
 namespace moldau::broker {
 
-// Shared instead of sent as messages: a change then wakes no shard unless a fetch waits there, and a fetch that follows
-// an acknowledgement cannot overtake the news of its records.
+// Uses shared state instead of cross-shard messages, so that a change wakes a shard only if a fetch is waiting there,
+// and a fetch sent after a produce response cannot arrive before the notification for those records.
 struct FiredList {
   std::vector<std::shared_ptr<ItemWatch>> watches;
   std::shared_ptr<replicas::FetchWatch> waiter;
@@ -30,7 +30,7 @@ void ItemWatch::fire() {
 FetchQueue::FetchQueue() : fired_(std::make_shared<FiredWatches>()) {}
 
 FetchQueue::~FetchQueue() {
-  fired_->with([](FiredList& fired) { fired = {.is_closed = true}; });  // its watches own the list in turn
+  fired_->with([](FiredList& fired) { fired = {.is_closed = true}; });  // breaks the reference cycle
 }
 
 void FetchQueue::add(FetchItem& item) {

@@ -1,9 +1,10 @@
-// FetchQueue: those partitions of a fetch or a fetch session that need attention.
+// FetchQueue tracks the partitions of a fetch or fetch session that need to be read.
 //
-// A partition that has nothing more for the reader is *idle*: it holds a watch, and is not read again until it fires
-// that or the client names it. So a request costs as much as has changed, however large its session is.
+// A partition with no new data for the fetcher is *idle*: it holds a watch, and is not read again until the watch fires
+// or the client includes the partition in a request. The cost of a request is therefore proportional to the number of
+// changed partitions, not to the session size.
 //
-// Used on the shard of the fetch's connection. Watches fire on any shard. See docs/internals/fetch.md.
+// Used on the connection's shard. Watches may fire on any shard. See docs/internals/fetch.md.
 #pragma once
 
 #include <memory>
@@ -19,19 +20,19 @@ namespace moldau::broker {
 struct FetchItem;
 struct FiredWatches;
 
-// The watch of one item. It lasts as long as the item, and is added to the partition again after it has fired.
+// The watch for one item. It lives as long as the item and is registered with the partition again after it fires.
 class ItemWatch final : public replicas::PartitionWatch, public std::enable_shared_from_this<ItemWatch> {
  public:
   ItemWatch(std::shared_ptr<FiredWatches> fired, FetchItem& item) : fired_(std::move(fired)), item_(item) {}
 
-  // True if the caller must add it to the partition, because none holds it.
+  // Returns true if the watch was not armed, in which case the caller must register it with the partition.
   [[nodiscard]] bool arm() { return !is_armed_.exchange(true); }
   void fire() override;
 
  private:
   friend class FetchQueue;
   std::shared_ptr<FiredWatches> fired_;
-  FetchItem& item_;  // valid until the watch is over
+  FetchItem& item_;  // valid until the watch is abandoned
   std::atomic<bool> is_armed_{false};
 };
 
@@ -52,22 +53,22 @@ struct FetchItem {
   int64_t fetch_offset = 0;
   int32_t last_fetched_epoch = -1;
   int32_t max_bytes = 0;
-  int64_t log_start_offset = -1;  // of a follower; -1 from consumers
+  int64_t log_start_offset = -1;  // sent by followers; -1 for consumers
 
   // The values in the last response; -1 makes the next response include the partition.
   int64_t told_high_watermark = -1;
   int64_t told_log_start_offset = -1;
 
-  // What the last read has seen of the log.
+  // The log offsets observed by the last read.
   struct Offsets {
     int64_t high_watermark = -1;
     int64_t last_stable_offset = -1;
     int64_t log_start_offset = -1;
   };
   Offsets seen;
-  int64_t idle_offset = -1;  // where a consumer has nothing to read until the watch fires; -1: unknown
+  int64_t idle_offset = -1;  // the fetch offset at which a consumer is caught up until the watch fires; -1 if unknown
   std::shared_ptr<ItemWatch> watch;
-  uint64_t rank = 0;  // in the order of reading
+  uint64_t rank = 0;  // position in the read order
   bool is_idle = false;
   bool is_queued = false;
 };
@@ -79,19 +80,19 @@ class FetchQueue {
   FetchQueue& operator=(const FetchQueue&) = delete;
   ~FetchQueue();
 
-  // The item has to be read. It must stay where it is until it has left the queue.
+  // Queues the item for reading. Its address must remain stable while it is queued.
   void add(FetchItem& item);
-  // From the next call of unread() on, the item comes after all others.
+  // Moves the item to the end of the read order, starting with the next unread() call.
   void move_to_end(FetchItem& item) { item.rank = ++last_rank_; }
   // Removes the idle items, once a response has covered them.
   void remove_idle();
 
-  // Adds the items whose watches have fired, and returns those that are not idle, in order. With `watches`, each has a
+  // Queues the items whose watches have fired, and returns the non-idle items in order. If `watches` is set, each has a
   // watch for the reader to arm.
   [[nodiscard]] std::vector<FetchItem*> unread(bool watches);
-  // Those and the ones that have become idle, in the same order.
+  // All queued items in read order, including those that have become idle.
   [[nodiscard]] const std::vector<FetchItem*>& items() const { return items_; }
-  // Fires `waiter` once a watch has fired since the last call of unread(), perhaps at once.
+  // Fires `waiter` when any watch fires, or immediately if one has fired since the last unread() call.
   void notify(std::shared_ptr<replicas::FetchWatch> waiter);
 
  private:

@@ -17,8 +17,8 @@ constexpr int16_t first_version_from_followers = 11;
 // The bytes that the partitions of one shard may still return.
 struct Budget {
   uint64_t bytes = 0;
-  size_t files = 0;                  // which the response keeps open
-  uint64_t copied_bytes = 64 << 10;  // those that may take memory
+  size_t files = 0;                  // files that the response may still open
+  uint64_t copied_bytes = 64 << 10;  // bytes that may still be copied into memory
   bool has_data = false;
 };
 
@@ -27,19 +27,20 @@ struct FetchCall {
   replicas::PartitionKey key;
   FetchItem* item = nullptr;
   FetchedPartition* result = nullptr;
-  Budget* budget = nullptr;  // of the partition's home shard
+  Budget* budget = nullptr;  // the budget of the partition's owning shard
   const FetchTerms* terms = nullptr;
   const metadata::MetadataImage* image = nullptr;
 
-  // Followers fetch from the leader, and that they do proves that it still leads. Without a leader, replicas complete
-  // their logs with each other's (replicas/unclean_shutdown.h). Consumers may read anywhere (KIP-392).
-  [[nodiscard]] bool takes(const Partition& partition) const {
+  // Followers fetch from the leader, and their fetches confirm its leadership. While there is no leader, replicas
+  // recover missing records from each other (replicas/unclean_shutdown.h). Consumers may fetch from any replica
+  // (KIP-392).
+  [[nodiscard]] bool accepts(const Partition& partition) const {
     if (terms->follower) return partition.is_leader() || partition.leader_id() == metadata::no_leader;
     return partition.is_leader() ? partition.may_serve_as_leader() : terms->version >= first_version_from_followers;
   }
 
-  [[nodiscard]] task<void> answer(Partition& partition) const { return read_one(*this, partition); }
-  void refuse(ErrorCode error) const { broker::refuse(*result, error); }
+  [[nodiscard]] task<void> run(Partition& partition) const { return read_one(*this, partition); }
+  void reject(ErrorCode error) const { broker::refuse(*result, error); }
 
  private:
   static task<void> read_one(const FetchCall& call, Partition& partition);
@@ -77,8 +78,8 @@ void drop_records(FetchedPartition& result) {
   result.size_bytes = 0;
 }
 
-// The replica from which a consumer of this rack should read (KIP-392): in sync, with the offset that it asks for, and
-// the most caught-up. -1: the leader itself.
+// The preferred read replica for a consumer in `rack` (KIP-392): the most caught-up in-sync replica in that rack that
+// has the fetch offset. Returns -1 to read from the leader.
 int32_t preferred_replica(const Partition& partition, const metadata::MetadataImage& image, std::string_view rack,
                           std::string_view listener, Offset offset) {
   if (!partition.is_leader()) return -1;
@@ -96,13 +97,13 @@ int32_t preferred_replica(const Partition& partition, const metadata::MetadataIm
   return best == nullptr ? -1 : best->broker;
 }
 
-// Checks the leader epoch (KIP-320) before the offset, as Kafka does. The caller has checked the topic and the
-// partition.
+// Like Kafka, checks the leader epoch before the offset (KIP-320). Otherwise a stale replica could return
+// OFFSET_OUT_OF_RANGE and cause a needless offset reset. The caller has validated the topic and partition.
 task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   FetchItem& item = *call.item;
   if (const ErrorCode fenced = partition.check_leader_epoch(item.current_leader_epoch); fenced != ErrorCode::none)
-    co_return call.refuse(fenced);
-  // Before the read, which may suspend, so that no change goes unnoticed.
+    co_return call.reject(fenced);
+  // Arm the watch before the read, which may suspend, so that no change is missed.
   if (item.watch != nullptr && item.watch->arm()) partition.add_watch(item.watch, call.terms->follower.has_value());
   const auto item_max_bytes = static_cast<uint64_t>(std::max(item.max_bytes, 0));
   replicas::ReadTerms terms{.last_fetched_epoch = item.last_fetched_epoch,
@@ -123,12 +124,12 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
       partition.note_follower_reader();
     }
   }
-  const auto held = partition.shared_from_this();  // it may be deleted during the read
+  const auto held = partition.shared_from_this();  // the partition may be deleted during the read
   replicas::ReadAnswer read = co_await partition.read(Offset(item.fetch_offset), std::move(terms));
   if (read.error != ErrorCode::none) {
     call.result->answer.aborted_transactions.reset();
     const bool is_from_broker = call.terms->follower || call.terms->is_debugging;
-    co_return call.refuse(is_from_broker ? read.error : partition.error_for_consumer(read.error));
+    co_return call.reject(is_from_broker ? read.error : partition.error_for_consumer(read.error));
   }
   call.budget->bytes -= std::min(call.budget->bytes, read.size_bytes);
   if (read.file != nullptr && --call.budget->files == 0) {
@@ -141,18 +142,20 @@ task<void> FetchCall::read_one(const FetchCall& call, Partition& partition) {
   item.is_idle = read.is_idle && call.result->answer.preferred_read_replica < 0;
   if (read.size_bytes > 0 && !call.terms->follower && call.terms->rack.empty())
     item.idle_offset = call.terms->read_committed ? read.last_stable_offset : read.high_watermark;
-  // Without a session nobody knows what the follower was told, and it would fetch in a tight loop.
+  // Propagate a new high watermark immediately if consumers fetch from followers (KIP-392). This requires a session:
+  // without one, the last sent value is unknown, and the follower would fetch in a tight loop.
   if (call.terms->follower && partition.has_follower_readers() && item.told_high_watermark >= 0)
     call.result->ends_wait |= read.high_watermark != item.told_high_watermark;
   call.result->is_throttled = call.terms->follower && partition.is_throttled_as_leader();
   take(*call.result, std::move(read), call.terms->read_committed);
-  if (call.result->answer.preferred_read_replica >= 0) {  // the consumer is to read there
+  if (call.result->answer.preferred_read_replica >= 0) {  // redirect the consumer
     drop_records(*call.result);
     call.result->ends_wait = true;
   }
 }
 
-// Every shard reads with the whole budget. Drops the records that exceed it in total, in the order of the items.
+// Each shard reads with the full budget, so enforce the total here, in item order. The first partition with data is
+// always kept, so that an oversized batch cannot stall the consumer (KIP-74).
 void keep_within(std::vector<FetchedPartition>& results, uint64_t budget_bytes,
                  replicas::ReplicationThrottle& throttle) {
   bool has_data = false;

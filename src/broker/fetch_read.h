@@ -1,5 +1,5 @@
-// Reads the partitions of a fetch, each on its home shard, within a common limit of bytes. The results refer to
-// ranges of files; only small batches that were just appended are copied.
+// Reads the partitions of a fetch, each on its owning shard, within a shared byte limit. Results refer to file ranges;
+// only small, recently appended batches are copied.
 #pragma once
 
 #include <memory>
@@ -14,16 +14,16 @@
 
 namespace moldau::broker {
 
-// The answer of one partition. Its records are a range of a file, or else `bytes`.
+// The result for one partition. Its records are either a file range or `bytes`.
 struct FetchedPartition {
   protocol::FetchResponse::PartitionData answer;  // without records
-  Uuid topic_id;                                  // of the partition that was read
+  Uuid topic_id;                                  // the resolved topic id
   runtime::FilePtr file;
   uint64_t position = 0;
   Bytes bytes;
   uint64_t size_bytes = 0;
   bool is_throttled = false;  // the records count against the leader's replication throttle
-  bool ends_wait = false;     // the reader must learn this at once: an error, a diverging epoch
+  bool ends_wait = false;     // respond immediately, e.g. for an error or a diverging epoch
 };
 
 // Turns the result into an error.
@@ -34,16 +34,16 @@ struct FetchTerms {
   bool read_committed = false;
   bool is_debugging = false;  // see replicas::debugging_consumer_id
   int32_t max_bytes = 0;      // for the whole response
-  // The broker that fetches, if the reader is a follower, and its epoch.
+  // The broker id and broker epoch, if the fetcher is a follower.
   std::optional<std::pair<int32_t, int64_t>> follower;
-  std::string rack;                  // of a consumer (KIP-392); empty if it did not say
-  std::string listener;              // of a consumer: a replica that it is sent to must have it
-  size_t max_files = SIZE_MAX;       // of each shard
-  MeteredClientPtr payer = nullptr;  // whom the time for reading is charged to
+  std::string rack;                  // the consumer's client.rack (KIP-392); may be empty
+  std::string listener;              // a preferred read replica must have this listener
+  size_t max_files = SIZE_MAX;       // per shard
+  MeteredClientPtr payer = nullptr;  // the client whose request quota is charged
 };
 
-// Reads items of a fetch. The results are in the same order; an item whose topic the caller may not read gets an error.
-// Arms the watches that the items have, and marks those as idle that have nothing more to read.
+// Reads the items of a fetch and returns results in the same order. An item gets an error if the caller is not
+// authorized to read its topic. Arms the items' watches, and marks items with no more data as idle.
 runtime::task<std::vector<FetchedPartition>> read_partitions(replicas::Replicas& replicas,
                                                              std::span<FetchItem* const> items,
                                                              const metadata::MetadataImage& image,

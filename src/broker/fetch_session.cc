@@ -12,14 +12,14 @@ using protocol::FetchRequest;
 
 namespace {
 
-constexpr int32_t final_epoch = -1;   // a full fetch without a session; ends an existing one
+constexpr int32_t final_epoch = -1;   // a sessionless full fetch; closes any existing session
 constexpr int32_t initial_epoch = 0;  // a full fetch that requests a new session
 constexpr int64_t idle_us = 120'000'000;
 constexpr int16_t first_fetch_session_version_by_id = 13;
 
 void update(FetchItem& item, const FetchRequest::FetchPartition& asked) {
-  // A request names a partition again if it wants other records. If not, the follower has begun to copy it anew,
-  // perhaps in a new epoch, and has ignored what it was told meanwhile.
+  // A partition normally reappears in a request because its fetch offset advanced. Otherwise the follower has restarted
+  // replication, possibly in a new leader epoch, and discarded earlier responses, so resend the high watermark.
   if (item.current_leader_epoch != asked.current_leader_epoch || item.fetch_offset == asked.fetch_offset)
     item.told_high_watermark = -1;
   item.current_leader_epoch = asked.current_leader_epoch;
@@ -34,7 +34,7 @@ void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTo
   item.topic = topic.topic;
   item.topic_id = topic.topic_id;
   item.partition = asked.partition;
-  // A consumer that has received all records asks for the next ones. Nothing else has to be checked again.
+  // Fast path: if a caught-up consumer only advances its fetch offset, the partition need not be read again.
   const bool is_at_end = asked.fetch_offset == item.idle_offset || MOLDAU_MUTANT("consumer-idle-before-end");
   const bool has_caught_up = item.idle_offset >= 0 && is_at_end && asked.fetch_offset > item.fetch_offset &&
                              asked.current_leader_epoch == item.current_leader_epoch && asked.last_fetched_epoch < 0;
@@ -46,12 +46,12 @@ void enqueue(FetchSession& session, FetchItem& item, const FetchRequest::FetchTo
     session.queue.add(item);
 }
 
-// With its key, its watch, and its entries in the map and the queue.
+// The memory used by an item, including its key, its watch, and its map and queue entries.
 size_t item_bytes(const std::string& topic) {
   return sizeof(FetchItem) + sizeof(FetchItemKey) + sizeof(ItemWatch) + 2 * topic.size() + 96;
 }
 
-// Adds or updates the partitions that the request names. Returns false if there is no memory for them.
+// Adds or updates the requested partitions. Returns false if that exceeds the memory limit.
 bool add_partitions(FetchSession& session, const FetchRequest& request) {
   for (const auto& topic : request.topics) {
     for (const auto& asked : topic.partitions) {
@@ -92,7 +92,7 @@ std::vector<FetchItem*> FetchContext::unread(const ReadConditions& conditions, b
   if (before != conditions && !MOLDAU_MUTANT("read-conditions-ignored")) {
     for (FetchItem& item : session->request_items) session->queue.add(item);
     for (auto& [key, item] : session->items) {
-      if (before.follower.has_value() != conditions.follower.has_value()) item.drop_watch();  // it awaits other changes
+      if (before.follower.has_value() != conditions.follower.has_value()) item.drop_watch();  // wrong watch type
       session->queue.add(item);
     }
   }
@@ -104,8 +104,8 @@ bool FetchContext::include(FetchItem& item, const protocol::FetchResponse::Parti
   const bool changed = has_records || answer.error_code != ErrorCode::none || answer.preferred_read_replica >= 0 ||
                        answer.diverging_epoch.epoch >= 0 || item.told_high_watermark != answer.high_watermark ||
                        item.told_log_start_offset != answer.log_start_offset;
-  // After an error, the next response must include the partition even if nothing else has changed. Nor does a
-  // follower take the high watermark from a response that makes it truncate.
+  // After an error, the next response must include the partition even if nothing else has changed. The same applies
+  // after a diverging epoch, because a truncating follower ignores the high watermark in that response.
   const bool truncates = answer.diverging_epoch.epoch >= 0 && !MOLDAU_MUTANT("high-watermark-not-told-again");
   const bool is_taken = answer.error_code == ErrorCode::none && !truncates;
   item.told_high_watermark = is_taken ? answer.high_watermark : -1;
@@ -161,18 +161,18 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
   if (found == sessions_.end() || found->second->owner != caller)
     return {.error = ErrorCode::fetch_session_id_not_found};
   FetchSession& session = *found->second;
-  // A request that is being served uses the session's items, so no other may change them. Clients never send two at a
-  // time.
+  // An in-flight request references the session's items, so no other request may modify them. Well-behaved clients have
+  // only one request in flight per session.
   if (session.next_epoch != request.session_epoch || session.lease.use_count() > 1)
     return {.error = ErrorCode::invalid_fetch_session_epoch};
   if ((version >= first_fetch_session_version_by_id) != session.by_topic_id)
     return {.error = ErrorCode::fetch_session_topic_id_error};
   if (!add_partitions(session, request)) {
-    sessions_.erase(found);  // the client goes on with full requests
+    sessions_.erase(found);  // the client falls back to full fetches
     return {.error = ErrorCode::fetch_session_id_not_found};
   }
   forget_partitions(session, request);
-  if (session.items.empty()) {  // as in Kafka, a session without partitions ends
+  if (session.items.empty()) {  // as in Kafka, an empty session is closed
     sessions_.erase(found);
     return open_sessionless({}, 0);
   }
@@ -181,8 +181,9 @@ FetchContext FetchSessionCache::open_incremental(const FetchRequest& request, in
   return {.is_incremental = true, .session = found->second, .lease = session.lease};
 }
 
-// Evicts a session if the cache is full, by Kafka's rules: one that has been idle for two minutes, or else one that is
-// at least two minutes old and less important: a consumer's rather than a follower's, or with fewer partitions.
+// Evicts a session if the cache is full, following KIP-227: either one that has been idle for two minutes, or one that
+// is at least two minutes old and has lower priority than the new session. Follower sessions outrank consumer sessions,
+// and then larger sessions outrank smaller ones.
 bool FetchSessionCache::make_room(bool privileged, size_t item_count, size_t bytes, int64_t now_us) {
   const auto has_room = [&] {
     return sessions_.size() < slots_ && memory_->used_bytes + bytes <= memory_->limit_bytes;

@@ -2,8 +2,8 @@
 // contain only changes.
 //
 // Each shard has a cache for its connections. If a session is unknown, the client gets FETCH_SESSION_ID_NOT_FOUND and
-// starts again with a full fetch. This code does not read logs: FetchContext::unread() returns the partitions to read,
-// and FetchContext::include() decides which of the answers go into the response. See docs/internals/fetch.md.
+// falls back to a full fetch. This code does not read logs: FetchContext::unread() returns the partitions to read, and
+// FetchContext::include() decides which results go into the response. See docs/internals/fetch.md.
 #pragma once
 
 #include <cstdint>
@@ -20,14 +20,14 @@
 
 namespace moldau::broker {
 
-// What the result of a read depends on besides its item and its partition. When it changes, no item is idle any more.
+// The inputs to a read other than the item and its partition. When they change, all idle items must be read again.
 struct ReadConditions {
   int16_t version = 0;
   bool read_committed = false;
-  std::optional<std::pair<int32_t, int64_t>> follower;  // its broker id and epoch
+  std::optional<std::pair<int32_t, int64_t>> follower;  // broker id and broker epoch
   size_t rack_hash = 0;
   uint64_t acl_version = 0;
-  int64_t leadership_check = 0;  // changes whenever leaders must check that they still lead
+  int64_t leadership_check = 0;  // changes when leadership must be revalidated
   friend bool operator==(const ReadConditions&, const ReadConditions&) = default;
 };
 
@@ -41,23 +41,23 @@ struct FetchItemKey {
   };
 };
 
-// A request without a session has one of its own, with the id 0.
+// A sessionless request uses a temporary session with id 0.
 struct FetchSession {
   explicit FetchSession(std::shared_ptr<SessionMemory> memory) : size(std::move(memory)) {}
 
   SessionSize size;
   int32_t id = 0;
-  std::string owner;  // a principal: others cannot use or end it
+  std::string owner;  // only this principal can use or close the session
   int32_t next_epoch = 1;
   bool by_topic_id = false;
   bool privileged = false;  // belongs to a follower
   int64_t created_us = 0;
   int64_t last_used_us = 0;
-  std::shared_ptr<bool> lease = std::make_shared<bool>();  // also held by a request that is being served
+  std::shared_ptr<bool> lease = std::make_shared<bool>();  // also held by the in-flight request
   std::unordered_map<FetchItemKey, FetchItem, FetchItemKey::Hash> items;
   std::vector<FetchItem> request_items;  // instead of `items` if the id is 0; a partition may be repeated
   FetchQueue queue;
-  ReadConditions conditions;  // of the last read
+  ReadConditions conditions;  // as of the last read
 };
 
 // The state of one fetch request.
@@ -65,21 +65,21 @@ struct FetchContext {
   protocol::ErrorCode error = protocol::ErrorCode::none;  // if set, `session` is null
   bool is_incremental = false;
   std::shared_ptr<FetchSession> session;
-  std::shared_ptr<bool> lease;  // of the session
+  std::shared_ptr<bool> lease;  // keeps the session marked as in use
 
   [[nodiscard]] bool is_empty() const { return session->items.empty() && session->request_items.empty(); }
-  // The items to read now, in order. They have watches, unless nothing can follow this read.
+  // The items to read now, in order. They have watches unless this is their only read.
   [[nodiscard]] std::vector<FetchItem*> unread(const ReadConditions& conditions, bool may_wait) const;
-  // Whether the response must include this answer. Updates the session, so call it exactly once for each item of its
-  // queue, in order.
+  // Whether the response must include this partition. Updates the session, so call it exactly once for each queued
+  // item, in order.
   [[nodiscard]] bool include(FetchItem& item, const protocol::FetchResponse::PartitionData& answer,
                              bool has_records) const;
 };
 
 class FetchSessionCache {
  public:
-  // Keeps at most `slots` sessions, within `memory`; other clients fetch without one. Give each shard another `seed`,
-  // so that their session ids differ.
+  // Keeps at most `slots` sessions within `memory`; further clients fetch without a session. Give each shard a
+  // different `seed`, so that their session ids differ.
   FetchSessionCache(size_t slots, uint64_t seed, SessionMemory memory = {})
       : slots_(slots), memory_(std::make_shared<SessionMemory>(memory)), next_random_(seed) {}
 

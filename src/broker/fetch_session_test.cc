@@ -37,7 +37,7 @@ std::vector<int32_t> partitions(const FetchContext& context) {
   return numbers;
 }
 
-TEST(FetchSessions, epoch_minus_one_creates_none) {
+TEST(FetchSessions, final_epoch_creates_no_session) {
   FetchSessionCache cache(10, 1);
   const auto context = cache.open(fetch(0, -1, {0, 1}), by_name, 0);
   EXPECT_EQ(context.session->id, 0);
@@ -45,7 +45,7 @@ TEST(FetchSessions, epoch_minus_one_creates_none) {
   EXPECT_EQ(cache.size(), 0U);
 }
 
-TEST(FetchSessions, an_incremental_fetch_continues_the_earlier_ones) {
+TEST(FetchSessions, incremental_fetch_updates_the_session) {
   FetchSessionCache cache(10, 1);
   const int32_t id = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session->id;
   ASSERT_NE(id, 0);
@@ -56,7 +56,7 @@ TEST(FetchSessions, an_incremental_fetch_continues_the_earlier_ones) {
   EXPECT_EQ(cache.open(fetch(id, 3, {}), 13, 3).error, ErrorCode::fetch_session_topic_id_error);
 }
 
-TEST(FetchSessions, a_second_request_cannot_change_a_session_that_is_being_answered) {
+TEST(FetchSessions, rejects_a_concurrent_request_for_the_same_session) {
   FetchSessionCache cache(10, 1);
   const auto parked = cache.open(fetch(0, 0, {0, 1}), by_name, 0);
   EXPECT_EQ(cache.open(fetch(parked.session->id, 1, {}, {0}), by_name, 1).error,
@@ -64,7 +64,7 @@ TEST(FetchSessions, a_second_request_cannot_change_a_session_that_is_being_answe
   EXPECT_EQ(partitions(parked), (std::vector{0, 1}));
 }
 
-TEST(FetchSessions, an_incremental_answer_holds_only_what_changed) {
+TEST(FetchSessions, incremental_response_includes_only_changed_partitions) {
   FetchSessionCache cache(10, 1);
   FetchResponse::PartitionData answer;
   answer.high_watermark = 7;
@@ -74,7 +74,7 @@ TEST(FetchSessions, an_incremental_answer_holds_only_what_changed) {
     auto first = cache.open(fetch(0, 0, {0, 1}), by_name, 0);
     id = first.session->id;
     for (FetchItem* item : first.unread({}, false))
-      EXPECT_TRUE(first.include(*item, answer, false)) << "a full response has all";
+      EXPECT_TRUE(first.include(*item, answer, false)) << "a full response includes all partitions";
   }
   {
     auto second = cache.open(fetch(id, 1, {}), by_name, 1);
@@ -93,7 +93,7 @@ TEST(FetchSessions, an_incremental_answer_holds_only_what_changed) {
       << "a partition that returned records goes last";
 }
 
-TEST(FetchSessions, a_follower_that_has_truncated_is_told_the_high_watermark_again) {
+TEST(FetchSessions, resends_the_high_watermark_after_follower_truncation) {
   FetchSessionCache cache(10, 1);
   FetchResponse::PartitionData answer;
   answer.high_watermark = 7;
@@ -109,7 +109,7 @@ TEST(FetchSessions, a_follower_that_has_truncated_is_told_the_high_watermark_aga
   EXPECT_TRUE(second.include(*second.unread({}, false)[0], answer, false));
 }
 
-TEST(FetchSessions, a_partition_is_included_again_after_its_error_has_passed) {
+TEST(FetchSessions, includes_a_partition_again_after_its_error_clears) {
   FetchSessionCache cache(10, 1);
   FetchResponse::PartitionData answer;
   answer.high_watermark = 7;
@@ -125,8 +125,8 @@ TEST(FetchSessions, a_partition_is_included_again_after_its_error_has_passed) {
   EXPECT_TRUE(second.include(*second.unread({}, false)[0], answer, false));
 }
 
-// Otherwise its high watermark would stand still until the next record.
-TEST(FetchSessions, a_follower_that_begins_anew_is_told_everything_again) {
+// Otherwise the follower's high watermark would stall until the next append.
+TEST(FetchSessions, resends_partition_state_when_a_follower_restarts_replication) {
   for (const int32_t epoch : {0, 1}) {
     SCOPED_TRACE(epoch);
     FetchSessionCache cache(10, 1);
@@ -155,16 +155,16 @@ TEST(FetchSessions, a_full_cache_evicts_a_session_only_after_two_idle_minutes) {
   EXPECT_EQ(cache.open(fetch(first, 1, {}), by_name, 130'000'001).error, ErrorCode::fetch_session_id_not_found);
 }
 
-TEST(FetchSessions, belong_to_the_principal_that_has_created_them) {
+TEST(FetchSessions, belong_to_the_creating_principal) {
   FetchSessionCache cache(10, 1);
   const int32_t id = cache.open(fetch(0, 0, {0}), by_name, 0, "alice").session->id;
   ASSERT_NE(id, 0);
   EXPECT_EQ(cache.open(fetch(id, 1, {}), by_name, 0, "bob").error, ErrorCode::fetch_session_id_not_found);
-  (void)cache.open(fetch(id, -1, {1}), by_name, 0, "bob");  // would end it
+  (void)cache.open(fetch(id, -1, {1}), by_name, 0, "bob");  // tries to close the session
   EXPECT_EQ(partitions(cache.open(fetch(id, 1, {}), by_name, 0, "alice")), std::vector<int32_t>{0});
 }
 
-TEST(FetchSessions, stay_within_their_memory) {
+TEST(FetchSessions, stay_within_the_memory_limit) {
   FetchSessionCache cache(10, 1, {.limit_bytes = 2000, .max_session_bytes = 1650});  // about five and four partitions
   EXPECT_EQ(cache.open(fetch(0, 0, {0, 1, 2, 3, 4}), by_name, 0).session->id, 0);
   const int32_t id = cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session->id;
@@ -173,7 +173,8 @@ TEST(FetchSessions, stay_within_their_memory) {
   EXPECT_EQ(without_session.session->id, 0);
   EXPECT_EQ(partitions(without_session), (std::vector{0, 1, 2}));
   EXPECT_EQ(cache.open(fetch(id, 1, {3, 4}), by_name, 0).error, ErrorCode::fetch_session_id_not_found);
-  EXPECT_NE(cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session->id, 0) << "the memory of the other is free again";
+  EXPECT_NE(cache.open(fetch(0, 0, {0, 1, 2}), by_name, 0).session->id, 0)
+      << "the closed session's memory was released";
 }
 
 // Opens a session of three partitions, which are all idle. Returns its id and their watches.
@@ -188,7 +189,7 @@ std::pair<int32_t, std::vector<std::shared_ptr<ItemWatch>>> idle_session(FetchSe
   return {context.session->id, watches};
 }
 
-TEST(FetchSessions, read_an_idle_partition_only_if_it_changes_or_is_named) {
+TEST(FetchSessions, read_an_idle_partition_only_if_it_changes_or_is_requested) {
   FetchSessionCache cache(10, 1);
   const auto [id, watches] = idle_session(cache);
   EXPECT_TRUE(partitions(cache.open(fetch(id, 1, {}), by_name, 0)).empty());
@@ -196,7 +197,7 @@ TEST(FetchSessions, read_an_idle_partition_only_if_it_changes_or_is_named) {
   EXPECT_EQ(partitions(cache.open(fetch(id, 2, {2}), by_name, 0)), (std::vector{0, 2}));
 }
 
-TEST(FetchSessions, ignore_the_watches_of_partitions_and_sessions_that_are_gone) {
+TEST(FetchSessions, ignore_watches_of_removed_partitions_and_sessions) {
   FetchSessionCache cache(10, 1);
   const auto [id, watches] = idle_session(cache);
   watches[0]->fire();

@@ -36,21 +36,21 @@ task<void> first_batch_story(TestBroker& broker) {
   EXPECT_EQ(co_await produce_sequence(broker, 7, 1), ErrorCode::unknown_topic_or_partition);
   EXPECT_EQ(co_await produce_sequence(broker, 7, 0), ErrorCode::none);
   EXPECT_EQ(co_await produce_sequence(broker, 7, 1), ErrorCode::none);
-  EXPECT_EQ(co_await produce_sequence(broker, 8, 5), ErrorCode::none) << "a forgotten producer goes on (KIP-360)";
+  EXPECT_EQ(co_await produce_sequence(broker, 8, 5), ErrorCode::none) << "an unknown producer may continue (KIP-360)";
 }
 
-TEST(FirstBatch, is_not_overtaken_by_the_second_after_it_was_rejected) { server::with_broker(first_batch_story); }
+TEST(FirstBatch, second_batch_cannot_overtake_a_rejected_first_batch) { server::with_broker(first_batch_story); }
 
-TEST(UnconfirmedBatches, those_in_flight_behind_a_retriable_error_get_that_error) {
+TEST(UnconfirmedBatches, in_flight_batches_after_a_retriable_error_get_the_same_error) {
   using enum ErrorCode;
   UnconfirmedBatches batches;
   const auto complete = [&](int32_t sequence, ErrorCode error) { return batches.complete(1, sequence, error, 0); };
   EXPECT_EQ(complete(1, message_too_large), message_too_large);
   EXPECT_EQ(complete(2, out_of_order_sequence_number), out_of_order_sequence_number);
   EXPECT_EQ(complete(1, not_leader_or_follower), not_leader_or_follower);
-  EXPECT_EQ(complete(0, none), none) << "it has waited for the followers";
+  EXPECT_EQ(complete(0, none), none) << "this batch was waiting for replication";
   for (int i = 0; i < 5; ++i) EXPECT_EQ(complete(2, out_of_order_sequence_number), not_leader_or_follower);
-  EXPECT_EQ(complete(2, out_of_order_sequence_number), out_of_order_sequence_number) << "the gap lasts";
+  EXPECT_EQ(complete(2, out_of_order_sequence_number), out_of_order_sequence_number) << "the gap persists";
   EXPECT_EQ(complete(1, none), none);
   EXPECT_EQ(batches.size_bytes(), 0U);
 }

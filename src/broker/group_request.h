@@ -1,4 +1,4 @@
-// Common code for requests of group members. Each names one group, and needs READ access to it.
+// Common code for group member requests. Each targets one group and requires READ permission on it.
 #pragma once
 
 #include "broker/api_shard.h"
@@ -16,22 +16,22 @@ namespace moldau::broker {
           .budget = budget};
 }
 
-// Each stored offset, its tombstone and its metrics repeat the id of its group. Kafka has no such limit.
+// The group id is repeated in every committed offset, tombstone and metric series. Kafka has no such limit.
 inline constexpr size_t max_committing_group_id_bytes = 1000;
-inline constexpr const char* share_group_id_too_long = "The id of a share group may have at most 1000 bytes.";
+inline constexpr const char* share_group_id_too_long = "A share group id must not exceed 1000 bytes.";
 
 // For Gate::sift.
 [[nodiscard]] inline std::optional<security::Resource> group_resource(const std::string& group_id) {
   return security::Resource{security::ResourceType::group, group_id};
 }
 
-// Sends the request to the coordinator of the group that `access` names.
+// Sends the request to the coordinator of the group that `access` authorizes.
 [[nodiscard]] inline runtime::task<result<groups::Response, protocol::ErrorCode>> ask_coordinator(
     const RequestContext& context, security::Authorized access, groups::Request request) {
   return context.broker.groups.ask(access, call_of(context), std::move(request));
 }
 
-// Serves a member's request from the access check to the response.
+// Authorizes a member's request, sends it to the group coordinator, and builds the response.
 template <class Response, protocol::ApiKey api, class Request>
 runtime::task<Reply> serve_member(RequestContext& context, security::Gate<api> gate, Request request) {
   using security::Operation;

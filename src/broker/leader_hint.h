@@ -1,4 +1,4 @@
-// Names a partition's leader to a client that has asked the wrong broker, which saves it a Metadata request (KIP-951).
+// Returns the current leader to a client that contacted the wrong broker, saving it a Metadata request (KIP-951).
 #pragma once
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 
 namespace moldau::broker {
 
-// If `error` says that the client's leader is outdated, sets `result.current_leader` and adds that broker to
+// If `error` indicates stale leader metadata, sets `result.current_leader` and adds that broker to
 // `response.node_endpoints`. `topic` may be null. Call it only for versions that have these fields.
 template <class Response, class PartitionResult>
 void add_leader_hint(const RequestContext& context, const metadata::Topic* topic, int32_t index,
@@ -17,7 +17,7 @@ void add_leader_hint(const RequestContext& context, const metadata::Topic* topic
   const bool is_not_leader = error == protocol::ErrorCode::not_leader_or_follower;
   if (topic == nullptr || (!is_not_leader && error != protocol::ErrorCode::fenced_leader_epoch)) return;
   const metadata::Partition* partition = topic->find(index);
-  // A leader that does not serve yet, or is cut off, must not send the client back to itself.
+  // A leader that is not serving yet, or is isolated, must not redirect the client to itself.
   if (partition == nullptr || (is_not_leader && partition->leader == context.broker.config.node_id.value())) return;
   result.current_leader.leader_id = partition->leader;
   result.current_leader.leader_epoch = partition->leader_epoch;

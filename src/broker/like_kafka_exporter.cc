@@ -10,46 +10,46 @@ void add_like_kafka_exporter(std::vector<MetricFamily>& all, const BrokerFacts& 
         MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}});
   };
   const auto is_serving = [](const auto& broker) { return !broker.second->fenced; };
-  gauge("kafka_brokers", "Brokers of the cluster that serve.")
+  gauge("kafka_brokers", "Active (unfenced) brokers in the cluster.")
       .samples.push_back({.value = static_cast<double>(std::ranges::count_if(facts.image->brokers, is_serving))});
   if (const metadata::Broker* own = facts.image->find_broker(facts.broker); own != nullptr && !own->endpoints.empty())
-    gauge("kafka_broker_info", "Always 1; the labels say where this broker listens.")
+    gauge("kafka_broker_info", "Always 1; the labels give this broker's id and address.")
         .samples.push_back(
             {.labels = {{"id", std::to_string(own->id)},
                         {"address", fmt::format("{}:{}", own->endpoints[0].host, own->endpoints[0].port)}},
              .value = 1});
 
-  MetricFamily& partitions = gauge("kafka_topic_partitions", "Partitions of a topic.");
+  MetricFamily& partitions = gauge("kafka_topic_partitions", "Number of partitions in a topic.");
   for (const LogFacts& log : all_logs(facts))
     if (log.is_led && log.described->index == 0)
       partitions.samples.push_back(
           {.labels = {{"topic", log.topic->name}}, .value = static_cast<double>(log.topic->partitions.size())});
 
   LogFamilies logs(all, facts, series, [](const LogFacts& log) { return log.is_led; });
-  logs.add("kafka_topic_partition_current_offset", "Offset of the next record of a partition.",
+  logs.add("kafka_topic_partition_current_offset", "High watermark of a partition.",
            [](const LogFacts& log) { return log.high_watermark; });
-  logs.add("kafka_topic_partition_oldest_offset", "First offset of a partition.",
+  logs.add("kafka_topic_partition_oldest_offset", "Log start offset of a partition.",
            [](const LogFacts& log) { return log.start_offset; });
-  logs.add("kafka_topic_partition_leader_is_preferred", "1 if the first replica leads a partition.",
+  logs.add("kafka_topic_partition_leader_is_preferred", "1 if a partition is led by its preferred replica.",
            [](const LogFacts& log) { return log.described->replicas.front() == log.described->leader; });
-  logs.add("kafka_topic_partition_replicas", "Replicas of a partition.",
+  logs.add("kafka_topic_partition_replicas", "Number of replicas of a partition.",
            [](const LogFacts& log) { return log.described->replicas.size(); });
-  logs.add("kafka_topic_partition_in_sync_replica", "Replicas of a partition that are in sync.",
+  logs.add("kafka_topic_partition_in_sync_replica", "Number of in-sync replicas of a partition.",
            [](const LogFacts& log) { return log.described->isr.size(); });
-  logs.add("kafka_topic_partition_under_replicated_partition", "1 if a partition lacks a replica in sync.",
+  logs.add("kafka_topic_partition_under_replicated_partition", "1 if a partition is under-replicated.",
            [](const LogFacts& log) { return log.is_under_replicated; });
   if (series == SeriesOf::partitions)
-    logs.add("kafka_topic_partition_leader", "Broker that leads a partition.",
+    logs.add("kafka_topic_partition_leader", "Broker id of a partition's leader.",
              [](const LogFacts& log) { return log.described->leader; });
 
   MetricFamily offsets{"kafka_consumergroup_current_offset_sum",
-                       "Sum of the offsets that a group has committed.",
+                       "Sum of a group's committed offsets in a topic.",
                        MetricKind::gauge,
                        {}};
   MetricFamily lags{
-      "kafka_consumergroup_lag_sum", "Records of a topic that a group has not read.", MetricKind::gauge, {}};
+      "kafka_consumergroup_lag_sum", "Total consumer lag of a group in a topic, in records.", MetricKind::gauge, {}};
   for (const GroupOffset& offset : facts.offsets) {
-    // All offsets of a group in a topic follow each other.
+    // Offsets of the same group and topic are contiguous.
     const MetricLabels labels{{"consumergroup", offset.group}, {"topic", offset.topic}};
     if (offsets.samples.empty() || offsets.samples.back().labels != labels) {
       offsets.samples.push_back({.labels = labels});

@@ -1,4 +1,4 @@
-// ListOffsets of a leader that does not know yet what is committed.
+// ListOffsets on a new leader whose high watermark has not caught up yet (KIP-207).
 #include "protocol/batch_builder.h"
 #include "protocol/messages/create_topics_request.h"
 #include "protocol/messages/create_topics_response.h"
@@ -25,7 +25,7 @@ task<void> append(replicas::Partition& partition, int64_t timestamp_ms) {
   EXPECT_EQ((co_await partition.append(batch, {.acks = 1, .produce_version = 9})).error, ErrorCode::none);
 }
 
-// Makes this node the leader again, with another replica in sync that has fetched nothing.
+// Makes this node the leader in a new epoch, with an in-sync follower that never fetches.
 void lead_beside_silent_replica(replicas::Partition& partition, int32_t epoch) {
   metadata::Partition state;
   state.replicas = state.isr = {1, 2};
@@ -52,7 +52,7 @@ task<Found> look_up(TestBroker& broker, int64_t timestamp_ms, int16_t version = 
   co_return Found{answer.error_code, answer.offset};
 }
 
-// Otherwise a consumer that looks for a time would skip records that others have read already.
+// If the leader reported no match, a consumer that seeks by timestamp would skip records that others have already read.
 task<void> new_leader_story(TestBroker& broker) {
   CreateTopicsRequest creating;
   auto& topic = creating.topics.emplace_back();
@@ -76,7 +76,9 @@ task<void> new_leader_story(TestBroker& broker) {
   EXPECT_EQ(co_await look_up(broker, second_ms, 4), (Found{ErrorCode::leader_not_available, -1}));
 }
 
-TEST(ListOffsets, a_new_leader_does_not_deny_records_that_may_be_committed) { with_broker(new_leader_story, 1); }
+TEST(ListOffsets, new_leader_returns_offset_not_available_for_possibly_committed_records) {
+  with_broker(new_leader_story, 1);
+}
 
 }  // namespace
 }  // namespace moldau::broker

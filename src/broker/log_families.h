@@ -1,4 +1,4 @@
-// LogFamilies: makes metrics of what is known of logs, with a series for each partition or for each topic.
+// LogFamilies builds metric families from log statistics, with one series per partition or per topic.
 #pragma once
 
 #include <algorithm>
@@ -12,13 +12,13 @@ namespace moldau::broker {
 
 class LogFamilies {
  public:
-  // Adds to `all`. Of the logs, takes those for which `wanted(log)` is true.
+  // Appends to `families`. Includes only the logs for which `filter(log)` is true.
   template <class Wanted>
   LogFamilies(std::vector<MetricFamily>& all, const BrokerFacts& facts, SeriesOf series, Wanted wanted)
       : all_(all), series_(series) {
     for (const LogFacts& log : all_logs(facts))
       if (wanted(log)) logs_.push_back(&log);
-    // The shards' lists are joined, so the partitions of a topic do not follow each other yet.
+    // The per-shard lists are concatenated, so a topic's partitions are not yet contiguous.
     if (series == SeriesOf::topics) std::ranges::sort(logs_, {}, &LogFacts::topic);
   }
 

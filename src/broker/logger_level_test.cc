@@ -45,7 +45,7 @@ task<void> story(TestBroker& broker) {
   const LogLevel before = log_level();
   EXPECT_EQ(co_await described(broker), "INFO");
   EXPECT_EQ(co_await alter_level(broker, op_set, "ERROR", true), ErrorCode::none);
-  EXPECT_EQ(co_await described(broker), "INFO") << "only validated";
+  EXPECT_EQ(co_await described(broker), "INFO") << "validate_only must not change the level";
   EXPECT_EQ(co_await alter_level(broker, op_set, "ERROR"), ErrorCode::none);
   EXPECT_EQ(log_level(), LogLevel::error);
   EXPECT_EQ(co_await described(broker), "ERROR");

@@ -1,4 +1,4 @@
-// One request about many groups: every group gets its answer, and each coordinator writes once.
+// Batched group requests: every group gets a result, and each coordinator writes once.
 #include <set>
 
 #include "protocol/messages/delete_groups_request.h"
@@ -46,7 +46,7 @@ std::vector<std::string> all_and_an_unknown_one() {
   return groups;
 }
 
-// Checks that each group is answered once, and only the unknown one with an error.
+// Checks that each group has exactly one result, and that only the unknown group has an error.
 void check(const auto& answers) {
   std::set<std::string> answered;
   for (const auto& one : answers) {

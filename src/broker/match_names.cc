@@ -6,15 +6,15 @@
 
 namespace moldau::broker {
 
-// A step is one instruction for one character. Most patterns need far fewer than they are charged with.
+// A step is one regex instruction applied to one character. Most patterns need far fewer steps than they are charged.
 static constexpr size_t steps_of_slice = size_t{1} << 22;
-static constexpr size_t max_steps_of_name = size_t{1} << 25;  // enough for any pattern and the name of a topic
+static constexpr size_t max_steps_of_name = size_t{1} << 25;  // enough for any pattern on a topic name
 
 runtime::task<std::optional<std::vector<std::string>>> match_names(const RequestContext& context,
                                                                    std::string_view pattern, NextName next) {
   std::unique_ptr<const re2::RE2> expression;
   std::optional<std::vector<std::string>> matches(std::in_place);
-  // Returns whether names are left.
+  // Returns true if more names remain.
   const auto match_slice = [&] {
     if (expression == nullptr) expression = metadata::compile_client_regex(pattern);
     for (size_t steps = 0; expression != nullptr;) {

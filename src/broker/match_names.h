@@ -1,6 +1,6 @@
-// Matches a client's regular expression against many names. That takes up to the size of its program times the length
-// of the names, so it leaves the shard, in slices between which the jobs of other clients run. A shard submits
-// one slice at a time, so that a compressed batch never queues behind many.
+// Matches a client-supplied regular expression against many names. The worst-case cost is the program size times the
+// total name length, so matching runs off the shard, in slices that interleave with other clients' jobs. A shard
+// submits one slice at a time, so that a compressed batch never has to wait for many slices.
 #pragma once
 
 #include <functional>
@@ -16,8 +16,8 @@ namespace moldau::broker {
 // Returns the next name, or null at the end. It is called on another thread.
 using NextName = std::function<const std::string*()>;
 
-// Returns the names that match as a whole, in their order. Null if the pattern is invalid or too expensive, and if the
-// connection has closed.
+// Returns the names that fully match, in input order. Returns null if the pattern is invalid or too expensive, or if
+// the connection has closed.
 [[nodiscard]] runtime::task<std::optional<std::vector<std::string>>> match_names(const RequestContext& context,
                                                                                  std::string_view pattern,
                                                                                  NextName next);

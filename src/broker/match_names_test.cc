@@ -1,4 +1,4 @@
-// Regular expressions of consumers, from the heartbeat to the assignment.
+// Regex subscriptions of consumers, tested from heartbeat to assignment.
 #include "protocol/messages/consumer_group_heartbeat_request.h"
 #include "protocol/messages/consumer_group_heartbeat_response.h"
 #include "protocol/messages/find_coordinator_request.h"
@@ -43,7 +43,7 @@ TEST(MatchNames, rejects_invalid_and_expensive_patterns) {
   });
 }
 
-TEST(MatchNames, finds_no_topic_that_the_member_may_not_describe) {
+TEST(MatchNames, omits_topics_without_describe_permission) {
   server::with_broker([](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "public", 1);
     co_await replicas::create(broker, "private", 1);
@@ -56,7 +56,7 @@ TEST(MatchNames, finds_no_topic_that_the_member_may_not_describe) {
   });
 }
 
-TEST(MatchNames, leaves_the_shard_and_takes_turns_with_other_jobs) {
+TEST(MatchNames, runs_off_shard_in_slices) {
   replicas::Machine machine;
   machine.run([&machine](TestBroker& broker) -> task<void> {
     constexpr size_t topics = 20;
@@ -77,7 +77,7 @@ task<void> subscribe_in_group(TestBroker& broker, int group) {
   EXPECT_EQ(co_await subscribe(broker, "b", std::to_string(group)), 0u);
 }
 
-TEST(MatchNames, submits_one_job_of_a_shard_at_a_time) {
+TEST(MatchNames, submits_one_job_per_shard_at_a_time) {
   replicas::Machine machine;
   machine.run([&machine](TestBroker& broker) -> task<void> {
     co_await subscribe_in_group(broker, 0);

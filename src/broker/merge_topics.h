@@ -1,4 +1,4 @@
-// Joins the results of two steps of a request. Kafka keeps those of a topic together.
+// Merges the results of two stages of a request, grouped by topic as in Kafka.
 #pragma once
 
 #include <algorithm>
@@ -8,7 +8,7 @@
 
 namespace moldau::broker {
 
-// Adds the partitions of `more` to the topic of `topics` with the same key, or as a further topic.
+// Appends the partitions of each topic in `more` to the entry of `topics` with the same key, or adds a new entry.
 template <class Topic, class KeyOf>
 void merge_topics(std::vector<Topic>& topics, std::vector<Topic> more, KeyOf key_of) {
   if (more.empty()) return;

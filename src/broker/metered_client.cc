@@ -62,7 +62,7 @@ task<MeteredClientPtr> MeteredClients::make(quotas::ClientQuotas quotas, std::st
               .bucket = buckets_.table.bucket(wanted.key, wanted.limit->sharers, burst_s, buckets_.home.now_us())};
       return runtime::ready();
     });
-  if (quotas.shares_all_with(quotas_)) {  // still
+  if (quotas.shares_all_with(quotas_)) {  // the quotas may have changed while suspended
     if (clients_.size() >= max_clients) clients_.clear();
     clients_.insert_or_assign(std::move(key), client);
   }
@@ -71,7 +71,7 @@ task<MeteredClientPtr> MeteredClients::make(quotas::ClientQuotas quotas, std::st
 
 void MeteredClients::count_pause(const MeteredClient& client, const char* quota, int64_t pause_ms) {
   const MetricLabels labels{{"quota", quota}, {"user", client.user}, {"client_id", client.client_id}};
-  constexpr size_t max_shown = 1000;  // each takes kilobytes
+  constexpr size_t max_shown = 1000;  // each series uses kilobytes
   if (shown_.size() >= max_shown && !shown_.contains(labels)) {
     for (const MetricLabels& old : shown_) {
       metrics_.retire(pauses_name, old);
@@ -80,8 +80,8 @@ void MeteredClients::count_pause(const MeteredClient& client, const char* quota,
     shown_.clear();
   }
   shown_.insert(labels);
-  metrics_.counter(pauses_name, "Times that a client had to pause because of a quota.", labels).add();
-  metrics_.counter(pause_ms_name, "How long clients had to pause because of quotas, in milliseconds.", labels)
+  metrics_.counter(pauses_name, "Number of times a client was throttled by a quota.", labels).add();
+  metrics_.counter(pause_ms_name, "Total throttle time imposed by quotas, in milliseconds.", labels)
       .add(static_cast<uint64_t>(pause_ms));
 }
 

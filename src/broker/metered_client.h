@@ -1,7 +1,7 @@
-// MeteredClient: a client as its quotas see it. A client is a user with a client id, whatever its connections.
+// MeteredClient holds the quota state of a client, identified by user and client id across all its connections.
 //
-// MeteredClients has those of one shard. Their buckets are shared by all shards, so that a quota holds for the whole
-// broker. Without a quota in the metadata none of this is asked.
+// MeteredClients caches these per shard. The token buckets are shared by all shards, so that a quota applies to the
+// whole broker. None of this is used unless a client quota is configured.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ namespace moldau::broker {
 
 class MeteredClient {
  public:
-  // One of its quotas. Without a bucket the client is not limited.
+  // A single quota. Unlimited if `bucket` is null.
   struct Quota {
     quotas::Terms terms;
     std::shared_ptr<quotas::Bucket> bucket;
@@ -32,14 +32,15 @@ class MeteredClient {
   std::string client_id;
   Quota produce;  // producer_byte_rate
   Quota fetch;    // consumer_byte_rate
-  Quota time;     // request_percentage, in microseconds a second
+  Quota time;     // request_percentage, in microseconds per second
 
-  // The most that one fetch may return: more than the quota's burst would make the client wait for longer than that.
+  // The maximum size of one fetch. Exceeding the quota's burst would throttle the client for longer than the burst
+  // window.
   [[nodiscard]] int32_t max_fetch_bytes() const;
 };
 using MeteredClientPtr = std::shared_ptr<const MeteredClient>;
 
-// The buckets of all shards, and the shard that makes them.
+// The token buckets shared by all shards, and the shard that creates them.
 struct SharedBuckets {
   runtime::Shard& home;
   quotas::BucketTable table;
@@ -51,13 +52,13 @@ class MeteredClients {
 
   [[nodiscard]] runtime::task<MeteredClientPtr> find(const quotas::ClientQuotas& quotas, const std::string& user,
                                                      const std::string& client_id);
-  // Shows in the metrics that a client has to pause because of a quota.
+  // Records in the metrics that a client was throttled.
   void count_pause(const MeteredClient& client, const char* quota, int64_t pause_ms);
-  // Requests that took too long pause for no longer than this, as in Kafka.
+  // As in Kafka, the throttle time for request_percentage is capped at one quota window.
   [[nodiscard]] int64_t longest_time_pause_ms() const { return int64_t{window_.sample_s} * 1000; }
 
  private:
-  static constexpr size_t max_clients = 10'000;  // whoever changes its client id all the time must not fill the memory
+  static constexpr size_t max_clients = 10'000;  // bounds memory use if clients keep changing their client id
 
   [[nodiscard]] runtime::task<MeteredClientPtr> make(quotas::ClientQuotas quotas, std::string key, std::string user,
                                                      std::string client_id);
@@ -65,7 +66,7 @@ class MeteredClients {
   SharedBuckets& buckets_;
   quotas::Window window_;
   MetricRegistry& metrics_;
-  quotas::ClientQuotas quotas_;                                // of the clients below
+  quotas::ClientQuotas quotas_;                                // the quotas that `clients_` was built from
   std::unordered_map<std::string, MeteredClientPtr> clients_;  // by user and client id
   std::set<MetricLabels> shown_;
 };

@@ -12,7 +12,7 @@ namespace moldau::broker {
 using protocol::ApiKey;
 using runtime::task;
 
-// Where the throttle time stands in the frame of a response; null if the response has none, or not at its beginning.
+// Locates throttle_time_ms in a response frame. Null unless it is the first field of the response.
 static std::byte* throttle_time_in(Reply& reply, int16_t api_key, int16_t version) {
   const int16_t first_version = protocol::first_version_with_throttle_time(api_key);
   if (first_version < 0 || version < first_version) return nullptr;
@@ -37,7 +37,7 @@ task<Reply> serve_metered(RequestContext& context, task<Reply> work) {
   context.payer = client;
   const bool is_timed = client->time.bucket != nullptr;
   Reply reply = co_await (is_timed ? charge_time(client, std::move(work)) : std::move(work));
-  if (context.payer == nullptr) co_return reply;  // it turned out to be another broker
+  if (context.payer == nullptr) co_return reply;  // the client turned out to be a broker
 
   std::byte* const told = throttle_time_in(reply, context.api_key, context.version);
   const int32_t told_ms = told == nullptr ? 0 : load_be<int32_t>(told);

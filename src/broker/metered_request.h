@@ -1,5 +1,5 @@
-// Serves a request of a client that may have quotas (KIP-13, KIP-124, KIP-219): the response leaves at once and tells
-// how long to pause, and the connection begins no further request before that.
+// Serves a request subject to client quotas (KIP-13, KIP-124, KIP-219). The response is sent immediately with a
+// throttle time, and the connection is muted until that time has elapsed.
 #pragma once
 
 #include "broker/request.h"
@@ -7,10 +7,10 @@
 
 namespace moldau::broker {
 
-// `work` answers the request. Handlers find the client in context.payer while it runs.
+// `work` handles the request. While it runs, handlers find the client in `context.metered_client`.
 [[nodiscard]] runtime::task<Reply> serve_metered(RequestContext& context, runtime::task<Reply> work);
 
-// The client is over a quota. Returns the throttle time for the response.
+// Throttles a client that exceeded a quota. Returns the throttle time for the response.
 int32_t pause_client(RequestContext& context, const char* quota, int64_t pause_ms);
 
 }  // namespace moldau::broker

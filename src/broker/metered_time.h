@@ -1,5 +1,5 @@
-// Charges work to a client's request_percentage: the time for which the work holds its shard before it first waits.
-// What it does after a wait is not counted; that is little, because requests wait for disks and other brokers last.
+// Charges work to a client's request_percentage quota, counting the time that it runs on its shard until it first
+// suspends. Later time is not counted; it is small, because requests wait for disks and other brokers only at the end.
 #pragma once
 
 #include <optional>

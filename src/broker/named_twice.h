@@ -1,4 +1,4 @@
-// NamedTwice: finds the resources that a request names more than once. Kafka refuses these before it checks access.
+// DuplicateKeys finds the resources that appear more than once in a request. Kafka rejects these before authorization.
 #pragma once
 
 #include <map>

@@ -1,7 +1,8 @@
-// NotableWriters: clients that wrote with acks=0 or 1, or batches above the default of max.message.bytes. Neither the
-// log nor the rest of Kafka's protocol tells who they are; `moldau doctor` asks for them.
+// NotableWriters tracks clients that produced with acks=0 or 1, or sent batches larger than the default
+// max.message.bytes. Neither the log nor the standard Kafka protocol identifies them; `moldau doctor` queries this
+// list.
 //
-// Each shard has its own, of its connections. It keeps those seen last, by topic and client id.
+// Each shard tracks its own connections and keeps the most recently seen entries, keyed by topic and client id.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ using NotableWriter = protocol::DescribeProducersResponse::NotableWriter;
 
 inline constexpr size_t default_max_message_bytes = 1'048'588;
 
-// What one Produce request brought to a topic.
+// A summary of one Produce request's writes to a topic.
 struct TopicWrite {
   int16_t acks = -1;
   size_t largest_batch_bytes = 0;

@@ -11,10 +11,10 @@ TEST(NotableWritersTest, safe_writes_of_usual_size_are_not_notable) {
   EXPECT_FALSE((TopicWrite{.acks = -1, .largest_batch_bytes = default_max_message_bytes}.is_notable()));
   EXPECT_TRUE((TopicWrite{.acks = -1, .largest_batch_bytes = default_max_message_bytes + 1}.is_notable()));
   EXPECT_TRUE((TopicWrite{.acks = 1}.is_notable()));
-  EXPECT_FALSE((TopicWrite{.acks = 2}.is_notable())) << "it is refused";
+  EXPECT_FALSE((TopicWrite{.acks = 2}.is_notable())) << "acks=2 is rejected";
 }
 
-TEST(NotableWritersTest, notes_when_a_client_did_what) {
+TEST(NotableWritersTest, records_timestamps_of_unsafe_and_oversized_writes) {
   NotableWriters writers;
   writers.note("orders", "shop", {.acks = 1}, 10);
   writers.note("orders", "shop", {.acks = -1, .largest_batch_bytes = 3'000'000}, 20);
@@ -29,7 +29,7 @@ TEST(NotableWritersTest, notes_when_a_client_did_what) {
                                              .last_oversized_timestamp = 30}));
 }
 
-TEST(NotableWritersTest, forgets_the_client_that_was_seen_first) {
+TEST(NotableWritersTest, evicts_the_least_recently_seen_client) {
   NotableWriters writers;
   for (size_t i = 0; i < NotableWriters::max_writers; ++i)
     writers.note("orders", "client-" + std::to_string(i), {.acks = 1}, static_cast<int64_t>(i));

@@ -1,4 +1,4 @@
-// Callers with some permissions: they see what they may see, and learn nothing about the rest.
+// Callers with partial permissions see the authorized resources and learn nothing about the rest.
 #include <gmock/gmock.h>
 
 #include "protocol/messages/alter_configs_request.h"
@@ -175,7 +175,7 @@ task<void> schedule_story(TestBroker& broker) {
   const auto leak = co_await broker.ask<AlterConfigsResponse>(scheduling<AlterConfigsRequest>("secret", "open"));
   EXPECT_EQ(leak.responses.at(0).error_code, denied_topic);
 
-  // The denial of one entry must not let its unchecked twin through.
+  // Denying one entry must not let its unchecked duplicate through.
   CreateTopicsRequest twins = creating({"twin", "twin"});
   add_schedule(twins.topics[0].configs, "secret");
   const auto refused = co_await broker.ask<CreateTopicsResponse>(twins);
@@ -208,7 +208,7 @@ task<void> streams_schedule_story(TestBroker& broker) {
   EXPECT_EQ(response.error_code, ErrorCode::none) << response.error_message.value_or("");
   std::string details;
   for (const auto& status : response.status.value()) details += status.status_detail;
-  EXPECT_THAT(details, ::testing::HasSubstr("Write to the target"));
+  EXPECT_THAT(details, ::testing::HasSubstr("Write permission on the target"));
   EXPECT_EQ(broker.broker().replicas.first_shard().image->find_topic("new"), nullptr);
 }
 TEST(PartialAccess, a_streams_topology_needs_access_to_the_target_of_a_schedule) {
@@ -221,7 +221,7 @@ task<void> cluster_story(TestBroker& broker) {
   request.include_cluster_authorized_operations = true;
   EXPECT_EQ((co_await broker.ask<DescribeClusterResponse>(request)).cluster_authorized_operations, 1 << 7 | 1 << 8);
 }
-TEST(PartialAccess, operations_on_the_cluster_are_those_of_the_caller) { with_broker(cluster_story); }
+TEST(PartialAccess, describe_cluster_returns_the_authorized_operations) { with_broker(cluster_story); }
 
 task<void> create_story(TestBroker& broker) {
   allow_only(broker, [](RuleAuthorizer& rules) {
@@ -245,7 +245,7 @@ task<void> create_story(TestBroker& broker) {
   EXPECT_EQ((co_await broker.ask<CreateTopicsResponse>(creating({"a_b"}))).topics.at(0).error_message,
             "Topic 'a_b' collides with another topic");
 }
-TEST(PartialAccess, create_topics_needs_the_topic_or_the_cluster_and_hides_settings) { with_broker(create_story); }
+TEST(PartialAccess, create_topics_needs_topic_or_cluster_permission_and_hides_configs) { with_broker(create_story); }
 
 task<void> delete_story(TestBroker& broker) {
   co_await make_topics(broker, {"mine", "seen", "hidden"});
@@ -278,7 +278,7 @@ task<void> delete_story(TestBroker& broker) {
   EXPECT_EQ(broker.broker().replicas.first_shard().image->find_topic("mine"), nullptr);
   EXPECT_NE(broker.broker().replicas.first_shard().image->find_topic("seen"), nullptr);
 }
-TEST(PartialAccess, delete_topics_needs_the_topic_and_reveals_nothing_about_others) { with_broker(delete_story); }
+TEST(PartialAccess, delete_topics_needs_topic_permission_and_hides_other_topics) { with_broker(delete_story); }
 
 task<void> data_story(TestBroker& broker) {
   co_await make_topics(broker, {"mine", "theirs"});
@@ -318,7 +318,7 @@ task<void> data_story(TestBroker& broker) {
   EXPECT_EQ(fetched.responses.at(0).partitions.at(0).error_code, denied_topic);
   EXPECT_EQ(fetched.responses.at(1).partitions.at(0).error_code, ErrorCode::none);
 }
-TEST(PartialAccess, produce_and_fetch_refuse_topic_by_topic) { with_broker(data_story); }
+TEST(PartialAccess, produce_and_fetch_authorize_per_topic) { with_broker(data_story); }
 
 task<void> producer_id_story(TestBroker& broker) {
   InitProducerIdRequest request;
@@ -330,7 +330,7 @@ task<void> producer_id_story(TestBroker& broker) {
   allow_only(broker, [](RuleAuthorizer& rules) { rules.allow_on_cluster(idempotent_write); });
   EXPECT_EQ((co_await broker.ask<InitProducerIdResponse>(request, 4)).error_code, ErrorCode::none);
 }
-TEST(PartialAccess, a_producer_id_needs_idempotent_write_or_any_topic_to_write_to) { with_broker(producer_id_story); }
+TEST(PartialAccess, init_producer_id_needs_idempotent_write_or_write_on_any_topic) { with_broker(producer_id_story); }
 
 task<void> group_story(TestBroker& broker) {
   co_await make_topics(broker, {"mine", "theirs"});
@@ -384,7 +384,7 @@ task<void> group_story(TestBroker& broker) {
   allow_only(broker, [](RuleAuthorizer& rules) { rules.allow_on_cluster(describe); });
   EXPECT_EQ((co_await broker.ask<ListGroupsResponse>(ListGroupsRequest{})).groups.size(), 2U);
 }
-TEST(PartialAccess, offsets_of_a_group_need_access_to_the_group_and_the_topic) { with_broker(group_story); }
+TEST(PartialAccess, group_offsets_need_group_and_topic_permissions) { with_broker(group_story); }
 
 task<void> config_story(TestBroker& broker) {
   co_await make_topics(broker, {"mine", "theirs"});
@@ -414,10 +414,9 @@ task<void> config_story(TestBroker& broker) {
   for (const auto& one : alter_response.responses) altered.push_back(one.error_code);
   EXPECT_THAT(altered, ElementsAre(denied_cluster, denied_topic, ErrorCode::none, denied_group));
 }
-TEST(PartialAccess, settings_need_access_to_their_resource) { with_broker(config_story); }
+TEST(PartialAccess, configs_are_authorized_per_resource) { with_broker(config_story); }
 
-// The broker refuses one of two changes of the same resource before the controller sees them: the other is no less
-// repeated.
+// Even if the broker rejects one of two changes to a resource before forwarding, the other still counts as a duplicate.
 task<void> repeated_story(TestBroker& broker) {
   allow_only(broker, [](RuleAuthorizer&) {});
   broker.broker().check_config = [](const metadata::ConfigMap& effective) -> task<result<void, std::string>> {
@@ -438,9 +437,7 @@ task<void> repeated_story(TestBroker& broker) {
   for (const auto& one : alter_response.responses) altered.push_back(one.error_code);
   EXPECT_THAT(altered, ElementsAre(ErrorCode::invalid_request, ErrorCode::invalid_request));
 }
-TEST(PartialAccess, a_resource_that_is_named_twice_needs_no_access_because_nothing_changes) {
-  with_broker(repeated_story);
-}
+TEST(PartialAccess, duplicate_resources_are_rejected_before_authorization) { with_broker(repeated_story); }
 
 }  // namespace
 }  // namespace moldau::broker

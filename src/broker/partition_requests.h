@@ -1,5 +1,5 @@
-// Sends a request to the partitions that it names. Each partition answers on its home shard, all shards in parallel,
-// and writes its result to a place that the caller has prepared.
+// Fans a request out to its partitions. Each partition is handled on its owning shard, with shards running in parallel,
+// and writes its result into a slot that the caller has preallocated.
 #pragma once
 
 #include <algorithm>
@@ -42,27 +42,27 @@ template <security::Operation operation, protocol::ApiKey api>
   return ResolvedTopic{*access, topic};
 }
 
-// A request to one partition. answer() runs on the partition's home shard. If this node does not lead the partition,
-// refuse() gets the error instead.
+// An operation on one partition. run() executes on the partition's owning shard. If this node does not lead the
+// partition, reject() is called with the error instead.
 template <class Call>
 concept AsksPartition = requires(const Call& call, replicas::Partition& partition, protocol::ErrorCode error) {
   { call.access } -> std::convertible_to<security::Authorized>;
   { call.key } -> std::convertible_to<replicas::PartitionKey>;
-  { call.answer(partition) } -> std::same_as<runtime::task<void>>;
-  call.refuse(error);
+  { call.run(partition) } -> std::same_as<runtime::task<void>>;
+  call.reject(error);
 };
 
-// Whether this replica may answer. Only the leader does, unless the call decides itself.
+// Whether this replica may serve the call. Only the leader may, unless the call defines accepts().
 template <AsksPartition Call>
 [[nodiscard]] bool may_answer(const Call& call, const replicas::Partition& partition) {
-  if constexpr (requires { call.takes(partition); })
-    return call.takes(partition);
+  if constexpr (requires { call.accepts(partition); })
+    return call.accepts(partition);
   else
     return partition.may_serve_as_leader();
 }
 
-// Why a replica that may not answer does not. As in Kafka, a wrong leader epoch comes first: it tells the client
-// whether its own metadata is outdated or this node's (KIP-320).
+// The error for a replica that cannot serve the call. As in Kafka, a leader epoch mismatch takes precedence: it tells
+// the client whether its own metadata or this node's is stale (KIP-320).
 template <AsksPartition Call>
 [[nodiscard]] protocol::ErrorCode error_of_replica(const Call& call, const replicas::Partition& partition) {
   const protocol::ErrorCode error = partition.refusal();
@@ -75,19 +75,19 @@ template <AsksPartition Call>
 
 // For requests where the cost of two std::functions does not matter.
 struct PartitionCall {
-  security::Authorized access;  // to the topic
+  security::Authorized access;  // topic authorization
   replicas::PartitionKey key;
-  int32_t current_leader_epoch = -1;  // that the client knows; -1: none
-  std::function<runtime::task<void>(replicas::Partition&)> answer;
-  std::function<void(protocol::ErrorCode)> refuse;
+  int32_t current_leader_epoch = -1;  // as sent by the client; -1 if unknown
+  std::function<runtime::task<void>(replicas::Partition&)> run;
+  std::function<void(protocol::ErrorCode)> reject;
   bool takes_any_replica = false;
 
-  [[nodiscard]] bool takes(const replicas::Partition& partition) const {
+  [[nodiscard]] bool accepts(const replicas::Partition& partition) const {
     return takes_any_replica || partition.may_serve_as_leader();
   }
 };
 
-// A call may declare `static constexpr bool is_concurrent = true`, because its partitions may wait long for other
+// A call declares `static constexpr bool is_concurrent = true` if its partitions may wait a long time for other
 // brokers.
 template <class Call>
 inline constexpr bool is_concurrent = requires { requires Call::is_concurrent; };
@@ -96,7 +96,7 @@ template <AsksPartition Call>
 runtime::task<void> call_partitions_here(replicas::ReplicaShard& shard, const std::vector<Call>& calls) {
   runtime::Scope answers;
   size_t served = 0;
-  // Each concurrent call takes kilobytes while it waits, so a request cannot have thousands for one partition.
+  // Each concurrent call uses kilobytes while it waits, so limit the number of duplicate partitions in a request.
   constexpr size_t max_repeats = 2000;
   std::unordered_set<const replicas::Partition*> named;
   auto is_excess = [&, repeats = size_t{0}](const replicas::Partition* partition) mutable {
@@ -104,25 +104,25 @@ runtime::task<void> call_partitions_here(replicas::ReplicaShard& shard, const st
   };
   for (const Call& call : calls) {
     if (&shard.replicas.home_of(call.key.topic_id, call.key.partition) != &shard) continue;
-    // Not between appends, because the connection's next request would overtake them.
+    // Never yield between appends: the connection's next request could overtake them.
     if (!is_concurrent<Call> && ++served % 16 == 0 && shard.shard.is_turn_long()) co_await runtime::yield();
     replicas::Partition* partition = shard.find(call.key.topic_id, call.key.partition);
     if (partition == nullptr)
-      call.refuse(shard.absent_error(call.key));
+      call.reject(shard.absent_error(call.key));
     else if (!may_answer(call, *partition))
-      call.refuse(error_of_replica(call, *partition));
+      call.reject(error_of_replica(call, *partition));
     else if (is_concurrent<Call> && is_excess(partition))
-      call.refuse(protocol::ErrorCode::invalid_request);
+      call.reject(protocol::ErrorCode::invalid_request);
     else if (is_concurrent<Call> && calls.size() > 1)
-      answers.spawn(call.answer(*partition));
+      answers.spawn(call.run(*partition));
     else
-      co_await call.answer(*partition);
+      co_await call.run(*partition);
   }
   if (answers.running() > 0) co_await answers.join();
 }
 
-// Runs the calls of each shard in the order of `calls`, one after the other unless they are concurrent, and different
-// shards in parallel. `payer`, if not null, is charged for the time that they take on other shards.
+// Runs each shard's calls in order, sequentially unless they are concurrent, and different shards in parallel.
+// `metered_client`, if not null, is charged for the time spent on other shards.
 template <AsksPartition Call>
 runtime::task<void> call_partitions(replicas::Replicas& replicas, std::vector<Call> calls,
                                     MeteredClientPtr payer = nullptr) {

@@ -1,4 +1,4 @@
-// ProducerIds: hands out producer ids. It requests them from the controller in blocks (transactions/producer_ids.h).
+// ProducerIds allocates producer ids from blocks that it requests from the controller (transactions/producer_ids.h).
 //
 // Owned by the Broker. The state lives on shard 0; next() may be called on any shard.
 #pragma once

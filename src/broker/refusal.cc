@@ -36,7 +36,7 @@ std::string_view refusal_kind_name(RefusalKind kind) {
 Refusals::Refusals(MetricRegistry& metrics)
     : metrics_(metrics), limit_([] { return runtime::Shard::current().now_us() / 1000; }) {
   for (size_t i = 0; i < refusal_kinds; ++i)
-    counters_[i] = &metrics.counter("moldau_refused_total", "Connections closed because of what the client sent.",
+    counters_[i] = &metrics.counter("moldau_refused_total", "Connections closed because client input was rejected.",
                                     {{"reason", std::string(refusal_kind_name(static_cast<RefusalKind>(i)))}});
 }
 
@@ -53,7 +53,7 @@ void Refusals::count(const Refusal& refusal, std::string_view listener, std::str
   counters_[static_cast<size_t>(refusal.kind)]->add();
   for (const LineLimit::HeldBack& held : limit_.take_held_back()) log_closed_before(held);
   const std::string source = fmt::format("{} on listener {}", peer, listener);
-  // Only the details of a failed login matter one by one: they name the user.
+  // Only authentication failures are distinguished by their message, which includes the user name.
   const bool is_login = refusal.kind == RefusalKind::authentication;
   const std::string line = is_login ? refusal.detail : std::string(refusal_kind_name(refusal.kind));
   if (limit_.admits(source, line)) log_warning("closed a connection from {}: {}", source, refusal.detail);
@@ -61,7 +61,8 @@ void Refusals::count(const Refusal& refusal, std::string_view listener, std::str
 
 void Refusals::count_failed_login(const std::string& listener, const std::string& mechanism) {
   metrics_
-      .counter("moldau_failed_logins_total", "Logins that failed.", {{"listener", listener}, {"mechanism", mechanism}})
+      .counter("moldau_failed_logins_total", "Failed authentication attempts.",
+               {{"listener", listener}, {"mechanism", mechanism}})
       .add();
 }
 

@@ -1,5 +1,5 @@
-// Refusals: counts and logs connections that are closed because of what the client has sent. Of each client and
-// listener, the log shows each kind once a minute, and each kind of failed login; base/line_limit.h keeps it short.
+// RejectionLog counts and logs connections that are closed because of client input. Each kind of rejection or
+// authentication failure is logged once per minute per client and listener; base/line_limit.h bounds the output.
 #pragma once
 
 #include <array>
@@ -29,18 +29,18 @@ inline constexpr size_t refusal_kinds = 11;
 
 struct Refusal {
   RefusalKind kind = RefusalKind::malformed_request;
-  std::string detail;  // a sentence for the log
+  std::string detail;  // the log message
 };
 
 [[nodiscard]] std::string_view refusal_kind_name(RefusalKind kind);
 
-// The refusals on one shard.
+// Tracks the rejections on one shard.
 class Refusals {
  public:
   explicit Refusals(MetricRegistry& metrics);
   // `peer`: the client's address.
   void count(const Refusal& refusal, std::string_view listener, std::string_view peer);
-  // A login that failed; count() logs it.
+  // Counts an authentication failure; count() logs it.
   void count_failed_login(const std::string& listener, const std::string& mechanism);
 
  private:

@@ -13,7 +13,7 @@ using testing::AllOf;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-TEST(Refusals, a_noisy_client_hides_no_attack_by_another) {
+TEST(RejectionLog, noisy_client_does_not_suppress_logs_about_others) {
   std::vector<std::string> lines;
   set_log_sink([&lines](LogLevel, std::string_view line) {
     if (line.starts_with("closed")) lines.emplace_back(line);

@@ -14,7 +14,7 @@ using runtime::task;
 
 namespace {
 
-// The records of one resource's change; none if the controller will refuse it anyway.
+// The metadata records for one resource's change; empty if the controller will reject it anyway.
 metadata::MetadataRecords records_of(const protocol::AlterConfigsRequest& request, const metadata::ConfigContext& node,
                                      const metadata::MetadataImage& image) {
   return metadata::alter_configs(request, node, image).records;
@@ -24,7 +24,7 @@ metadata::MetadataRecords records_of(const protocol::IncrementalAlterConfigsRequ
   return metadata::incremental_alter_configs(request, node, image).records;
 }
 
-// What the broker would go by after the change of one resource.
+// The broker's effective config after applying the change to one resource.
 template <class Request>
 metadata::ConfigMap config_after(const RequestContext& context, const Request& change) {
   const auto& resource = change.resources.front();

@@ -1,5 +1,5 @@
-// The part of AlterConfigs that only the broker itself can check: its listeners, and the files that they
-// need. As in Kafka, tools send a change of a broker's settings to that broker.
+// The AlterConfigs validation that only the broker itself can do: its listeners and the files that they require. As in
+// Kafka, tools send a per-broker config change to that broker.
 #pragma once
 
 #include <string>
@@ -12,11 +12,11 @@
 namespace moldau::broker {
 
 struct ConfigRefusal {
-  std::string resource_name;  // of a broker; empty: all brokers
+  std::string resource_name;  // broker id; empty for the cluster-wide default
   std::string problem;
 };
 
-// Removes the resources from `request` whose change this broker could not go by.
+// Removes the resources that this broker could not apply from `request`, and returns their errors.
 [[nodiscard]] runtime::task<std::vector<ConfigRefusal>> refuse_unusable(const RequestContext& context,
                                                                         protocol::AlterConfigsRequest& request);
 [[nodiscard]] runtime::task<std::vector<ConfigRefusal>> refuse_unusable(

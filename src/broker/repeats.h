@@ -1,6 +1,6 @@
-// Repeats: keeps a request from multiplying the work on stored state by naming one thing thousands of times.
+// DuplicateLimiter prevents a request from amplifying work by listing the same resource thousands of times.
 //
-// Kafka answers each mention. So does this node, up to a few repeats in a request.
+// Kafka returns a result for every occurrence. So does this node, up to a few duplicates per request.
 #pragma once
 
 #include <set>
@@ -11,13 +11,13 @@ namespace moldau::broker {
 template <class Key>
 class Repeats {
  public:
-  // Allow fewer where one mention is a whole group.
+  // Use a lower limit when each entry is expensive, such as a whole group.
   explicit Repeats(size_t max_repeats = 16) : max_repeats_(max_repeats) {}
 
-  // Notes a mention, and returns whether it is one too many.
+  // Records an occurrence and returns whether it exceeds the limit.
   [[nodiscard]] bool is_excess(Key key) { return !seen_.insert(std::move(key)).second && ++repeats_ > max_repeats_; }
 
-  // Removes the excess mentions from `things`.
+  // Removes the excess duplicates from `items`.
   template <class Thing, class KeyOf>
   void drop_from(std::vector<Thing>& things, KeyOf key_of) {
     std::erase_if(things, [&](const Thing& thing) { return is_excess(key_of(thing)); });

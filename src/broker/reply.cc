@@ -51,12 +51,12 @@ protocol::Reader body_reader(const RequestContext& context) {
 }
 
 bool charge_request(RequestContext& context, const protocol::Reader& reader) {
-  // For each element, a handler has a call or a record, a larger result, and the encoded result. Of strings and byte
-  // arrays it has few copies.
+  // For each request element, a handler holds a call or record, a larger result, and its encoding. Strings and byte
+  // arrays are copied fewer times.
   const bool is_produce = context.api_key == static_cast<int16_t>(protocol::ApiKey::produce);
   const size_t copied_bytes = is_produce ? 0 : std::min(reader.position(), reader.weight_bytes());
   const size_t bytes = 8 * (reader.weight_bytes() - copied_bytes) + 3 * copied_bytes;
-  if (!is_produce) {  // it may wait for a long time
+  if (!is_produce) {  // the request may be parked for a long time
     context.body = {};
     context.bytes = nullptr;
   }

@@ -12,19 +12,19 @@
 namespace moldau::broker {
 
 inline constexpr const char* unencodable_response =
-    "The response cannot be encoded: it has a string of more than 32767 bytes, or is larger than 2 GiB.";
+    "The response cannot be encoded: it contains a string longer than 32767 bytes or exceeds 2 GiB.";
 
-// Starts the frame of a response: leaves room for its size, and writes the response header.
+// Starts a response frame: reserves the size prefix and writes the response header.
 [[nodiscard]] protocol::Writer begin_reply(const RequestContext& context);
-// Completes the frame with its size. If the writer has splices, the reply has a range for each, and the caller must set
-// their files in order. If the writer has failed, the reply closes the connection.
+// Fills in the size prefix. The reply has one file range per splice in the writer, and the caller must set their files
+// in order. If encoding failed, the reply closes the connection.
 [[nodiscard]] Reply end_reply(const RequestContext& context, protocol::Writer writer);
 
 [[nodiscard]] Reply refuse_malformed(const RequestContext& context, const protocol::DecodeError& error);
 
 [[nodiscard]] protocol::Reader body_reader(const RequestContext& context);
-// Counts the memory of the request that `reader` has decoded, and releases its frame unless records point into it.
-// False if that has closed the connection.
+// Charges the decoded request to the connection's memory, and releases the frame unless records point into it. Returns
+// false if the charge caused the connection to be closed.
 [[nodiscard]] bool charge_request(RequestContext& context, const protocol::Reader& reader);
 
 template <class Request>
@@ -37,7 +37,7 @@ template <class Request>
 }
 
 // If the response cannot be encoded, only this request fails: with UNKNOWN_SERVER_ERROR, as in Kafka, or by closing the
-// connection if this version of the response has no error code of its own.
+// connection if this response version has no top-level error code.
 template <class Response>
 [[nodiscard]] Reply make_reply(const RequestContext& context, const Response& response) {
   const auto encoded = [&context](const Response& message) {
@@ -64,7 +64,7 @@ template <class Response>
 
 }  // namespace moldau::broker
 
-// MOLDAU_DECODE(ProduceRequest, request, context) declares the decoded `request`, or returns a refusal from the
+// MOLDAU_DECODE(ProduceRequest, request, context) declares the decoded `request`, or returns a rejection from the
 // handler.
 #define MOLDAU_DECODE(Type, name, context)                                                            \
   auto name##_decoded = ::moldau::broker::decode_request<::moldau::protocol::Type>(context);          \

@@ -17,12 +17,12 @@ runtime::task<void> unencodable_story(server::TestBroker& broker) {
   const Reply reply = make_reply(context, response);
   const auto sent = protocol::decode<protocol::FindCoordinatorResponse>(ByteView(reply.frame).subspan(8), 2);
   EXPECT_EQ(sent.value().error_code, protocol::ErrorCode::unknown_server_error);
-  context.version = 4;  // has no error code of its own, so an empty response would look like a success
+  context.version = 4;  // no top-level error code, so an empty response would look like success
   EXPECT_TRUE(make_reply(context, response).refusal.has_value());
   co_return;
 }
 
-TEST(Reply, that_cannot_be_encoded_fails_only_its_request) { server::with_broker(unencodable_story); }
+TEST(Reply, encoding_failure_affects_only_its_request) { server::with_broker(unencodable_story); }
 
 }  // namespace
 }  // namespace moldau::broker

@@ -1,4 +1,4 @@
-// A request and its reply, as handlers see them.
+// The request context and reply types used by handlers.
 //
 // broker/dispatch creates a RequestContext for each frame, and the handler of its API returns a Reply. Both live on the
 // shard of their connection. Records in a decoded request point into the frame, which the context keeps alive.
@@ -28,11 +28,11 @@ class ApiShard;
 class Broker;
 class MeteredClient;
 
-// Whether a connection is still open. Requests that may wait long, such as a fetch, register a hook to end early.
+// Tracks whether a connection is open. Long-polling requests, such as Fetch, register a hook to finish early.
 class ConnectionWatch {
  public:
   [[nodiscard]] bool closed() const { return closed_; }
-  // Calls `hook` once when the connection closes, unless remove(key) is called before.
+  // Calls `hook` once when the connection closes, unless remove(key) is called first.
   void on_close(const void* key, std::function<void()> hook);
   void remove(const void* key);
   void close();
@@ -44,22 +44,22 @@ class ConnectionWatch {
 
 // A client's connection.
 struct ClientConnection {
-  security::Principal principal;                // as the listener has authenticated the client
+  security::Principal principal;                // as authenticated by the listener
   std::shared_ptr<security::SaslSession> sasl;  // null on a listener without SASL
   runtime::Address peer;
   runtime::Address local;
   std::string listener_name;
   ListenerRole role = ListenerRole::broker;
-  std::string software_name;  // from ApiVersions (KIP-511), "unknown" before
+  std::string software_name;  // from ApiVersions (KIP-511); "unknown" until then
   std::string software_version;
   std::shared_ptr<ConnectionWatch> watch;
-  RequestMemory::Holder* memory = nullptr;  // null: its requests are not counted
+  RequestMemory::Holder* memory = nullptr;  // null if request memory is not tracked
   UnconfirmedBatches unconfirmed_batches;
-  uint64_t follower_fetches = 0;  // so far; each ends the wait of those before it
+  uint64_t follower_fetches = 0;  // each new follower fetch completes earlier parked ones
   std::weak_ptr<replicas::FetchWatch> waiting_fetch;
   bool is_forwarded = false;              // by a broker, in an Envelope
-  bool needs_another_controller = false;  // this node does not decide what was asked last
-  int64_t paused_until_us = 0;            // by a quota: the connection reads no further request before that
+  bool needs_another_controller = false;  // the last request failed with NOT_CONTROLLER
+  int64_t paused_until_us = 0;            // the connection is muted until then
 };
 
 [[nodiscard]] inline security::Caller caller_of(const ClientConnection& connection) {
@@ -77,15 +77,15 @@ struct RequestContext {
   ByteView body;                // after the header
   std::shared_ptr<void> bytes;  // keeps `body` and all views into it alive
   int64_t received_us = 0;      // on the shard's clock
-  // The client, if its requests may be limited by quotas. A handler that finds out that the client is a node resets it.
+  // The client's quota state, if quotas may apply. A handler resets it if the client turns out to be another node.
   std::shared_ptr<const MeteredClient> payer = nullptr;
-  RequestMemory::Charge memory;  // for the decoded request and the work on it
+  RequestMemory::Charge memory;  // covers the decoded request and its processing
 
-  // The newest metadata on this shard.
+  // The latest metadata image on this shard.
   [[nodiscard]] metadata::MetadataImagePtr image() const;
 };
 
-// A response: the frame with its size and header, and the ranges of files to insert into it.
+// A response: the frame, including size and header, and the file ranges to splice into it.
 struct Reply {
   struct FileRange {
     size_t after_bytes = 0;  // insert the range after this many bytes of `frame`
@@ -98,7 +98,7 @@ struct Reply {
   std::vector<std::shared_ptr<const void>> owners;  // objects that must stay alive until the response is sent
   std::optional<Refusal> refusal;                   // if set, the connection closes without a response
   bool closes = false;                              // the connection closes after this response
-  std::shared_ptr<const MeteredClient> payer;       // who pays for the time that sending takes; null: nobody
+  std::shared_ptr<const MeteredClient> payer;       // charged for the send time; may be null
 };
 
 }  // namespace moldau::broker

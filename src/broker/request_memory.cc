@@ -56,7 +56,7 @@ void RequestMemory::enforce(Holder& growing, size_t limit_bytes, size_t min_byte
     open_bytes += holder->bytes_;
     if (holder->bytes_ - holder->protected_bytes_ > allowance_bytes) victims.push_back(holder);
   }
-  // Earlier victims may still hold their memory, such as members that wait for a rebalance.
+  // Evicted connections may still hold memory, for example for group members waiting on a rebalance.
   if (others_bytes - largest_bytes > limit_bytes * 3 / 2) return growing.evict_();
   std::ranges::sort(victims, std::greater(), &Holder::bytes_);
   for (Holder* victim : victims) {

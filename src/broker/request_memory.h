@@ -1,9 +1,9 @@
-// RequestMemory: limits what the requests of one shard hold once they have arrived: the decoded request, the work on
-// it, and its response until that is sent.
+// RequestMemory limits the memory held by a shard's received requests: the decoded request, its working state, and the
+// response until it is sent.
 //
-// Requests cannot wait for this memory, because those that hold it may wait for ever: a fetch for records, a response
-// for a client that does not read. So at the limit a new request closes the connections that hold the most. The largest
-// holder is not counted, so that one response may exceed the limit.
+// Requests cannot wait for this memory, because holders may block indefinitely: a fetch waiting for records, or a
+// response to a client that does not read. Instead, at the limit, a new request evicts the connections that hold the
+// most. The largest holder is not counted, so a single response may exceed the limit.
 //
 // Owned by the ApiShard, and used on its shard only.
 #pragma once
@@ -17,22 +17,22 @@ namespace moldau::broker {
 
 class RequestMemory {
  public:
-  // What every connection may hold, whatever the others do.
+  // The amount guaranteed to every connection, regardless of total usage.
   static constexpr size_t allowance_bytes = 32 << 10;
 
-  // The share of one connection. Must outlive its charges.
+  // The memory account of one connection. Must outlive its charges.
   class Holder {
    public:
-    // `evict` closes the connection, which ends its requests soon.
+    // `evict` closes the connection, which makes its requests finish soon.
     Holder(RequestMemory& memory, std::function<void()> evict);
     ~Holder();
     Holder(const Holder&) = delete;
     Holder& operator=(const Holder&) = delete;
 
     [[nodiscard]] size_t bytes() const { return bytes_; }
-    // Whether it may start a further request before earlier ones have ended.
+    // Whether the connection may start another request while earlier ones are in flight.
     [[nodiscard]] bool may_hold_more() const;
-    // Its connection is closed, so evicting it would free nothing more.
+    // Marks the connection as closed, so evicting it would free no additional memory.
     void note_closed() { is_closed_ = true; }
     [[nodiscard]] bool is_closed() const { return is_closed_; }
 
@@ -42,16 +42,16 @@ class RequestMemory {
     std::function<void()> evict_;
     std::list<Holder*>::iterator position_;
     size_t bytes_ = 0;
-    size_t protected_bytes_ = 0;  // among them
+    size_t protected_bytes_ = 0;  // included in `bytes_`
     bool is_closed_ = false;
   };
 
-  // Counts until it is destroyed.
+  // An amount of memory charged to a holder until this object is destroyed.
   class Charge {
    public:
     Charge() = default;
-    // May evict other holders, and this one if evicted ones still hold too much. A charge that `is_protected` makes
-    // its holder no victim: a closed connection would lose the records that a producer has sent with acks=0.
+    // May evict other holders, or this one if already evicted holders still use too much. A protected charge does not
+    // make its holder an eviction candidate, because closing the connection would lose records sent with acks=0.
     Charge(Holder& holder, size_t bytes, bool is_protected = false);
     Charge(Charge&& other) noexcept
         : holder_(std::exchange(other.holder_, nullptr)), bytes_(other.bytes_), is_protected_(other.is_protected_) {}
@@ -69,7 +69,7 @@ class RequestMemory {
     bool is_protected_ = false;
   };
 
-  // While `is_memory_low`, holders of more than a MiB get only a quarter of the limit.
+  // While `is_memory_low` returns true, holders larger than 1 MiB share a quarter of the limit.
   explicit RequestMemory(
       size_t limit_bytes, std::function<bool()> is_memory_low = [] { return false; })
       : limit_bytes_(limit_bytes), is_memory_low_(std::move(is_memory_low)) {}

@@ -26,7 +26,7 @@ struct RequestMemoryTest : testing::Test {
   std::deque<Holding> holdings;
 };
 
-TEST_F(RequestMemoryTest, closes_the_connection_that_holds_the_most) {
+TEST_F(RequestMemoryTest, evicts_the_largest_holder) {
   const Holding& huge = hold(50 * mib);
   const Holding& large = hold(9 * mib);
   const Holding& small = hold(2 * mib);
@@ -36,7 +36,7 @@ TEST_F(RequestMemoryTest, closes_the_connection_that_holds_the_most) {
   EXPECT_FALSE(large.holder.is_closed() || small.holder.is_closed() || last.holder.is_closed());
 }
 
-TEST_F(RequestMemoryTest, closes_no_producer_for_others) {
+TEST_F(RequestMemoryTest, does_not_evict_protected_producers) {
   const Holding& producer = hold(5 * mib, true);
   for (int i = 0; i < 13; ++i) hold(mib);
   EXPECT_FALSE(producer.holder.is_closed());
@@ -51,10 +51,10 @@ TEST_F(RequestMemoryTest, rejects_large_requests_while_closed_connections_hold_t
   EXPECT_EQ(memory.used_bytes(), 0U);
 }
 
-TEST_F(RequestMemoryTest, a_connection_starts_no_further_request_while_it_holds_much) {
+TEST_F(RequestMemoryTest, large_holder_cannot_start_another_request) {
   EXPECT_TRUE(hold(mib).holder.may_hold_more());
   EXPECT_FALSE(hold(20 * mib).holder.may_hold_more());
-  EXPECT_FALSE(holdings.front().holder.may_hold_more()) << "the shard is beyond its limit";
+  EXPECT_FALSE(holdings.front().holder.may_hold_more()) << "the shard is over its limit";
 }
 
 TEST_F(RequestMemoryTest, keeps_fewer_large_holders_while_memory_is_low) {

@@ -1,4 +1,4 @@
-// A broker on another machine lives under this node's controller.
+// Tests this node's controller with a remote broker.
 #include "controller/local_node.h"
 #include "protocol/messages/default_principal_data.h"
 #include "protocol/messages/envelope_request.h"
@@ -55,10 +55,10 @@ task<void> live_and_fall_silent(TestBroker& node) {
   EXPECT_FALSE(image_of(node).find_broker(2)->fenced);
   co_await runtime::sleep_ms(3000);
   EXPECT_TRUE(image_of(node).find_broker(2)->fenced);
-  EXPECT_FALSE(image_of(node).find_broker(1)->fenced) << "this node's own broker";
+  EXPECT_FALSE(image_of(node).find_broker(1)->fenced) << "the local broker";
 }
 
-TEST(RemoteBroker, is_fenced_when_it_falls_silent) { server::with_broker(live_and_fall_silent); }
+TEST(RemoteBroker, is_fenced_when_heartbeats_stop) { server::with_broker(live_and_fall_silent); }
 
 protocol::CreateTopicsRequest creation(const std::string& topic, int32_t partitions) {
   protocol::CreateTopicsRequest request;
@@ -81,9 +81,9 @@ task<void> create_for_others(TestBroker& node) {
   EXPECT_LT(opened(node, "nodes", 50), 50);
 }
 
-TEST(RemoteBroker, need_not_wait_until_this_node_has_opened_its_logs) { server::with_broker(create_for_others); }
+TEST(RemoteBroker, response_does_not_wait_for_local_logs_to_open) { server::with_broker(create_for_others); }
 
-// A whole frame without its size, as Apache Kafka's brokers put it into an envelope.
+// A request frame without the size prefix, as Apache Kafka brokers embed it in an Envelope.
 template <class Request>
 Bytes frame_of(const Request& request, int16_t version) {
   protocol::Writer writer;
@@ -119,7 +119,7 @@ task<void> forward(TestBroker& node) {
   const auto created = protocol::decode<protocol::CreateTopicsResponse>(reader, version);
   EXPECT_TRUE(created && created->topics.at(0).error_code == ErrorCode::none);
 
-  // Only what a broker hands on anyway is taken from an envelope.
+  // An Envelope may contain only forwardable APIs.
   auto wrong = envelope_with(frame_of(protocol::FetchRequest{}, 13));
   EXPECT_EQ((co_await connection.ask<protocol::EnvelopeResponse>(wrong)).error_code, ErrorCode::invalid_request);
   Bytes newer = frame_of(creation("t", 1), version);
@@ -131,7 +131,7 @@ task<void> forward(TestBroker& node) {
             ErrorCode::principal_deserialization_failure);
 }
 
-TEST(Envelope, carries_a_clients_request_from_an_apache_broker) { server::with_broker(forward); }
+TEST(Envelope, serves_a_request_forwarded_by_an_apache_kafka_broker) { server::with_broker(forward); }
 
 }  // namespace
 }  // namespace moldau::broker

@@ -1,5 +1,5 @@
-// The access checks for the settings of a schedule topic. Brokers deliver with their own rights, so whoever directs
-// them must be allowed to do the same by hand. The checks ignore the metadata, and so reveal nothing of it.
+// Authorization for schedule topic configs. Brokers deliver records with their own privileges, so the caller must be
+// authorized to perform the same operations directly. The checks do not consult the metadata, so they cannot leak it.
 #pragma once
 
 #include <optional>
@@ -11,7 +11,7 @@
 
 namespace moldau::broker {
 
-// The value, as the controller will read it, that an entry of a request gives to `key`; empty if it gives none.
+// The value that a request entry assigns to `key`, trimmed as the controller will trim it; empty if it assigns none.
 [[nodiscard]] std::string_view value_set_by(const auto& config, std::string_view key) {
   constexpr int8_t delete_operation = 1;
   if constexpr (requires { config.config_operation; })
@@ -19,7 +19,7 @@ namespace moldau::broker {
   return config.name == key && config.value ? metadata::trimmed(*config.value) : std::string_view();
 }
 
-// Why the caller may not give a new topic these settings; null if it may.
+// Returns an error if the caller is not authorized to create a topic with these configs, otherwise null.
 template <protocol::ApiKey api>
 [[nodiscard]] std::optional<metadata::ApiError> schedule_denial(const security::Gate<api>& gate, const auto& configs) {
   using security::Operation;
@@ -28,16 +28,16 @@ template <protocol::ApiKey api>
     const std::string_view target = value_set_by(config, metadata::schedule_target_key);
     if (!target.empty() && !gate.template may<Operation::write, ResourceType::topic>(target))
       return metadata::ApiError{protocol::ErrorCode::topic_authorization_failed,
-                                "Setting moldau.schedule.target needs the permission to Write to the target."};
+                                "Setting moldau.schedule.target requires Write permission on the target topic."};
     const std::string_view group = value_set_by(config, metadata::schedule_group_key);
     if (!group.empty() && !gate.template may<Operation::describe, ResourceType::group>(group))
       return metadata::ApiError{protocol::ErrorCode::group_authorization_failed,
-                                "Setting moldau.schedule.group needs the permission to Describe the group."};
+                                "Setting moldau.schedule.group requires Describe permission on the group."};
   }
   return std::nullopt;
 }
 
-// The same for an existing topic, whose records would become readable in the target.
+// Overload for an existing topic. Also requires Read, because the topic's records would become readable in the target.
 template <protocol::ApiKey api>
 [[nodiscard]] std::optional<metadata::ApiError> schedule_denial(const security::Gate<api>& gate, const auto& configs,
                                                                 std::string_view topic) {
@@ -47,7 +47,7 @@ template <protocol::ApiKey api>
         !gate.template may<security::Operation::read, security::ResourceType::topic>(topic))
       return metadata::ApiError{
           protocol::ErrorCode::topic_authorization_failed,
-          "Setting moldau.schedule.target on an existing topic needs the permission to Read that topic."};
+          "Setting moldau.schedule.target on an existing topic requires Read permission on that topic."};
   return std::nullopt;
 }
 

@@ -1,5 +1,5 @@
-// The memory of fetch sessions or share sessions on one shard. A session may outlive its cache while a request uses it,
-// so each counts itself.
+// Memory accounting for the fetch sessions or share sessions of one shard. A session can outlive its cache entry while
+// a request uses it, so each session tracks its own usage.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,7 @@ namespace moldau::broker {
 
 struct SessionMemory {
   size_t limit_bytes = SIZE_MAX;
-  size_t max_session_bytes = SIZE_MAX;  // a request of a session may visit all its partitions
+  size_t max_session_bytes = SIZE_MAX;  // one request may visit every partition in a session
   size_t used_bytes = 0;
 
   [[nodiscard]] static SessionMemory of(const runtime::MemoryPlan& plan) {
@@ -19,7 +19,7 @@ struct SessionMemory {
   }
 };
 
-// What one session takes of it.
+// One session's charge against a SessionMemory.
 class SessionSize {
  public:
   explicit SessionSize(std::shared_ptr<SessionMemory> memory) : memory_(std::move(memory)) {}
@@ -27,7 +27,7 @@ class SessionSize {
   SessionSize(const SessionSize&) = delete;
   SessionSize& operator=(const SessionSize&) = delete;
 
-  // Returns false, and stays as it is, if there is no room.
+  // Returns false, with no effect, if a limit would be exceeded.
   [[nodiscard]] bool grow(size_t bytes) {
     if (bytes_ + bytes > memory_->max_session_bytes || memory_->used_bytes + bytes > memory_->limit_bytes) return false;
     bytes_ += bytes;

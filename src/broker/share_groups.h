@@ -1,4 +1,4 @@
-// What the requests about share groups (KIP-932) have in common.
+// Helpers shared by the share group handlers (KIP-932).
 #pragma once
 
 #include "broker/broker.h"
@@ -11,12 +11,12 @@ inline constexpr const char* share_groups_not_enabled =
     "Share groups are not enabled. Set the feature share.version to 1 or higher: kafka-features upgrade --feature "
     "share.version=1";
 
-// Whether the cluster has finalized them.
+// Whether the share.version feature is enabled in the cluster.
 [[nodiscard]] inline bool serves_share_groups(const RequestContext& context) {
   return context.image()->feature_level("share.version") >= 1;
 }
 
-// How long a member may process a record.
+// The group's acquisition lock duration.
 [[nodiscard]] inline int32_t share_lock_ms(const RequestContext& context, const std::string& group) {
   return metadata::group_setting(*context.image(), group, "share.record.lock.duration.ms",
                                  context.broker.config.groups.share.record_lock_duration_ms);

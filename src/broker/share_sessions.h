@@ -1,7 +1,8 @@
-// Share sessions (KIP-932): a node remembers which partitions a member of a share group reads, so that its requests
-// only say what has changed. A session belongs to a connection and ends with it; then the member's locks end, too.
+// Share sessions (KIP-932): the node remembers which partitions a share group member fetches, so that requests contain
+// only changes. A session belongs to a connection. Closing the connection ends the session and releases the member's
+// acquisition locks.
 //
-// One for each shard, for its connections.
+// Each shard has one ShareSessions for its connections.
 #pragma once
 
 #include <list>
@@ -34,12 +35,12 @@ class ShareSession {
   int32_t next_epoch = 1;
   SessionSize size;
 
-  // In the order of reading.
+  // In read order.
   [[nodiscard]] const std::list<SharePlace>& places() const { return places_; }
-  // Returns false if there is no memory for it.
+  // Returns false if the memory limit would be exceeded.
   [[nodiscard]] bool add(const SharePlace& place);
   void remove(const SharePlace& place);
-  // For a partition that has returned records, so that the others get their turn.
+  // Call this after a partition returns records, so that the other partitions are not starved.
   void move_to_end(const SharePlace& place);
 
  private:
@@ -50,21 +51,22 @@ using ShareSessionPtr = std::shared_ptr<ShareSession>;
 
 class ShareSessions {
  public:
-  static constexpr int32_t first_epoch = 0;  // of a request that begins a session
-  static constexpr int32_t last_epoch = -1;  // of one that ends it
+  static constexpr int32_t first_epoch = 0;  // opens a session
+  static constexpr int32_t last_epoch = -1;  // closes a session
 
-  // Keeps at most `most` sessions. `shard` makes the connections' numbers differ from those of other shards.
+  // Keeps at most `max_sessions` sessions. `shard` makes connection ids unique across shards.
   ShareSessions(size_t most, int shard, SessionMemory memory = {})
       : most_(most),
         memory_(std::make_shared<SessionMemory>(memory)),
         next_connection_((static_cast<uint64_t>(shard) << 48) + 1) {}
 
-  // Begins, continues or ends the session of this member on this connection, which is any pointer that identifies it.
-  // Fails with SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH or SHARE_SESSION_LIMIT_REACHED.
+  // Opens, continues or closes the member's session, depending on `epoch`. `connection` is any pointer that identifies
+  // the connection. Fails with SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH or SHARE_SESSION_LIMIT_REACHED.
   [[nodiscard]] result<ShareSessionPtr, protocol::ErrorCode> open(const void* connection, const std::string& group,
                                                                   const std::string& member, int32_t epoch);
   [[nodiscard]] bool knows(const void* connection) const { return connections_.contains(connection); }
-  // The connection is gone. Returns the number under which its members have locks; null if it had no session.
+  // Removes the sessions of a closed connection. Returns the connection id that its acquisition locks are held under,
+  // or null if it had no session.
   std::optional<uint64_t> close(const void* connection);
 
  private:

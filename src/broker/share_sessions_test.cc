@@ -7,7 +7,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-TEST(ShareSessions, continue_in_their_epochs) {
+TEST(ShareSessions, validate_the_session_epoch) {
   ShareSessions sessions(2, 0);
   const int connection = 0, other = 0;
   EXPECT_EQ(sessions.open(&connection, "g", "m", 1).error(), ErrorCode::share_session_not_found);
@@ -24,7 +24,7 @@ TEST(ShareSessions, are_limited_and_end_with_their_connection) {
   ShareSessions sessions(2, 3);
   const int a = 0, b = 0;
   const auto of_a = sessions.open(&a, "g", "m", 0);
-  ASSERT_TRUE(sessions.open(&a, "g", "m", 0));  // a new session in place of the old one
+  ASSERT_TRUE(sessions.open(&a, "g", "m", 0));  // replaces the existing session
   ASSERT_TRUE(sessions.open(&b, "g", "m", 0));
   EXPECT_EQ(sessions.open(&b, "g", "n", 0).error(), ErrorCode::share_session_limit_reached);
   EXPECT_EQ(sessions.close(&a), (*of_a)->holder->connection);
@@ -32,7 +32,7 @@ TEST(ShareSessions, are_limited_and_end_with_their_connection) {
   EXPECT_TRUE(sessions.open(&b, "g", "n", 0));
 }
 
-TEST(ShareSessions, stay_within_their_memory) {
+TEST(ShareSessions, stay_within_the_memory_limit) {
   ShareSessions sessions(10, 0, {.limit_bytes = 300});
   const int connection = 0;
   EXPECT_EQ(sessions.open(&connection, std::string(400, 'g'), "m", 0).error(), ErrorCode::share_session_limit_reached);

@@ -1,4 +1,4 @@
-// For tests of transactions.
+// A helper for transaction tests.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace moldau::broker {
 
-// Returns the end of what a consumer of committed records may read.
+// Returns the last stable offset, as seen by a read_committed consumer.
 inline runtime::task<int64_t> stable_end(server::TestBroker& broker, std::string topic_name, int32_t partition) {
   protocol::ListOffsetsRequest request;
   request.replica_id = -1;

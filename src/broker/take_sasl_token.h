@@ -1,4 +1,4 @@
-// Takes a token of a client that is logging in.
+// Processes a SASL token from an authenticating client.
 #pragma once
 
 #include <string>
@@ -7,8 +7,8 @@
 
 namespace moldau::broker {
 
-// Notes the client's principal once it is proved. A failure is counted and logged; the error is for the client, whose
-// connection must be closed.
+// Sets the connection's principal once authentication succeeds. A failure is counted and logged; the returned error is
+// meant for the client, and the caller must close the connection.
 [[nodiscard]] runtime::task<result<security::SaslSession::Progress, std::string>> take_sasl_token(
     Broker& broker, ApiShard& shard, ClientConnection& connection, ByteView token);
 

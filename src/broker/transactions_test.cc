@@ -1,4 +1,4 @@
-// Transactions whose coordinator is another broker: this node leads partitions that take part in them.
+// Transactions in which this node leads participating partitions and another broker is the coordinator.
 #include "broker/stable_end_for_test.h"
 #include "client/scripted_broker_for_test.h"
 #include "controller/local_node.h"
@@ -35,11 +35,11 @@ using runtime::task;
 constexpr int64_t producer = 5;
 constexpr int64_t time_ms = 1'750'000'000'000;
 
-// Broker 2 coordinates transactions, as far as leaders of partitions see it.
+// A fake transaction coordinator on broker 2 that handles only the requests of partition leaders.
 struct Coordinator {
   ErrorCode verdict = ErrorCode::none;
   int requests = 0;
-  int64_t delay_ms = 0;  // of all answers but the first
+  int64_t delay_ms = 0;  // delays every response except the first
 
   Bytes answer(ByteView frame) {
     Reader reader(frame);
@@ -124,7 +124,7 @@ task<void> register_coordinator(Broker& broker) {
   EXPECT_FALSE(beaten.is_fenced);
 }
 
-// Topics with one replica for each partition, on the brokers named.
+// Creates a topic with replication factor 1 and the given partition leaders.
 task<void> make_topic(TestBroker& broker, std::string name, std::vector<int32_t> leaders) {
   CreateTopicsRequest request;
   auto& topic = request.topics.emplace_back();
@@ -153,7 +153,7 @@ void with_coordinator(Coordinator& coordinator, const Story& story, uint64_t see
   world.boot(other, [&](runtime::Environment& environment) { return coordinate(environment, coordinator, done); });
   const Story whole = [&](TestBroker& broker) { return tell_story(broker, story); };
   world.boot(server, [&](runtime::Environment& environment) { return tell(environment, whole, test_config(), done); });
-  EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the story does not end";
+  EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the scenario did not finish";
 }
 
 // Sends one batch to each of the partitions.
@@ -205,12 +205,12 @@ task<void> markers_story(TestBroker& broker) {
   EXPECT_EQ(co_await stable_end(broker, "t", 0), 0);
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true), ErrorCode::none);
   EXPECT_EQ(co_await stable_end(broker, "t", 0), 2) << "the record and the marker";
-  EXPECT_EQ(co_await end_transaction(broker, "t", 0, true), ErrorCode::none) << "the coordinator may repeat it";
+  EXPECT_EQ(co_await end_transaction(broker, "t", 0, true), ErrorCode::none) << "the coordinator may retry";
 
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, -1), ErrorCode::transaction_coordinator_fenced);
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, 0, -1), ErrorCode::invalid_producer_epoch);
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, true, 1), ErrorCode::not_leader_or_follower)
-      << "no coordinator has this epoch: it would fence the real one";
+      << "an unknown epoch would fence the real coordinator";
   EXPECT_EQ(co_await end_transaction(broker, "t", 2, true), ErrorCode::unknown_topic_or_partition) << "no replica";
   EXPECT_EQ(co_await end_transaction(broker, "t", 9, true), ErrorCode::unknown_topic_or_partition);
   EXPECT_EQ(co_await end_transaction(broker, "none", 0, true), ErrorCode::unknown_topic_or_partition);
@@ -224,17 +224,17 @@ task<void> repeated_markers_story(TestBroker& broker) {
     marker.topics.push_back({"t", {partition}});
   }
   const auto response = co_await broker.ask<WriteTxnMarkersResponse>(request);
-  EXPECT_EQ(response.markers.size(), 1) << "a coordinator of Apache Kafka would see only one of several";
+  EXPECT_EQ(response.markers.size(), 1) << "an Apache Kafka coordinator reads only one entry per producer";
   Errors errors;
   for (const auto& topic : response.markers.at(0).topics) errors.push_back(topic.partitions.at(0).error_code);
   EXPECT_EQ(errors, (Errors{ErrorCode::none, ErrorCode::none, ErrorCode::unknown_topic_or_partition}));
 }
-TEST(Transactions, a_producer_has_one_entry_in_the_answer_to_several_markers) {
+TEST(Transactions, write_txn_markers_response_has_one_entry_per_producer) {
   Coordinator coordinator;
   with_coordinator(coordinator, repeated_markers_story);
 }
 
-TEST(Transactions, readers_of_committed_records_wait_for_the_marker) {
+TEST(Transactions, last_stable_offset_advances_with_the_marker) {
   Coordinator coordinator;
   with_coordinator(coordinator, markers_story);
 }
@@ -243,7 +243,7 @@ task<void> verification_story(TestBroker& broker, Coordinator& coordinator) {
   EXPECT_EQ(co_await produce(broker, {0}, 0), Errors{ErrorCode::none});
   EXPECT_EQ(coordinator.requests, 1);
   EXPECT_EQ(co_await produce(broker, {0}, 1), Errors{ErrorCode::none});
-  EXPECT_EQ(coordinator.requests, 1) << "the transaction is open here already";
+  EXPECT_EQ(coordinator.requests, 1) << "the transaction is already ongoing in this partition";
   EXPECT_EQ(co_await end_transaction(broker, "t", 0, false), ErrorCode::none);
 
   coordinator.verdict = ErrorCode::transaction_abortable;
@@ -252,7 +252,7 @@ task<void> verification_story(TestBroker& broker, Coordinator& coordinator) {
   coordinator.verdict = ErrorCode::concurrent_transactions;
   EXPECT_EQ(co_await produce(broker, {0}, 2, 11), Errors{ErrorCode::not_enough_replicas});
   EXPECT_EQ(co_await produce(broker, {0}, 2, 12), Errors{ErrorCode::concurrent_transactions});
-  EXPECT_EQ(co_await stable_end(broker, "t", 0), 3) << "a refused batch is in the log";
+  EXPECT_EQ(co_await stable_end(broker, "t", 0), 3) << "a rejected batch was appended";
 }
 TEST(Transactions, the_first_batch_of_a_partition_is_verified) {
   Coordinator coordinator;
@@ -351,14 +351,14 @@ task<void> unmarked_story(TestBroker& broker) {
   EXPECT_EQ((co_await broker.ask<EndTxnResponse>(end, 4)).error_code, ErrorCode::none);
   co_await runtime::sleep_ms(200);
 }
-TEST(Transactions, a_node_stops_while_another_takes_no_markers) {
+TEST(Transactions, node_shuts_down_while_markers_cannot_be_written) {
   runtime::simulated::World world(1);
   runtime::simulated::Node& server = world.add_node("10.0.0.1", 2);
   world.add_node("10.0.0.2", 1);
   bool done = false;
   const Story story = unmarked_story;
   world.boot(server, [&](runtime::Environment& environment) { return tell(environment, story, test_config(), done); });
-  EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the story does not end";
+  EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the scenario did not finish";
 }
 
 task<void> places_story(TestBroker& broker) {
@@ -373,7 +373,7 @@ task<void> places_story(TestBroker& broker) {
   EXPECT_EQ(of_group.coordinators.at(0).node_id, 1);
   EXPECT_EQ(of_group.coordinators.at(0).host, "10.0.0.1");
 }
-TEST(Transactions, clients_are_sent_to_their_coordinator) {
+TEST(Transactions, find_coordinator_returns_transaction_and_group_coordinators) {
   Coordinator coordinator;
   with_coordinator(coordinator, places_story);
 }

@@ -13,7 +13,7 @@ static bool is_temporary_rejection(ErrorCode error) {
 }
 
 ErrorCode UnconfirmedBatches::complete(Key key, int32_t first_sequence, ErrorCode error, int64_t now_us) {
-  constexpr int8_t max_in_flight = 5;  // of an idempotent producer
+  constexpr int8_t max_in_flight = 5;  // the limit for idempotent producers
   if (is_temporary_rejection(error) && !MOLDAU_MUTANT("gap-after-rejection-reported")) {
     (void)arrive(key, first_sequence, now_us);  // an earlier batch may have been confirmed meanwhile
     first_.at(key).rejection = {first_sequence, error, max_in_flight};

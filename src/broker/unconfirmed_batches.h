@@ -1,12 +1,14 @@
-// UnconfirmedBatches: the batches of idempotent producers on one connection that are not known to be appended.
+// UnconfirmedBatches tracks the idempotent batches on one connection that are not known to have been appended.
 //
-// A log takes any sequence from a producer that it does not know. With two batches in flight, it could thus append the
-// second after the first was rejected, for example because this node was not yet the leader. The first would then be
-// out of order for ever, and librdkafka reports such a batch as delivered. Both come on the same connection, so the
-// connection remembers the first, and the log takes the second only from a producer that it knows.
+// A log accepts any sequence number from an unknown producer (KIP-360). With two batches in flight, it could therefore
+// append the second after rejecting the first, for example because this node was not yet the leader. The first would
+// then be permanently out of order, and librdkafka reports such a batch as delivered. Both arrive on the same
+// connection, so the connection remembers the first, and the log accepts the second only if it already has state for
+// the producer.
 //
-// Nor should the second get OUT_OF_ORDER_SEQUENCE_NUMBER if the producer will retry the first. librdkafka would bump
-// its epoch and resend all unacknowledged batches, also those that are in the log. So it gets the error of the first.
+// The second batch must also not get OUT_OF_ORDER_SEQUENCE_NUMBER if the producer will retry the first: librdkafka
+// would bump its epoch and resend all unacknowledged batches, including those already in the log. It gets the first
+// batch's error instead.
 //
 // Owned by a ClientConnection, on its shard.
 #pragma once
@@ -23,7 +25,7 @@ class UnconfirmedBatches {
   // A hash of topic, partition, producer id and producer epoch.
   using Key = uint64_t;
 
-  // Notes a batch as it arrives. Returns whether another one of this key before it is unconfirmed.
+  // Records an incoming batch. Returns whether an earlier batch with the same key is unconfirmed.
   [[nodiscard]] bool arrive(Key key, int32_t first_sequence, int64_t now_us) {
     if (now_us >= forget_us_ || first_.size() >= max_keys) forget_old(now_us);
     First& first = first_.try_emplace(key, First{first_sequence, now_us}).first->second;
@@ -34,20 +36,20 @@ class UnconfirmedBatches {
     return first_sequence > first.sequence;
   }
   [[nodiscard]] size_t size_bytes() const { return first_.size() * 80; }
-  // Notes the result of a batch, and returns the error for its response.
+  // Records the result of a batch and returns the error code for its response.
   [[nodiscard]] protocol::ErrorCode complete(Key key, int32_t first_sequence, protocol::ErrorCode error,
                                              int64_t now_us);
 
  private:
   static constexpr size_t max_keys = 10'000;
-  // Longer than clients wait for a response. Since then the batch may have gone to another leader.
+  // Longer than client request timeouts. After this time, the batch may have been retried on another leader.
   static constexpr int64_t kept_us = 60'000'000;
 
   // The last batch that got a retriable error.
   struct Rejection {
     int32_t sequence = -1;
     protocol::ErrorCode error = protocol::ErrorCode::none;
-    int8_t in_flight = 0;  // how many batches may still have been sent before the producer knew
+    int8_t in_flight = 0;  // batches that may have been sent before the producer saw the error
   };
   struct First {
     int32_t sequence;

@@ -1,4 +1,4 @@
-// Ends transactions in partitions that this node leads.
+// Writes transaction markers to partitions that this node leads.
 #pragma once
 
 #include "broker/broker.h"

@@ -1,5 +1,5 @@
-// DescribeAcls, CreateAcls and DeleteAcls (KIP-140). Without an authorizer they answer SECURITY_DISABLED, as in Kafka,
-// so that a client knows that nothing is protected.
+// DescribeAcls, CreateAcls and DeleteAcls (KIP-140). As in Kafka, they return SECURITY_DISABLED if no authorizer is
+// configured, so that the client knows ACLs are not enforced.
 #include <map>
 #include <tuple>
 

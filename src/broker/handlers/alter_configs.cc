@@ -1,8 +1,8 @@
-// AlterConfigs replaces all settings of a resource. IncrementalAlterConfigs (KIP-339) sets, deletes, appends to and
-// subtracts from single ones.
+// AlterConfigs replaces all configs of a resource. IncrementalAlterConfigs (KIP-339) sets, deletes, appends to or
+// subtracts from individual configs.
 //
-// The node that gets the request from the client changes its own log level (KIP-412), and checks its own settings
-// against its file. The active controller gets the rest.
+// The receiving node applies log level changes locally (KIP-412) and validates its own broker configs against its
+// static configuration. Everything else goes to the active controller.
 #include "metadata/config/alter_configs.h"
 
 #include <algorithm>
@@ -29,7 +29,7 @@ using runtime::task;
 
 namespace {
 
-using ConfigResourceKey = std::pair<int8_t, std::string>;  // the type and the name of a resource
+using ConfigResourceKey = std::pair<int8_t, std::string>;  // resource type and name
 constexpr auto config_key_of = [](const auto& resource) {
   return ConfigResourceKey{resource.resource_type, resource.resource_name};
 };
@@ -46,7 +46,7 @@ void add_result(auto& response, const ConfigResourceKey& resource, ErrorCode err
   std::tie(result.resource_type, result.resource_name) = resource;
 }
 
-// Whether the resource is one that this node must judge.
+// Whether this node must validate the resource locally.
 bool is_judged_here(const RequestContext& context, const auto& resource) {
   if (has_type(resource, metadata::ResourceType::broker_logger)) return true;
   if (!has_type(resource, metadata::ResourceType::broker) || context.connection.is_forwarded) return false;
@@ -54,7 +54,8 @@ bool is_judged_here(const RequestContext& context, const auto& resource) {
          resource.resource_name == std::to_string(context.broker.config.node_id.value());
 }
 
-// A controller does not know a broker's directories, so a client may ask it only to lift cordons (KIP-1066).
+// A controller cannot validate a broker's log directories, so a request sent directly to it may only uncordon them
+// (KIP-1066).
 bool cordons_unchecked(const RequestContext& context, const auto& resource) {
   if (!has_type(resource, metadata::ResourceType::broker) || context.connection.is_forwarded ||
       is_judged_here(context, resource) || context.broker.controller.is_remote())
@@ -70,7 +71,7 @@ bool cordons_unchecked(const RequestContext& context, const auto& resource) {
   });
 }
 
-// Removes the resources from `request` that this node serves or rejects by itself, and adds their results.
+// Removes the resources that this node applies or rejects locally from `request`, and adds their results.
 template <class Request, class Response>
 void serve_own_configs(const RequestContext& context, Request& request, Response& response) {
   Request own;
@@ -95,7 +96,7 @@ void serve_own_configs(const RequestContext& context, Request& request, Response
   std::erase_if(request.resources, [&](const auto& resource) { return done.contains(config_key_of(resource)); });
 }
 
-// Sends what is left of the request to a remote controller, in the client's name.
+// Forwards the remaining resources to a remote controller on behalf of the client.
 template <class Response, class Request>
 task<Response> forward_configs(const RequestContext& context, const Request& request) {
   const protocol::ApiInfo& api = protocol::api_info(static_cast<ApiKey>(context.api_key));
@@ -133,7 +134,7 @@ std::optional<std::string> own_cordons(const RequestContext& context) {
   return value == nullptr ? std::nullopt : std::optional(*value);
 }
 
-// The key of this broker if the request changes its cordons.
+// This broker's resource key, if the request changes its cordoned.log.dirs.
 std::optional<ConfigResourceKey> find_change_of_cordons(const RequestContext& context, const auto& request) {
   if (request.validate_only || context.connection.role != ListenerRole::broker) return std::nullopt;
   for (const auto& resource : request.resources)
@@ -144,7 +145,8 @@ std::optional<ConfigResourceKey> find_change_of_cordons(const RequestContext& co
   return std::nullopt;
 }
 
-// The controller learns of cordons from the broker's heartbeat. The client's next request shall find them in force.
+// The controller learns of cordoned directories from the broker heartbeat. Wait for that, so that the change is in
+// effect for the client's next request.
 task<void> await_cordons(const RequestContext& context, std::optional<std::string> before) {
   const replicas::Replicas& replicas = context.broker.replicas;
   const auto is_in_force = [&] {
@@ -160,7 +162,7 @@ task<void> await_cordons(const RequestContext& context, std::optional<std::strin
   for (int64_t pause_ms = 1; pause_ms < 2000 && !is_in_force(); pause_ms *= 2) co_await runtime::sleep_ms(pause_ms);
 }
 
-// The results are in the order of the request.
+// Results are returned in request order.
 template <class Response, ApiKey api, class Request>
 task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request request) {
   std::map<ConfigResourceKey, size_t> order;
@@ -173,12 +175,12 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
       return true;
     });
   };
-  // Rejected here: what is left of a request must be authorized to the last resource.
+  // Reject duplicates here, so that every resource left in the request goes through authorization.
   const NamedTwice<ConfigResourceKey> twice(request.resources, config_key_of);
   reject(ErrorCode::invalid_request, "Each resource must appear at most once.",
          [&](const auto& resource) { return twice.contains(config_key_of(resource)); });
 
-  // A remote controller checks the access to what it gets.
+  // A remote controller authorizes the forwarded resources itself.
   const bool forwards = context.connection.role == ListenerRole::broker && context.broker.controller.is_remote();
   const auto sifted = gate.template sift<security::Operation::alter_configs>(request.resources, [&](const auto& one) {
     return forwards && !is_judged_here(context, one) ? std::nullopt
@@ -186,7 +188,7 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
   });
   for (const auto& resource : sifted.denied) {
     const ErrorCode error = config_denial(resource.resource_type);
-    // Kafka has no message for loggers.
+    // Kafka returns no error message for logger resources.
     const bool is_logger = has_type(resource, metadata::ResourceType::broker_logger);
     add_result(response, config_key_of(resource), error,
                is_logger ? std::nullopt : std::optional(std::string(protocol::error_message(error))));
@@ -199,7 +201,8 @@ task<Reply> serve_alter_configs(RequestContext& context, Gate<api> gate, Request
   });
 
   reject(ErrorCode::invalid_config,
-         "A controller can only remove directories from cordoned.log.dirs. To add some, send the change to the broker.",
+         "A controller can only remove directories from cordoned.log.dirs. To add directories, send the request to the "
+         "broker.",
          [&](const auto& resource) { return cordons_unchecked(context, resource); });
   serve_own_configs(context, request, response);
   const std::vector<ConfigRefusal> unusable = co_await refuse_unusable(context, request);

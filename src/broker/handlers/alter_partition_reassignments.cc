@@ -11,7 +11,7 @@ using protocol::AlterPartitionReassignmentsRequest;
 using protocol::AlterPartitionReassignmentsResponse;
 using protocol::ErrorCode;
 
-// Says it of the whole and of each part, as Kafka does.
+// Like Kafka, sets the error both at the top level and for each partition.
 static AlterPartitionReassignmentsResponse refuse_reassignments(const AlterPartitionReassignmentsRequest& request) {
   AlterPartitionReassignmentsResponse response;
   response.allow_replication_factor_change = request.allow_replication_factor_change;

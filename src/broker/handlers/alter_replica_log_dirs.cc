@@ -1,5 +1,5 @@
-// AlterReplicaLogDirs (KIP-113): moves replicas of this node to other log directories; for partitions that are not
-// there yet, it says where they are to be made.
+// AlterReplicaLogDirs (KIP-113): moves local replicas to other log directories. For a replica that does not exist yet,
+// it records the preferred directory.
 #include <map>
 
 #include "broker/api_handlers.h"
@@ -25,7 +25,7 @@ constexpr size_t name_max_bytes = 255;
 
 using TopicPartition = std::pair<std::string, int32_t>;
 
-// Kafka cuts the names of what it deletes, not of what it moves.
+// Kafka truncates the directory names of deleted logs, but not of future logs.
 bool is_too_long(const std::string& topic, int32_t partition) {
   return topic.size() + std::to_string(partition).size() + std::string_view("-.-future").size() + 32 > name_max_bytes;
 }
@@ -50,7 +50,7 @@ task<Reply> handle_alter_replica_log_dirs(RequestContext& context, Gate<ApiKey::
   Broker& broker = context.broker;
   const metadata::MetadataImagePtr image = context.image();
   const auto access = gate.may_on_cluster<security::Operation::alter>();
-  // A partition that is named for several directories goes to the last one.
+  // If a partition is listed under several directories, the last one wins.
   std::map<TopicPartition, replicas::LogDir*> asked;
   for (const auto& directory : request.dirs)
     for (const auto& topic : directory.topics)
@@ -73,16 +73,15 @@ task<Reply> handle_alter_replica_log_dirs(RequestContext& context, Gate<ApiKey::
       });
       continue;
     }
-    calls.push_back({.access = *access,
-                     .key = {topic->id, name.second},
-                     .answer = [&broker, target,
-                                &answer](Partition& partition) { return move(broker, partition, *target, answer); },
-                     .refuse =
-                         [&answer](ErrorCode error) {
-                           answer =
-                               error == ErrorCode::not_leader_or_follower ? ErrorCode::replica_not_available : error;
-                         },
-                     .takes_any_replica = true});
+    calls.push_back(
+        {.access = *access,
+         .key = {topic->id, name.second},
+         .run = [&broker, target, &answer](Partition& partition) { return move(broker, partition, *target, answer); },
+         .reject =
+             [&answer](ErrorCode error) {
+               answer = error == ErrorCode::not_leader_or_follower ? ErrorCode::replica_not_available : error;
+             },
+         .takes_any_replica = true});
   }
   co_await call_partitions(broker.replicas, std::move(calls));
 

@@ -1,4 +1,4 @@
-// ApiVersions (KIP-35, KIP-511): which versions of which APIs this listener serves. An API that is not built is absent.
+// ApiVersions (KIP-35, KIP-511): the APIs and versions that this listener supports. Unimplemented APIs are omitted.
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
 #include "broker/broker.h"
@@ -22,13 +22,15 @@ static bool is_valid_software_text(std::string_view text) {
   return std::ranges::all_of(text, [&](char c) { return is_alphanumeric(c) || c == '-' || c == '.'; });
 }
 
-// Whether the client means another cluster or node: its address may have been given to this one since (KIP-1242).
+// Whether the client expects a different cluster or node, whose address may have been reassigned to this one
+// (KIP-1242).
 static bool means_another(const protocol::ApiVersionsRequest& request, const Broker& broker) {
   return request.cluster_id &&
          (*request.cluster_id != broker.cluster_id || request.node_id != broker.config.node_id.value());
 }
 
-// Clients that find these ask for a subscription, and some log that, so they are offered only if there is one.
+// These APIs are advertised only if a client metrics subscription exists, because clients that see them request one,
+// and some log the attempt.
 static bool is_of_telemetry(ApiKey key) {
   return key == ApiKey::get_telemetry_subscriptions || key == ApiKey::push_telemetry;
 }
@@ -48,7 +50,7 @@ static void add_served_apis(ApiVersionsResponse& response, ListenerRole role, co
 static void add_features(ApiVersionsResponse& response, const metadata::MetadataImage& image, int16_t version) {
   for (const metadata::Feature& feature : metadata::supported_features()) {
     const protocol::VersionRange levels = feature.supported;
-    // Versions below 4 cannot carry a lowest level of 0 (KIP-584).
+    // Versions before 4 cannot represent a minimum feature level of 0 (KIP-584).
     if (version < 4 && levels.min < 1) continue;
     auto& entry = response.supported_features.emplace_back();
     entry.name = feature.name;
@@ -76,7 +78,7 @@ task<Reply> handle_api_versions(RequestContext& context, Gate<ApiKey::api_versio
     entry.api_key = context.api_key;
     entry.min_version = versions.min;
     entry.max_version = versions.max;
-    context.version = 0;  // the one form that every client can read
+    context.version = 0;  // the only version that every client can parse
     co_return make_reply(context, response);
   }
   MOLDAU_DECODE(ApiVersionsRequest, request, context);

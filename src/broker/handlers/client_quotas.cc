@@ -1,4 +1,4 @@
-// DescribeClientQuotas and AlterClientQuotas (KIP-546). What quotas do: broker/metered_request.h.
+// DescribeClientQuotas and AlterClientQuotas (KIP-546). For quota enforcement, see broker/metered_request.h.
 #include "broker/api_handlers.h"
 #include "broker/ask_controller.h"
 #include "broker/handlers/set_error.h"

@@ -1,4 +1,4 @@
-// GetTelemetrySubscriptions and PushTelemetry (KIP-714): clients ask which metrics to send, and send them.
+// GetTelemetrySubscriptions and PushTelemetry (KIP-714): clients fetch their metrics subscription and push the metrics.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/reply.h"
@@ -13,7 +13,7 @@ namespace moldau::broker {
 using protocol::ErrorCode;
 using runtime::task;
 
-static constexpr size_t max_expansion = 16;  // by decompression
+static constexpr size_t max_expansion = 16;  // maximum decompression ratio
 
 static telemetry::Client client_of(const RequestContext& context, const Uuid& instance_id) {
   return {.instance_id = instance_id,
@@ -24,7 +24,7 @@ static telemetry::Client client_of(const RequestContext& context, const Uuid& in
           .port = context.connection.peer.port};
 }
 
-// Calls `use(telemetry, now_ms)` on the shard of the telemetry, and returns its result.
+// Calls `use(telemetry, now_ms)` on the telemetry shard and returns its result.
 template <class Use>
 static auto with_telemetry(Broker& broker, Use use) {
   runtime::Shard& shard = broker.replicas.first_shard().shard;
@@ -52,7 +52,8 @@ static result<telemetry::Report, std::string> read_report(const protocol::PushTe
   return telemetry::decode_otlp(*bytes, telemetry::max_metrics_of_client);
 }
 
-// On the shard of the telemetry. One at a time: anybody may push, and appends need the same threads.
+// Runs on the telemetry shard. Decodes one push at a time, because pushes need no authorization and share worker
+// threads with appends.
 static task<ErrorCode> store_report(Broker& broker, const telemetry::Client& client,
                                     const protocol::PushTelemetryRequest& request) {
   const runtime::Mutex::Held turn = co_await broker.decoding_telemetry.lock();
@@ -60,7 +61,7 @@ static task<ErrorCode> store_report(Broker& broker, const telemetry::Client& cli
   co_await broker.replicas.environment.run_off_shard(
       [&] { report = read_report(request, static_cast<size_t>(broker.config.network.telemetry_max_bytes)); });
   if (!report) {
-    log_debug("client {} has pushed metrics that cannot be read: {}", client.client_id, report.error());
+    log_debug("client {} pushed invalid metrics: {}", client.client_id, report.error());
     co_return ErrorCode::invalid_record;
   }
   broker.telemetry.store(client.instance_id, std::move(*report));

@@ -1,4 +1,4 @@
-// ConsumerGroupHeartbeat and ConsumerGroupDescribe: groups of the consumer protocol (KIP-848).
+// ConsumerGroupHeartbeat and ConsumerGroupDescribe: the consumer rebalance protocol (KIP-848).
 #include <algorithm>
 
 #include "broker/api_handlers.h"
@@ -23,10 +23,10 @@ using security::Operation;
 using security::ResourceType;
 
 static constexpr const char* not_enabled =
-    "The consumer group protocol is not enabled. Set the feature group.version to 1 and see that "
+    "The consumer group protocol is not enabled. Set the feature group.version to 1 and make sure that "
     "group.coordinator.rebalance.protocols contains 'consumer', or set group.protocol=classic in the client.";
 
-// Whether the cluster has finalized the protocol, and this node's settings allow it.
+// Whether both the group.version feature and this node's config enable the protocol.
 static bool is_enabled(const RequestContext& context) {
   return context.image()->feature_level("group.version") >= 1 && context.broker.config.groups.consumer.is_enabled;
 }
@@ -75,11 +75,11 @@ task<Reply> handle_consumer_group_heartbeat(RequestContext& context, Gate<ApiKey
     heartbeat.matched = co_await match_topics(context, gate, wanted->regex);
     if (!heartbeat.matched)
       co_return refuse(ErrorCode::invalid_regular_expression,
-                       fmt::format("'{}' is not a regular expression in RE2 syntax, or too large.", wanted->regex));
+                       fmt::format("'{}' is not a valid RE2 regular expression, or is too large.", wanted->regex));
   }
 }
 
-// A group whose topics the caller may not know is described by an error only.
+// Replaces the description with an error if the group uses a topic that the caller may not describe.
 static void hide_secret_topics(ConsumerGroupDescribeResponse::DescribedGroup& group,
                                const Gate<ApiKey::consumer_group_describe>& gate) {
   const auto may_know = [&](const std::string& topic) {

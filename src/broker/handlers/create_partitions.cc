@@ -1,4 +1,4 @@
-// CreatePartitions: the controller decides; the answer comes when every shard has the new partitions.
+// CreatePartitions: handled by the controller. The response is sent once the new partitions are visible on every shard.
 #include "broker/api_handlers.h"
 #include "broker/ask_controller.h"
 #include "broker/named_twice.h"

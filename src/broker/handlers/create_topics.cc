@@ -1,5 +1,5 @@
-// CreateTopics: the controller decides; the answer comes when every shard has the new partitions. Who may create in the
-// cluster may create any topic; who may not see a new topic's settings is not told them.
+// CreateTopics: handled by the controller. The response is sent once the new partitions are visible on every shard.
+// CREATE on the cluster authorizes any topic. The new topic's configs are returned only with DESCRIBE_CONFIGS.
 #include "broker/api_handlers.h"
 #include "broker/ask_controller.h"
 #include "broker/named_twice.h"
@@ -21,7 +21,7 @@ static void hide_configs(protocol::CreateTopicsResponse::CreatableTopicResult& t
   topic.configs.emplace();
 }
 
-// A name that collides with another (a.b and a_b) must not tell that one to somebody who may not know it.
+// A name collision error (a.b and a_b) must not reveal the existing topic to an unauthorized caller.
 static void hide_other_topic(protocol::CreateTopicsResponse::CreatableTopicResult& topic,
                              const Gate<ApiKey::create_topics>& gate) {
   constexpr std::string_view before_name = " collides with existing topic: ";
@@ -35,7 +35,7 @@ static void hide_other_topic(protocol::CreateTopicsResponse::CreatableTopicResul
 runtime::task<Reply> handle_create_topics(RequestContext& context, Gate<ApiKey::create_topics> gate) {
   MOLDAU_DECODE(CreateTopicsRequest, request, context);
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
-  // These all stay in the request, unchecked, so that the controller refuses them.
+  // Duplicates stay in the request without authorization, so that the controller rejects them.
   const NamedTwice<std::string> twice(request.topics, [](const CreatableTopic& topic) { return topic.name; });
   std::vector<std::pair<std::string, metadata::ApiError>> denied;
   if (!access) {

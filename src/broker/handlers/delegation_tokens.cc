@@ -1,7 +1,7 @@
-// Delegation tokens (KIP-48): a client gets a secret with which others can log in as it, for a while.
+// Delegation tokens (KIP-48): time-limited shared secrets that let other processes authenticate as the token owner.
 //
-// As in Kafka, nobody gets one who has not proved who he is, or who has logged in with a token himself. Who may renew
-// or expire a token follows from the token.
+// As in Kafka, token requests are not allowed from unauthenticated clients or from clients that authenticated with a
+// token. The token itself determines who may renew or expire it.
 #include "controller/delegation_tokens.h"
 
 #include <algorithm>
@@ -29,12 +29,12 @@ static std::string text_of_principal(const security::Principal& principal) {
   return text_of_principal(principal.type, principal.name);
 }
 
-// Without a login everybody is the same principal, ANONYMOUS.
+// All unauthenticated clients share the ANONYMOUS principal.
 static bool may_ask_for_tokens(const security::Principal& principal) {
   return principal != security::Principal{} && !principal.is_by_token;
 }
 
-// Lets the controller of this node decide; others have forwarded the request to it.
+// Runs the operation on the local controller. Other nodes forward the request here.
 template <class Response, class Decide>
 static task<Response> decide_on_token(RequestContext& context, Decide decide) {
   controller::TokenRules rules = controller::token_rules(context.broker.replicas.given_config);

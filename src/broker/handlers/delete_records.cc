@@ -1,5 +1,6 @@
-// DeleteRecords (KIP-107): moves the start of a partition's log up; what lies below is deleted with its segment. In a
-// schedule topic it stops before waiting records, and for the `moldau` command it cancels them.
+// DeleteRecords (KIP-107): advances a partition's log start offset. Earlier records are removed when their segment is
+// deleted. In a schedule topic, deletion stops at the first pending record; the `moldau` command also uses this API to
+// cancel pending records.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
@@ -39,7 +40,7 @@ static task<void> delete_before(Partition& partition, const schedules::Schedule*
   const std::shared_ptr<Partition> held = partition.shared_from_this();
   const storage::Log& log = partition.log();
   if (!log.config().is_deleted)
-    co_return refuse(answer, ErrorCode::policy_violation);  // as Kafka: not on compacted topics
+    co_return refuse(answer, ErrorCode::policy_violation);  // as in Kafka, not for compact-only topics
   Offset to = offset == -1 ? log.high_watermark() : Offset(offset);
   if (to.value() < 0) co_return refuse(answer, ErrorCode::offset_out_of_range);
   if (schedule != nullptr && to <= log.high_watermark()) to = std::min(to, schedule->first_needed_offset());
@@ -55,7 +56,7 @@ static task<void> delete_or_cancel(const Broker& broker, Partition& partition,
                                    DeleteRecordsResult& result) {
   const std::shared_ptr<schedules::Schedule> schedule = broker.schedules.find(partition);
   if (!schedule && partition.log().config().is_schedule)
-    refuse(result, ErrorCode::not_leader_or_follower);  // its leadership begins or ends just now
+    refuse(result, ErrorCode::not_leader_or_follower);  // a leadership change is in progress
   else if (request.cancel_from < request.cancel_end)
     co_await cancel_waiting(schedule, {request.cancel_from, request.cancel_end}, result);
   else
@@ -86,11 +87,11 @@ task<Reply> handle_delete_records(RequestContext& context, Gate<ApiKey::delete_r
       } else {
         calls.push_back({.access = topic->access,
                          .key = {topic->topic->id, asked.partition_index},
-                         .answer =
+                         .run =
                              [&context, &asked, &answer, deadline_us](Partition& partition) {
                                return delete_or_cancel(context.broker, partition, asked, deadline_us, answer);
                              },
-                         .refuse = [&answer](ErrorCode error) { refuse(answer, error); }});
+                         .reject = [&answer](ErrorCode error) { refuse(answer, error); }});
       }
     }
   }

@@ -1,5 +1,5 @@
-// DeleteTopics: the controller decides; the answer comes when every shard has let go of the partitions. Who may delete
-// in the cluster may delete any topic; nobody learns of a topic that they may not describe.
+// DeleteTopics: handled by the controller. The response is sent once every shard has released the partitions. DELETE on
+// the cluster authorizes any topic. The response never reveals a topic that the caller may not describe.
 #include "broker/api_handlers.h"
 #include "broker/ask_controller.h"
 #include "broker/named_twice.h"
@@ -21,9 +21,9 @@ struct Sorted {
   std::vector<DeletableTopic> unknown;
 };
 
-// Takes out the topics that the caller may not delete, or may not even know of. Those that are refused whoever asks
-// stay: they are named twice, or named badly. So does a name that this broker does not know yet, if the caller may
-// delete it; other unknown ones are taken out too, because the controller may know them.
+// Removes the topics that the caller may not delete or describe. Duplicate and malformed entries stay, because the
+// controller rejects them for any caller. A name unknown to this broker stays if the caller may delete it. Other
+// unknown topics are removed, because the controller may already know them and would delete them unauthorized.
 Sorted sift(std::vector<DeletableTopic>& topics, const TopicsGate& gate, const metadata::MetadataImage& image) {
   using Key = std::pair<std::optional<std::string>, Uuid>;
   const auto key_of = [](const DeletableTopic& topic) { return Key{topic.name, topic.topic_id}; };
@@ -69,7 +69,7 @@ runtime::task<Reply> handle_delete_topics(RequestContext& context, TopicsGate ga
   if (!access) {
     for (std::string& name : request.topic_names) request.topics.emplace_back().name = std::move(name);
     request.topic_names.clear();
-    std::vector<DeletableTopic> nothing;  // where no topic can be deleted, all are told just that
+    std::vector<DeletableTopic> nothing;  // if topic deletion is disabled, every topic gets that error
     auto sorted = sift(context.broker.config.topics.delete_topic_enable ? request.topics : nothing, gate, *image);
     access = sorted.sifted.kept;
     denied = std::move(sorted.sifted.denied);

@@ -1,5 +1,5 @@
-// DescribeCluster (KIP-700): the cluster's id and its brokers and controller, or on a controller's listener its
-// controllers.
+// DescribeCluster (KIP-700): returns the cluster id, controller and brokers. On a controller listener, it lists the
+// controllers instead (KIP-919).
 #include "metadata/describe_cluster.h"
 
 #include "broker/api_handlers.h"

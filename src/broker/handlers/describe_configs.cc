@@ -1,4 +1,4 @@
-// DescribeConfigs: the settings of topics, brokers, groups and client metrics, with where each comes from (KIP-226).
+// DescribeConfigs: the configs of topics, brokers, groups and client metrics, with their sources (KIP-226).
 #include "metadata/config/describe_configs.h"
 
 #include "broker/api_handlers.h"
@@ -11,7 +11,7 @@ namespace moldau::broker {
 
 using protocol::DescribeConfigsResponse;
 
-// With INVALID_REQUEST and this reason; null: because access is denied.
+// Fails the resources with INVALID_REQUEST and `reason`, or with an authorization error if `reason` is null.
 static DescribeConfigsResponse refuse_resources(const auto& resources, const char* reason) {
   DescribeConfigsResponse response;
   for (const auto& resource : resources) {
@@ -33,8 +33,8 @@ runtime::task<Reply> handle_describe_configs(RequestContext& context, Gate<ApiKe
   const metadata::ConfigContext config{.node_id = context.broker.config.node_id.value(),
                                        .fixed = &context.broker.replicas.given_config,
                                        .log_level = context.broker.logger_level.name()};
-  // A resource of a few bytes has a result of up to 60 kB, and several times that before it is encoded. So results are
-  // made and encoded a few at a time.
+  // A request entry of a few bytes yields a result of up to 60 kB, and several times that before encoding, so results
+  // are built and encoded in small chunks.
   constexpr size_t at_once = 16;
   const bool is_flexible = context.version >= DescribeConfigsResponse::first_flexible_version;
   protocol::Writer writer = begin_reply(context);
@@ -57,7 +57,7 @@ runtime::task<Reply> handle_describe_configs(RequestContext& context, Gate<ApiKe
     request.resources.assign(rest.begin(), rest.begin() + static_cast<ptrdiff_t>(std::min(rest.size(), at_once)));
     if (writer.size() > max_bytes || context.connection.watch->closed())
       write_results(
-          refuse_resources(request.resources, "The response is too large. Describe fewer resources at once."));
+          refuse_resources(request.resources, "The response is too large. Describe fewer resources per request."));
     else
       write_results(metadata::describe_configs(request, config, *image));
     if (!context.shard.shard.is_turn_long()) continue;

@@ -1,4 +1,4 @@
-// DescribeLogDirs (KIP-113): what lies in each of log.dirs, and how much room there is.
+// DescribeLogDirs (KIP-113): the replicas and disk space of each directory in log.dirs.
 #include <map>
 #include <set>
 

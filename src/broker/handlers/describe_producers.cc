@@ -1,6 +1,5 @@
-// DescribeProducers (KIP-664): who writes to a partition with a producer id, and which transactions are open in it. To
-// the `moldau` command, it also names notable writers, the records that a share group has in flight, and what waits in
-// a schedule topic.
+// DescribeProducers (KIP-664): the active producers and open transactions of a partition. For the `moldau` command, it
+// also reports notable writers, a share group's in-flight records, and the pending records of a schedule topic.
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
 #include "broker/broker.h"
@@ -113,9 +112,9 @@ task<Reply> handle_describe_producers(RequestContext& context, Gate<ApiKey::desc
       calls.push_back(
           {.access = topic->access,
            .key = {topic->topic->id, index},
-           .answer = [&describe_all, &answer](Partition& partition) { return describe_all(partition, answer); },
-           .refuse = [&answer](ErrorCode error) { refuse(answer, error); },
-           .takes_any_replica = group.empty() && !request.describes_schedules});  // only the leader knows these
+           .run = [&describe_all, &answer](Partition& partition) { return describe_all(partition, answer); },
+           .reject = [&answer](ErrorCode error) { refuse(answer, error); },
+           .takes_any_replica = group.empty() && !request.describes_schedules});  // leader-only state
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -1,4 +1,4 @@
-// DescribeQuorum (KIP-642, KIP-836): the metadata quorum, as its leader sees it.
+// DescribeQuorum (KIP-642, KIP-836): the leader's view of the metadata quorum.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/reply.h"

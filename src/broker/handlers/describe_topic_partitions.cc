@@ -1,4 +1,4 @@
-// DescribeTopicPartitions (KIP-966): topics a page at a time.
+// DescribeTopicPartitions (KIP-966): paginated topic metadata.
 #include "metadata/describe_topic_partitions.h"
 
 #include "broker/api_handlers.h"

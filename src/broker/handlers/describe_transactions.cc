@@ -60,7 +60,7 @@ task<Reply> handle_describe_transactions(RequestContext& context, Gate<ApiKey::d
 static std::optional<std::string_view> known_state(const std::string& name) {
   for (int8_t state = 0; state <= static_cast<int8_t>(TransactionState::complete_abort); ++state)
     if (name_of(static_cast<TransactionState>(state)) == name) return name;
-  // Apache Kafka's own states between two records.
+  // Transient states that exist only in Apache Kafka.
   if (name == "Dead" || name == "PrepareEpochFence") return name;
   return std::nullopt;
 }

@@ -1,4 +1,4 @@
-// ElectLeaders (KIP-183, KIP-460): the preferred leader again, or any replica for a partition that has no leader.
+// ElectLeaders (KIP-183, KIP-460): preferred leader election, or unclean election for leaderless partitions.
 #include "broker/api_handlers.h"
 #include "broker/ask_controller.h"
 #include "broker/handlers/set_error.h"

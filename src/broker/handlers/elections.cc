@@ -1,5 +1,4 @@
-// Vote, BeginQuorumEpoch and EndQuorumEpoch, on a controller's listener: the voters of the metadata quorum elect its
-// leader (KIP-595).
+// Vote, BeginQuorumEpoch and EndQuorumEpoch on a controller listener: leader election in the metadata quorum (KIP-595).
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/reply.h"

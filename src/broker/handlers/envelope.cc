@@ -1,5 +1,5 @@
-// Envelope (KIP-590): Apache Kafka's brokers hand requests that only the active controller can serve on, with the name
-// and address of the client. The client's access counts, not the broker's.
+// Envelope (KIP-590): a broker forwards a request to the active controller, along with the client's principal and
+// address. The inner request is authorized as the client, not as the broker.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -63,13 +63,13 @@ runtime::task<Reply> handle_envelope(RequestContext& context, Gate<ApiKey::envel
   ClientConnection client = context.connection;
   client.principal = std::move(*principal);
   client.peer = {std::move(*host), 0};
-  client.sasl = nullptr;  // that of the broker
+  client.sasl = nullptr;  // the SASL session belongs to the forwarding broker
   client.is_forwarded = true;
   client.needs_another_controller = false;
   const auto bytes = std::make_shared<Bytes>(std::move(request.request_data));
   const Reply reply = co_await serve_request(context.broker, context.shard, client, *bytes, bytes);
   if (client.needs_another_controller)
-    response.error_code = ErrorCode::not_controller;  // so that the broker finds the right one
+    response.error_code = ErrorCode::not_controller;  // the broker retries on the active controller
   else if (reply.refusal)
     response.error_code = ErrorCode::unsupported_version;  // the broker then closes the client's connection
   else

@@ -1,7 +1,8 @@
-// Fetch: gives consumers records, as ranges of files, and lets them wait for more.
+// Fetch: returns records as file ranges, with long polling.
 //
-// The request is planned per shard. If fetch.min.bytes are not there yet, it parks: every partition keeps a watch, and
-// whoever fires it has that partition read again. The deadline, an error, or the client's going away ends the wait.
+// Reads are grouped by shard. If fewer than fetch.min.bytes are available, the request is parked with a watch on each
+// partition, and a partition is read again when its watch fires. The deadline, an error or a client disconnect also
+// ends the wait.
 #include "base/mutant.h"
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
@@ -33,13 +34,13 @@ bool is_satisfied(const std::vector<FetchedPartition>& read, int32_t min_bytes) 
   return min_bytes <= 0 || total_bytes >= static_cast<uint64_t>(min_bytes);
 }
 
-// The last read of a request: those items of its queue that were not idle before it, and their results.
+// A request's most recent read: the queued items that were not idle, and their results.
 struct LastRead {
   std::vector<FetchItem*> items;
   std::vector<FetchedPartition> results;
 };
 
-// Puts the results into the response, by topic in the order of the queue.
+// Builds the response, grouped by topic in queue order.
 FetchResponse make_response(const FetchContext& fetch, LastRead& read, const FetchTerms& terms) {
   FetchResponse response;
   response.session_id = fetch.session->id;
@@ -77,7 +78,7 @@ void add_leader_hints(const RequestContext& context, FetchResponse& response) {
                         response, result);
 }
 
-// Fills the gaps that the writer left for ranges of files.
+// Attaches the files to the ranges that the writer reserved.
 Reply make_fetch_reply(const RequestContext& context, const FetchResponse& response,
                        std::vector<FetchedPartition>& results) {
   Reply reply = make_reply(context, response);
@@ -91,7 +92,7 @@ Reply make_fetch_reply(const RequestContext& context, const FetchResponse& respo
   return reply;
 }
 
-// Most consumers wait most of the time, so a waiting fetch holds as little as it can.
+// Most consumers spend most of their time long polling, so minimize the memory that a parked fetch holds.
 void keep_only_items(RequestContext& context, FetchRequest& request, const FetchContext& fetch) {
   constexpr size_t watch_bytes = sizeof(ItemWatch) + 48;  // with its control block and the pointers to it
   request.topics = decltype(request.topics)();
@@ -103,7 +104,7 @@ void keep_only_items(RequestContext& context, FetchRequest& request, const Fetch
   context.memory = RequestMemory::Charge(*context.connection.memory, bytes);
 }
 
-// A client that claims to be a follower but lacks CLUSTER_ACTION: refuse every partition.
+// Rejects every partition for a client that claims to be a follower but lacks CLUSTER_ACTION.
 Reply refuse_follower(const RequestContext& context, const FetchContext& fetch) {
   LastRead refused{.items = fetch.unread({.version = -1}, false)};
   for (const FetchItem* item : refused.items) {
@@ -113,9 +114,9 @@ Reply refuse_follower(const RequestContext& context, const FetchContext& fetch) 
   return make_reply(context, make_response(fetch, refused, {}));
 }
 
-// A leader that does not hear from the controllers needs its followers' fetches as proof that it still leads, and
-// without them it has to send consumers away (Partition::may_serve_as_leader). No watch tells of that. So well before
-// it matters, idle partitions are read again at intervals.
+// A leader that has lost contact with the controller relies on follower fetches to confirm its leadership, and must
+// reject consumers without them (Partition::may_serve_as_leader). No watch fires for this, so idle partitions are
+// reread periodically, starting well before the broker session expires.
 int64_t leadership_check(const RequestContext& context) {
   const int64_t session_us = int64_t{context.broker.config.quorum.broker_session_timeout_ms} * 1000;
   const int64_t now_us = context.shard.shard.now_us();
@@ -144,10 +145,10 @@ task<void> wait_for_change(RequestContext& context, const FetchContext& fetch, i
   co_await watch->wait_until(deadline_us);
   watch->abandon();
   if (!connection.closed()) connection.remove(watch.get());
-  co_await runtime::yield();  // what this turn still appends or commits goes into the same response
+  co_await runtime::yield();  // include later appends and commits of this turn in the response
 }
 
-// The client has fetched more than its quota. It gets no records, and its session goes on (KIP-219).
+// The client exceeded its fetch quota. It gets an empty response, and its session stays valid (KIP-219).
 Reply make_pausing_reply(RequestContext& context, int32_t session_id, int64_t pause_ms) {
   FetchResponse response;
   response.session_id = session_id;
@@ -155,8 +156,9 @@ Reply make_pausing_reply(RequestContext& context, int32_t session_id, int64_t pa
   return make_reply(context, response);
 }
 
-// Whether a fetch that names a replica comes from that broker. Without an authorizer everybody may claim to be one, and
-// must not escape the quotas by it. Only brokers know their epochs, and send them from metadata.version 3.5-IV1 on.
+// Whether a fetch with a replica id really comes from that broker. Without an authorizer, any client can claim to be a
+// follower, and must not bypass quotas that way. Only brokers know their broker epochs, which they send since
+// metadata.version 3.5-IV1 (KIP-903).
 bool is_by_broker(const RequestContext& context, int32_t replica_id, int64_t broker_epoch) {
   constexpr int16_t first_level_with_epochs = 10;
   if (context.connection.listener_name != context.broker.config.network.inter_broker_listener_name) return false;
@@ -176,7 +178,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
   const bool is_follower = replica_id >= 0;
   if (is_follower && is_by_broker(context, replica_id, request.replica_state.replica_epoch)) context.payer = nullptr;
   const int64_t pause_ms = context.payer == nullptr ? 0 : context.payer->fetch.wait_ms(shard.now_us());
-  // A full request would open a session, which the client would not take from a response without partitions.
+  // Do not create a session for a throttled full fetch: the client ignores the session id of an empty response.
   if (pause_ms > 0 && request.session_epoch <= 0) co_return make_pausing_reply(context, 0, pause_ms);
   FetchContext fetch =
       context.shard.fetch_sessions.open(request, context.version, shard.now_us(), context.connection.principal.name);
@@ -207,7 +209,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     terms.max_bytes = std::min(terms.max_bytes, context.payer->max_fetch_bytes());
   }
   int64_t deadline_us = context.received_us + int64_t{std::max(request.max_wait_ms, 0)} * 1000;
-  // What comes after the end of its login is not for this client.
+  // Do not return records that arrive after the SASL session expires.
   if (context.connection.sasl != nullptr) deadline_us = std::min(deadline_us, context.connection.sasl->expires_us());
 
   const uint64_t follower_fetches = context.connection.follower_fetches;
@@ -231,7 +233,7 @@ task<Reply> handle_fetch(RequestContext& context, Gate<ApiKey::fetch> gate) {
     total_bytes += partition.size_bytes;
     context.shard.count_fetched({partition.topic_id, partition.answer.partition_index}, partition.size_bytes);
   }
-  // The next request waits if this was too much.
+  // If this exceeds the quota, the next request is throttled.
   if (context.payer != nullptr) context.payer->fetch.take(static_cast<double>(total_bytes), shard.now_us());
   FetchResponse response = make_response(fetch, read, terms);
   add_leader_hints(context, response);

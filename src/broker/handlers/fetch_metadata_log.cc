@@ -1,4 +1,4 @@
-// Fetch and FetchSnapshot on a controller's listener: other nodes follow the metadata log (KIP-595, KIP-630).
+// Fetch and FetchSnapshot on a controller listener: metadata log replication (KIP-595, KIP-630).
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/reply.h"
@@ -14,7 +14,7 @@ namespace {
 
 constexpr int16_t first_fetch_version_with_error = 13;
 
-// Before that version, clients look for errors in the partitions only.
+// Before version 13, clients check only the partition-level errors.
 FetchResponse refuse_follower_of_log(const FetchRequest& request, int16_t version) {
   FetchResponse refused;
   refused.error_code = ErrorCode::cluster_authorization_failed;

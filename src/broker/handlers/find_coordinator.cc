@@ -1,5 +1,5 @@
-// FindCoordinator: which node coordinates a group or a transaction. Creates the coordinators' topic when it is first
-// needed.
+// FindCoordinator: locates a group, transaction or share coordinator. Creates the coordinator's internal topic on first
+// use.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/create_missing_topics.h"
@@ -17,7 +17,7 @@ using protocol::ErrorCode;
 using security::Operation;
 using security::ResourceType;
 
-// The leader of the partition to which this id belongs; -1 if there is none.
+// The leader of the partition that this id maps to; -1 if there is none.
 static int32_t leader_for(const metadata::Topic* topic, std::string_view id) {
   if (topic == nullptr || topic->partitions.empty()) return metadata::no_leader;
   const auto count = static_cast<int32_t>(topic->partitions.size());
@@ -25,7 +25,7 @@ static int32_t leader_for(const metadata::Topic* topic, std::string_view id) {
   return partition == nullptr ? metadata::no_leader : partition->leader;
 }
 
-// The topic whose leaders are these coordinators; empty for an unknown type.
+// The internal topic for a coordinator type; empty for an unknown type.
 static std::string_view topic_of(CoordinatorKeyType type) {
   switch (type) {
     case CoordinatorKeyType::group:
@@ -64,7 +64,7 @@ runtime::task<Reply> handle_find_coordinator(RequestContext& context, Gate<ApiKe
     return {.error = ErrorCode::cluster_authorization_failed,
             .message = std::string(protocol::error_message(ErrorCode::cluster_authorization_failed))};
   };
-  // A stranger's question makes no topic.
+  // An unauthorized request must not create the topic.
   const auto type = static_cast<CoordinatorKeyType>(request.key_type);
   const std::string_view needed = topic_of(type);
   const auto may_ask = [&](const std::string& key) { return !needed.empty() && may(type, key); };

@@ -1,4 +1,4 @@
-// Heartbeat: a member of a classic group says that it lives.
+// Heartbeat: keeps the session of a classic group member alive.
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 

@@ -1,5 +1,5 @@
-// InitProducerId (KIP-98): a producer id for an idempotent or transactional producer. Ids come in blocks from the
-// metadata log, so that none is given twice, whatever happens to the node.
+// InitProducerId (KIP-98): allocates a producer id for an idempotent or transactional producer. Ids are reserved in
+// blocks through the metadata log, so they are never reused, even after a crash.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/producer_ids.h"
@@ -17,10 +17,10 @@ namespace {
 
 using protocol::InitProducerIdRequest;
 
-// What can be said about the request of a transactional producer without its coordinator.
+// The checks of a transactional request that do not need the coordinator.
 ErrorCode refusal_of(const InitProducerIdRequest& request, const metadata::TransactionsConfig& config) {
   if (request.transactional_id->empty()) return ErrorCode::invalid_request;
-  if (request.enable_2pc) return ErrorCode::transactional_id_authorization_failed;  // KIP-939, which nobody enables yet
+  if (request.enable_2pc) return ErrorCode::transactional_id_authorization_failed;  // KIP-939 is not supported
   if (request.keep_prepared_txn) return ErrorCode::unsupported_version;
   if (request.transaction_timeout_ms <= 0 || request.transaction_timeout_ms > config.transaction_max_timeout_ms)
     return ErrorCode::invalid_transaction_timeout;
@@ -62,7 +62,7 @@ runtime::task<Reply> handle_init_producer_id(RequestContext& context, Gate<ApiKe
     response.producer_epoch = answer.producer.epoch.value();
     co_return make_reply(context, response);
   }
-  // Whoever may write to some topic may be idempotent about it (KIP-679).
+  // WRITE permission on any topic implies IDEMPOTENT_WRITE (KIP-679).
   if (!gate.may_on_cluster<Operation::idempotent_write>(false) &&
       !gate.may_for_any<Operation::write, ResourceType::topic>())
     co_return refuse(ErrorCode::cluster_authorization_failed);

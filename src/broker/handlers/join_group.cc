@@ -1,4 +1,4 @@
-// JoinGroup: enters a classic group, or takes part in its rebalance.
+// JoinGroup: joins a classic group, or rejoins it during a rebalance.
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 

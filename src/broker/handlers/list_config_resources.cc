@@ -1,4 +1,4 @@
-// ListConfigResources (KIP-1142): what has settings of its own.
+// ListConfigResources (KIP-1142): lists the resources that have configs.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/reply.h"

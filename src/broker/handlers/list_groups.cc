@@ -1,4 +1,5 @@
-// ListGroups: every group that this node coordinates. A list that exceeds its budget ends early, with an error.
+// ListGroups: every group that this node coordinates. A list that exceeds the response budget is truncated and returns
+// an error.
 #include "groups/list_groups.h"
 
 #include "broker/api_handlers.h"

@@ -1,4 +1,5 @@
-// ListOffsets: the offset of a time, or of what a special timestamp names (KIP-79, KIP-734, KIP-405, KIP-1005).
+// ListOffsets: looks up an offset by timestamp or by a sentinel such as earliest or latest (KIP-79, KIP-734, KIP-405,
+// KIP-1005).
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
@@ -52,10 +53,11 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
     co_return refuse(answer, fenced);
   const std::shared_ptr<storage::Log> held = partition.shared_log();
   storage::Log& log = *held;
-  // Until a new leader knows what is committed, its high watermark may be behind the one that clients have seen. Then
-  // it can tell neither the end nor that there is no record of a time.
+  // KIP-207: a new leader's high watermark may lag the one that clients have already seen. Until it catches up, the
+  // leader can neither return the latest offset, which could go backward, nor report that no record matches a
+  // timestamp.
   const bool knows_end = reader == Reader::follower || partition.knows_high_watermark();
-  // A reader of committed data sees the log as if it ended at the last stable offset.
+  // A read_committed consumer sees the log only up to the last stable offset.
   const Offset end = reader == Reader::follower                ? log.log_end_offset()
                      : reader == Reader::consumer_of_committed ? log.last_stable_offset()
                                                                : log.high_watermark();
@@ -71,7 +73,7 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
   const auto found = co_await log.offset_for_timestamp(asked.timestamp);
   if (!found) co_return refuse(answer, found.error().code);
   const bool is_a_record = asked.timestamp >= 0 || asked.timestamp == storage::max_timestamp;
-  // The search passes over quarantined records, which will soon be back.
+  // The lookup skips quarantined records, which a repair will soon restore.
   if (is_a_record && (awaited_repair || partition.awaits_repair())) co_return refuse(answer, not_available);
   if (!*found || (is_a_record && (*found)->offset >= end)) {
     if (is_a_record && !knows_end) refuse(answer, not_available);
@@ -87,7 +89,7 @@ task<void> find_offset(Partition& partition, const ListOffsetsRequest::ListOffse
 task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offsets> gate) {
   MOLDAU_DECODE(ListOffsetsRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
-  const bool is_debugging = request.replica_id == replicas::debugging_consumer_id;  // it may ask any replica
+  const bool is_debugging = request.replica_id == replicas::debugging_consumer_id;  // may query any replica
   const Reader reader = request.replica_id >= 0 || is_debugging ? Reader::follower
                         : request.isolation_level == 1          ? Reader::consumer_of_committed
                                                                 : Reader::consumer;
@@ -122,9 +124,9 @@ task<Reply> handle_list_offsets(RequestContext& context, Gate<ApiKey::list_offse
           {.access = topic->access,
            .key = {topic->topic->id, asked.partition_index},
            .current_leader_epoch = asked.current_leader_epoch,
-           .answer = [&asked, &answer, reader, not_available](
-                         Partition& partition) { return find_offset(partition, asked, reader, not_available, answer); },
-           .refuse = [&answer](ErrorCode error) { refuse(answer, error); },
+           .run = [&asked, &answer, reader, not_available](
+                      Partition& partition) { return find_offset(partition, asked, reader, not_available, answer); },
+           .reject = [&answer](ErrorCode error) { refuse(answer, error); },
            .takes_any_replica = is_debugging});
     }
   }

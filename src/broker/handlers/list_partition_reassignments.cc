@@ -1,5 +1,5 @@
-// ListPartitionReassignments (KIP-455): partitions on their way from broker to broker. Moves between the directories of
-// one broker are none; DescribeLogDirs shows them.
+// ListPartitionReassignments (KIP-455): the reassignments in progress. Moves between the log directories of one broker
+// are not included; DescribeLogDirs shows those.
 #include <set>
 
 #include "broker/api_handlers.h"

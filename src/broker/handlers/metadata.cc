@@ -1,5 +1,5 @@
-// Metadata: brokers, topics and partitions. A topic that does not exist is created if client and node allow it. As in
-// Kafka, that response still says UNKNOWN_TOPIC_OR_PARTITION, and the client asks again.
+// Metadata: brokers, topics and partitions. A missing topic is auto-created if both the client and the node allow it.
+// As in Kafka, the response still reports UNKNOWN_TOPIC_OR_PARTITION, and the client retries.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/client_view.h"

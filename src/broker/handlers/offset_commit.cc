@@ -1,5 +1,5 @@
-// OffsetCommit: stores how far a group has read. Partitions that do not exist are answered here, the rest by the
-// coordinator; the answer names all of them in the order of the request.
+// OffsetCommit: stores a group's offsets. Unknown and unauthorized partitions are rejected here, and the rest go to the
+// coordinator. The response lists all partitions in request order.
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 #include "broker/reply.h"
@@ -29,7 +29,7 @@ runtime::task<Reply> handle_offset_commit(RequestContext& context, Gate<ApiKey::
   OffsetCommitResponse response;
   std::vector<OffsetCommitRequest::OffsetCommitRequestTopic> known;
   using Place = std::pair<size_t, size_t>;
-  std::vector<std::vector<Place>> places;  // in `response`, of each partition in `known`
+  std::vector<std::vector<Place>> places;  // position in `response` of each partition in `known`
   for (auto& asked : request.topics) {
     const metadata::Topic* topic = by_id ? image->find_topic(asked.topic_id) : image->find_topic(asked.name);
     auto& answered = response.topics.emplace_back();

@@ -1,4 +1,4 @@
-// OffsetDelete (KIP-496): forgets a group's offsets of topics that it does not subscribe to any more.
+// OffsetDelete (KIP-496): deletes a group's offsets for topics that it no longer subscribes to.
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 #include "broker/merge_topics.h"

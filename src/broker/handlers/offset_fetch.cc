@@ -1,4 +1,5 @@
-// OffsetFetch: how far groups have read. Each group is asked of its own coordinator; ids become names on the way in.
+// OffsetFetch: returns committed offsets. Each group is sent to its own coordinator after topic ids are resolved to
+// names.
 #include "broker/api_handlers.h"
 #include "broker/api_shard.h"
 #include "broker/group_request.h"
@@ -32,8 +33,7 @@ void refuse_topic(const protocol::OffsetFetchRequest::OffsetFetchRequestTopics& 
   }
 }
 
-// Gives every topic its name. Those whose id nobody knows, and those that the caller may not describe, are answered
-// here.
+// Resolves topic ids to names. Unknown ids and topics that the caller may not describe are rejected here.
 void settle_topics(groups::OffsetFetchGroup& asked, Gate<ApiKey::offset_fetch> gate,
                    const metadata::MetadataImage& image, bool by_id, GroupAnswer& refused) {
   if (!asked.group.topics) return;
@@ -48,7 +48,7 @@ void settle_topics(groups::OffsetFetchGroup& asked, Gate<ApiKey::offset_fetch> g
   });
 }
 
-// All offsets of a group were asked for: topics that are gone have no id and cannot be named from version 10 on.
+// Version 10 and later identify topics by id. Deleted topics have none, so they are dropped when fetching all offsets.
 void name_by_id(GroupAnswer& answer, const metadata::MetadataImage& image) {
   std::erase_if(answer.topics, [&](auto& topic) {
     const metadata::Topic* found =
@@ -82,7 +82,7 @@ task<Reply> handle_offset_fetch(RequestContext& context, Gate<ApiKey::offset_fet
         answers.emplace_back(answer ? std::get<GroupAnswer>(std::move(*answer))
                                     : groups::refuse_offset_fetch(asked.group, context.version, answer.error()));
     if (group.error_code != ErrorCode::none) continue;
-    // Where all topics were asked for, those that the caller may not describe are left out.
+    // When fetching all offsets, omit the topics that the caller may not describe.
     if (!asked.group.topics)
       std::erase_if(group.topics,
                     [&](const auto& topic) { return !gate.may<Operation::describe, ResourceType::topic>(topic.name); });

@@ -1,5 +1,4 @@
-// OffsetForLeaderEpoch (KIP-320): where an epoch of leadership ended, so that a client can see whether records that it
-// read were lost.
+// OffsetForLeaderEpoch (KIP-320): returns the end offset of a leader epoch, so that a client can detect log truncation.
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/partition_requests.h"
@@ -24,7 +23,7 @@ static task<void> find_end(Partition& partition, const OffsetForLeaderEpochReque
     co_return;
   }
   const auto end = partition.log().end_offset_for_epoch(LeaderEpoch(asked.leader_epoch));
-  if (!end) co_return;  // nothing is known of this epoch: -1
+  if (!end) co_return;  // unknown epoch: return -1
   answer.leader_epoch = end->epoch.value();
   answer.end_offset = end->end_offset.value();
 }
@@ -35,7 +34,7 @@ task<Reply> handle_offset_for_leader_epoch(RequestContext& context, Gate<ApiKey:
   OffsetForLeaderEpochResponse response;
   response.topics.resize(request.topics.size());
   std::vector<PartitionCall> calls;
-  // Once for followers only, now for consumers that look for lost records too.
+  // Followers are authorized by CLUSTER_ACTION (KIP-101), consumers by DESCRIBE on the topic (KIP-320).
   const auto as_broker = gate.may_on_cluster<Operation::cluster_action>(false);
   for (size_t i = 0; i < request.topics.size(); ++i) {
     response.topics[i].topic = request.topics[i].topic;
@@ -58,8 +57,8 @@ task<Reply> handle_offset_for_leader_epoch(RequestContext& context, Gate<ApiKey:
       calls.push_back({.access = *access,
                        .key = {topic->id, asked.partition},
                        .current_leader_epoch = asked.current_leader_epoch,
-                       .answer = [&asked, &answer](Partition& partition) { return find_end(partition, asked, answer); },
-                       .refuse = [&answer](ErrorCode error) { answer.error_code = error; }});
+                       .run = [&asked, &answer](Partition& partition) { return find_end(partition, asked, answer); },
+                       .reject = [&answer](ErrorCode error) { answer.error_code = error; }});
     }
   }
   co_await call_partitions(context.broker.replicas, std::move(calls));

@@ -1,7 +1,8 @@
 // Produce: appends batches to the partitions that this node leads.
 //
-// Each partition is checked and appended on its home shard, all shards at the same time; the answer stands in the order
-// of the request. With a quorum of one and one replica, what is appended is what all in-sync replicas have.
+// Each partition is validated and appended on its owning shard, with shards running in parallel. The response is in
+// request order. With acks=all, it is sent once the ISR has replicated the batch, which is immediate for a single
+// replica.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -41,7 +42,7 @@ struct Terms {
   // Set if the transaction must be verified before its first batch.
   coordinators::TransactionVerifier* verifier = nullptr;
   std::string transactional_id{};
-  size_t max_record_errors = 0;  // of each partition
+  size_t max_record_errors = 0;  // per partition
 };
 
 void answer_with(ProduceResponse::PartitionProduceResponse& answer, ErrorCode error) {
@@ -49,10 +50,10 @@ void answer_with(ProduceResponse::PartitionProduceResponse& answer, ErrorCode er
   answer.base_offset = -1;
 }
 
-// The frame belongs to this request alone, and nobody reads its records again: the log may patch them where they lie.
+// This request owns the frame and nothing reads its records afterward, so the log may modify them in place.
 MutableByteView writable(ByteView records) { return {const_cast<std::byte*>(records.data()), records.size()}; }
 
-// Whether a batch says that it belongs to a transaction; nothing else of it is checked here.
+// Whether the batch has the transactional flag. Does not validate the batch.
 bool is_transactional(const protocol::Records& records) {
   return records.bytes.size() >= protocol::record_batch_header_bytes &&
          protocol::read_batch_header(records.bytes).is_transactional();
@@ -63,7 +64,7 @@ bool is_compressed(const protocol::Records& records) {
          protocol::read_batch_header(records.bytes).codec() != protocol::Codec::none;
 }
 
-// The header of an idempotent producer's batch; null for any other.
+// The batch header if the producer is idempotent, otherwise null.
 std::optional<protocol::RecordBatchHeader> sequenced_batch(const protocol::Records& records) {
   if (records.bytes.size() < protocol::record_batch_header_bytes) return std::nullopt;
   const protocol::RecordBatchHeader header = protocol::read_batch_header(records.bytes);
@@ -104,14 +105,14 @@ struct ProduceCall {
   const Terms* terms = nullptr;
   bool needs_known_producer = false;
 
-  [[nodiscard]] task<void> answer(Partition& partition) const { return append(*this, partition); }
-  void refuse(ErrorCode error) const { answer_with(*result, error); }
+  [[nodiscard]] task<void> run(Partition& partition) const { return append(*this, partition); }
+  void reject(ErrorCode error) const { answer_with(*result, error); }
 
  private:
   static task<void> append(const ProduceCall& call, Partition& partition);
 };
 
-// The coordinator's errors, as a producer expects them from a partition's leader (KIP-890).
+// Maps transaction coordinator errors to errors that a producer expects from a partition leader (KIP-890).
 ErrorCode for_producer(ErrorCode error, int16_t version) {
   switch (error) {
     case ErrorCode::concurrent_transactions:
@@ -121,7 +122,7 @@ ErrorCode for_producer(ErrorCode error, int16_t version) {
     case ErrorCode::coordinator_load_in_progress:
     case ErrorCode::coordinator_not_available:
     case ErrorCode::not_coordinator:
-      return ErrorCode::not_enough_replicas;  // every producer tries again after this one
+      return ErrorCode::not_enough_replicas;  // retriable in all clients
     default:
       return error;
   }
@@ -174,14 +175,15 @@ task<void> ProduceCall::append(const ProduceCall& call, Partition& partition) {
   }
 }
 
-// Kafka's order of checks for one partition of a topic that may be written.
+// Validates one partition of an authorized topic, in the same order as Kafka.
 std::optional<ErrorCode> refusal_of(const ResolvedTopic& topic, const ProduceRequest::PartitionProduceData& data,
                                     const Terms& terms) {
   if (!topic.has(data.index)) return ErrorCode::unknown_topic_or_partition;
   if (terms.acks < -1 || terms.acks > 1) return ErrorCode::invalid_required_acks;
   if (!protocol::is_internal_topic(topic.topic->name)) return std::nullopt;
   if (!terms.internal_allowed) return ErrorCode::invalid_topic_exception;
-  // A coordinator holds whole records. In the other internal topics, the limits for compaction bound them.
+  // A coordinator loads whole decompressed records. In the other internal topics, the compaction limits bound their
+  // size.
   if (topic.topic->name == protocol::share_group_state_topic && is_compressed(data.records))
     return ErrorCode::unsupported_compression_type;
   return std::nullopt;
@@ -199,7 +201,7 @@ void add_leader_hints(const RequestContext& context, ProduceResponse& response) 
     }
 }
 
-// The only way to tell a client with acks=0 of an error is to close its connection, as Kafka does.
+// With acks=0, the only way to signal an error is to close the connection, as Kafka does.
 Reply no_reply(const ProduceResponse& response) {
   Reply reply;
   for (const auto& topic : response.responses)
@@ -208,7 +210,7 @@ Reply no_reply(const ProduceResponse& response) {
   return reply;
 }
 
-// Takes the request's bytes from the client's quota, and returns the throttle time. Before the append, because later
+// Charges the request size to the client's quota and returns the throttle time. Called before the append, because later
 // requests may overlap this one.
 int32_t charge_bytes(RequestContext& context) {
   const int64_t pause_ms =
@@ -221,7 +223,7 @@ int32_t charge_bytes(RequestContext& context) {
 task<Reply> handle_produce(RequestContext& context, Gate<ApiKey::produce> gate) {
   MOLDAU_DECODE(ProduceRequest, request, context);
   const metadata::MetadataImagePtr image = context.image();
-  // To Kafka a client without a transactional id may not use the one that it has not named.
+  // Transactional batches require a transactional id. Kafka reports a missing id as an authorization failure.
   const bool unauthorized = has_transactional_batch(request) &&
                             (!request.transactional_id ||
                              !gate.may<Operation::write, ResourceType::transactional_id>(*request.transactional_id));

@@ -1,4 +1,4 @@
-// AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter: the voters of the metadata quorum change (KIP-853).
+// AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter: membership changes of the metadata quorum (KIP-853).
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/handlers/set_error.h"

@@ -1,6 +1,5 @@
-// What brokers and controllers ask of the active controller, on the controller's listener: they register (KIP-631,
-// KIP-919), send heartbeats, report their replicas in sync (KIP-497) and their directories (KIP-858), and take blocks
-// of producer ids.
+// Requests from brokers and controllers to the active controller: registration (KIP-631, KIP-919), heartbeats, ISR
+// changes (KIP-497), log directory assignments (KIP-858), and producer id block allocation (KIP-730).
 #include "broker/api_handlers.h"
 #include "broker/ask_controller.h"
 #include "broker/reply.h"

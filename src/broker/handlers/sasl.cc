@@ -1,5 +1,5 @@
-// SaslHandshake and SaslAuthenticate (KIP-43, KIP-152, KIP-368): a client proves who it is. On a listener without SASL
-// nothing is left to authenticate, as in Kafka; clients also read from the presence of these APIs how new a broker is.
+// SaslHandshake and SaslAuthenticate (KIP-43, KIP-152, KIP-368): client authentication. As in Kafka, a non-SASL
+// listener returns ILLEGAL_SASL_STATE but still advertises these APIs, which clients use to infer the broker version.
 #include <fmt/format.h>
 
 #include "base/readable.h"
@@ -18,7 +18,7 @@ namespace moldau::broker {
 using protocol::ErrorCode;
 using runtime::task;
 
-static constexpr size_t max_reason_bytes = 500;  // in the log; a client may send a long name
+static constexpr size_t max_reason_bytes = 500;  // limits the log line; a client may send a long user name
 
 task<result<security::SaslSession::Progress, std::string>> take_sasl_token(Broker& broker, ApiShard& shard,
                                                                            ClientConnection& connection,
@@ -39,11 +39,12 @@ task<result<security::SaslSession::Progress, std::string>> take_sasl_token(Broke
   const sasl::Failure& failure = taken->error();
   shard.refusals.count_failed_login(connection.listener_name, sasl.mechanism());
   shard.refusals.count(
-      {RefusalKind::authentication, fmt::format("its {} login failed: {}", sasl.mechanism(),
+      {RefusalKind::authentication, fmt::format("SASL {} authentication failed: {}", sasl.mechanism(),
                                                 printable(failure.for_log.substr(0, max_reason_bytes)))},
       connection.listener_name, connection.peer.host);
-  // Whoever guesses passwords has to wait for each answer. The time counts from the token's arrival, so that it does
-  // not show how far the login got: the keys of a delegation token that exists take some milliseconds.
+  // Delay the response to slow down password guessing (KIP-306). The delay starts when the token arrives, so that
+  // timing does not reveal how far authentication got: deriving the keys of an existing delegation token takes
+  // milliseconds.
   const int64_t answer_at_us = now.clock_us + sasl.listener().failed_authentication_delay_ms * 1000;
   runtime::Signal never;
   while (shard.shard.now_us() < answer_at_us) co_await never.wait_until(answer_at_us);

@@ -1,4 +1,4 @@
-// Gives an answer, or one entry of it, an error and the reason for it.
+// Sets the error code and error message of a response or one of its entries.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@ void set_error(Answer& answer, protocol::ErrorCode error, std::string reason) {
   answer.error_message = std::move(reason);
 }
 
-// With Kafka's own text for the error.
+// Uses Kafka's default message for the error code.
 template <class Answer>
 void set_error(Answer& answer, protocol::ErrorCode error) {
   set_error(answer, error, std::string(protocol::error_message(error)));

@@ -1,7 +1,7 @@
-// ShareFetch and ShareAcknowledge: members of a share group get records, and say what became of them (KIP-932).
+// ShareFetch and ShareAcknowledge: share group members acquire and acknowledge records (KIP-932).
 //
-// Both first pass the acknowledgements on. Then ShareFetch asks the member's partitions one after the other until it
-// has records. If there are none it parks, and whoever fires its watch has the partitions asked again.
+// Both process acknowledgements first. ShareFetch then reads the session's partitions in order until it reaches its
+// limits. If no records are available, the request is parked and retries when its watch fires.
 #include <algorithm>
 #include <set>
 
@@ -38,15 +38,15 @@ namespace {
 
 constexpr int8_t strict_records = 1;  // ShareAcquireMode
 
-// Acknowledgements for one partition, and what became of them.
+// The acknowledgements for one partition, and their result.
 struct Acknowledged {
   SharePlace place;
-  std::vector<share::Acknowledgement> batches;  // their types are in the request
+  std::vector<share::Acknowledgement> batches;  // the acknowledge types point into the request
   share::Refusal outcome;
 };
 
 struct AcknowledgeCall {
-  static constexpr bool is_concurrent = true;  // each waits until the group's state is stored
+  static constexpr bool is_concurrent = true;  // each waits for the share state to be persisted
   security::Authorized access;
   replicas::PartitionKey key;
   coordinators::ShareReaders* readers = nullptr;
@@ -54,8 +54,8 @@ struct AcknowledgeCall {
   share::HolderPtr holder;
   Acknowledged* asked = nullptr;
 
-  [[nodiscard]] task<void> answer(Partition& partition) const { return pass_on(*this, partition); }
-  void refuse(ErrorCode error) const { asked->outcome = {error, {}}; }
+  [[nodiscard]] task<void> run(Partition& partition) const { return pass_on(*this, partition); }
+  void reject(ErrorCode error) const { asked->outcome = {error, {}}; }
 
  private:
   static task<void> pass_on(const AcknowledgeCall& call, Partition& partition) {
@@ -110,8 +110,8 @@ struct ReadCall {
   std::shared_ptr<FetchWatch> watch;
   ShareRead* result = nullptr;
 
-  [[nodiscard]] task<void> answer(Partition& partition) const { return read_one(*this, partition); }
-  void refuse(ErrorCode error) const { result->error = error; }
+  [[nodiscard]] task<void> run(Partition& partition) const { return read_one(*this, partition); }
+  void reject(ErrorCode error) const { result->error = error; }
 
  private:
   static task<void> read_one(const ReadCall& call, Partition& partition) {
@@ -125,7 +125,7 @@ struct PlaceRead {
   ShareRead read;
 };
 
-// The first response of a session lists every partition, also those without records (KIP-932).
+// The first response of a session lists every partition, including those without records (KIP-932).
 void add_empty_reads(const ShareFetchRequest& request, std::vector<PlaceRead>& found) {
   std::set<std::pair<Uuid, int32_t>> listed;
   for (const PlaceRead& one : found) listed.emplace(one.place.topic_id, one.place.partition);
@@ -136,7 +136,7 @@ void add_empty_reads(const ShareFetchRequest& request, std::vector<PlaceRead>& f
     }
 }
 
-// Asks each partition for what is still missing. Returns those that had records or an error.
+// Reads each partition within the remaining record and byte limits. Returns those with records or an error.
 task<std::vector<PlaceRead>> read_places(RequestContext& context, const Gate<ApiKey::share_fetch>& gate,
                                          const ShareFetchRequest& request, const std::string& group,
                                          const ShareSession& session, const std::shared_ptr<FetchWatch>& watch) {
@@ -146,7 +146,7 @@ task<std::vector<PlaceRead>> read_places(RequestContext& context, const Gate<Api
   uint64_t bytes_left =
       static_cast<uint64_t>(std::clamp(request.max_bytes, 1, context.broker.config.fetch.fetch_max_bytes));
   const std::vector<SharePlace> places(session.places().begin(),
-                                       session.places().end());  // the session may change meanwhile
+                                       session.places().end());  // copied, since the session may change
   for (const SharePlace& place : places) {
     if (records_left <= 0 || bytes_left == 0) break;
     if (context.shard.shard.is_turn_long()) co_await runtime::yield();
@@ -180,7 +180,7 @@ task<std::vector<PlaceRead>> read_places(RequestContext& context, const Gate<Api
   co_return found;
 }
 
-// Names the partition's leader to a client that has asked the wrong broker.
+// Adds the current leader for a client that contacted the wrong broker.
 template <class Response, class PartitionAnswer>
 void name_leader(const RequestContext& context, const SharePlace& place, ErrorCode error, Response& response,
                  PartitionAnswer& answer) {
@@ -193,7 +193,7 @@ class PartitionEntries {
  public:
   explicit PartitionEntries(Response& response) : topics_(response.responses) {}
 
-  // Makes it if it is not there yet. Valid until the next call.
+  // Returns the partition's entry, creating it if needed. The reference is valid until the next call.
   auto& of(const SharePlace& place) {
     const auto [topic, is_new_topic] = topic_positions_.try_emplace(place.topic_id, topics_.size());
     if (is_new_topic) topics_.emplace_back().topic_id = place.topic_id;
@@ -209,7 +209,7 @@ class PartitionEntries {
   std::map<SharePlace, size_t> positions_;
 };
 
-// Whether the request's sender may act as this member.
+// Validates the group id and member id, and authorizes the caller.
 template <ApiKey api>
 result<void, share::Refusal> check_member(const RequestContext& context, const Gate<api>& gate,
                                           const std::string& group, const std::string& member) {
@@ -219,8 +219,8 @@ result<void, share::Refusal> check_member(const RequestContext& context, const G
   if (!serves_share_groups(context)) return refuse(ErrorCode::unsupported_version, share_groups_not_enabled);
   if (group.empty() || member.empty())
     return refuse(ErrorCode::invalid_request, "The group id and the member id must not be empty.");
-  // Each locked range may keep a copy. Clients send UUIDs.
-  if (member.size() > 255) return refuse(ErrorCode::invalid_request, "The member id must have at most 255 bytes.");
+  // Each acquired range may store a copy of the member id. Clients normally send UUIDs.
+  if (member.size() > 255) return refuse(ErrorCode::invalid_request, "The member id must not exceed 255 bytes.");
   if (group.size() > max_committing_group_id_bytes) return refuse(ErrorCode::invalid_group_id, share_group_id_too_long);
   if (!gate.template may<Operation::read, ResourceType::group>(group))
     return refuse(ErrorCode::group_authorization_failed,
@@ -228,7 +228,7 @@ result<void, share::Refusal> check_member(const RequestContext& context, const G
   return {};
 }
 
-// Opens the member's session. The connection's end is to end its locks.
+// Opens the member's session, and arranges for its acquisition locks to be released when the connection closes.
 result<ShareSessionPtr, ErrorCode> open_session(RequestContext& context, const std::string& group,
                                                 const std::string& member, int32_t epoch) {
   const std::shared_ptr<ConnectionWatch>& watch = context.connection.watch;
@@ -269,7 +269,7 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
       if (!session.add({topic.topic_id, partition.partition_index})) {
         (void)open_session(context, group, session.holder->member, ShareSessions::last_epoch);
         co_return refuse(ErrorCode::share_session_limit_reached,
-                         "The broker has no memory for further partitions in share sessions.");
+                         "The broker has reached its memory limit for partitions in share sessions.");
       }
   for (const auto& topic : request.forgotten_topics_data)
     for (const int32_t partition : topic.partitions) session.remove({topic.topic_id, partition});
@@ -282,12 +282,13 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
     runtime::Shard& shard = context.shard.shard;
     const int64_t deadline_us = context.received_us + int64_t{std::max(request.max_wait_ms, 0)} * 1000;
     while (true) {
-      // Who has acknowledged something wants to know what became of it.
+      // Do not delay acknowledgement results by long polling.
       const bool may_wait = acknowledged.empty() && shard.now_us() < deadline_us && !session.places().empty() &&
                             !context.connection.watch->closed();
       auto watch = may_wait ? std::make_shared<FetchWatch>(shard) : nullptr;
       found = co_await read_places(context, gate, request, group, session, watch);
-      // Its locks may have ended before these were taken, of which the member will never hear.
+      // The disconnect may have released the member's locks before these records were acquired. The member will never
+      // receive them, so release them too.
       if (context.connection.watch->closed())
         context.broker.share_readers.connection_closed(session.holder->connection, false);
       if (!may_wait) break;
@@ -336,7 +337,8 @@ task<Reply> handle_share_fetch(RequestContext& context, Gate<ApiKey::share_fetch
       with_records.emplace(one.place, &one.read.batches);
     }
   }
-  // The reply has one range for each partition with parts of files, in the order in which the response names them.
+  // The reply has one placeholder range per partition with file data, in response order. Expand each into the actual
+  // ranges.
   Reply reply = make_reply(context, response);
   if (reply.ranges.empty()) co_return reply;
   std::vector<Reply::FileRange> ranges;
@@ -368,7 +370,7 @@ task<Reply> handle_share_acknowledge(RequestContext& context, Gate<ApiKey::share
   if (const auto allowed = check_member(context, gate, group, request.member_id.value_or("")); !allowed)
     co_return refuse(allowed.error().error, allowed.error().message);
   if (request.share_session_epoch == ShareSessions::first_epoch)
-    co_return refuse(ErrorCode::invalid_share_session_epoch, "ShareAcknowledge cannot begin a share session.");
+    co_return refuse(ErrorCode::invalid_share_session_epoch, "ShareAcknowledge cannot open a share session.");
   const auto opened = open_session(context, group, request.member_id.value_or(""), request.share_session_epoch);
   if (!opened) co_return refuse(opened.error(), std::string(protocol::error_message(opened.error())));
   const share::HolderPtr holder = (*opened)->holder;

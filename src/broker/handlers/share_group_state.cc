@@ -1,4 +1,4 @@
-// The share coordinator's requests (KIP-932), which brokers send each other.
+// The inter-broker share coordinator APIs (KIP-932).
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/handlers/set_error.h"
@@ -14,7 +14,7 @@ namespace moldau::broker {
 
 using runtime::task;
 
-// Answers for each partition that the request names.
+// Returns a result for each requested partition.
 template <class Request, class Response, ApiKey api>
 static task<Reply> serve_share_state(RequestContext& context, Gate<api> gate) {
   const auto request = decode_request<Request>(context);

@@ -1,4 +1,4 @@
-// ShareGroupHeartbeat and ShareGroupDescribe, and the offsets of share groups (KIP-932).
+// ShareGroupHeartbeat, ShareGroupDescribe and the share group offset APIs (KIP-932).
 #include "broker/share_groups.h"
 
 #include <algorithm>
@@ -47,7 +47,7 @@ task<Reply> handle_share_group_heartbeat(RequestContext& context, Gate<ApiKey::s
   co_return make_reply(context, std::get<protocol::ShareGroupHeartbeatResponse>(*answer));
 }
 
-// A group whose topics the caller may not know is described by an error only.
+// Replaces the description with an error if the group uses a topic that the caller may not describe.
 static void hide_secret_topics(protocol::ShareGroupDescribeResponse::DescribedGroup& group,
                                const Gate<ApiKey::share_group_describe>& gate) {
   const auto may_know = [&](const std::string& topic) {
@@ -108,7 +108,7 @@ task<Reply> handle_share_group_describe(RequestContext& context, Gate<ApiKey::sh
 
 // --- offsets ---
 
-// The partitions in which the share coordinator keeps the group's state, after a change.
+// Applies the requested change, if any, and returns the group's initialized share partitions.
 static task<result<groups::SharedTopicMap, ErrorCode>> ask_for_topics(const RequestContext& context,
                                                                       security::Authorized access,
                                                                       groups::SharedTopicsRequest request) {
@@ -140,14 +140,14 @@ task<Reply> handle_describe_share_group_offsets(RequestContext& context,
       set_error(group, ErrorCode::group_authorization_failed);
       continue;
     }
-    result<groups::SharedTopicMap, ErrorCode> known;  // the group's coordinator is needed only for this
+    result<groups::SharedTopicMap, ErrorCode> known;  // the only use of the group coordinator
     if (!asked.topics)
       known = co_await ask_for_topics(context, *access, {.group = asked.group_id, .add = {}, .remove = {}});
     if (!known) {
       set_error(group, known.error());
       continue;
     }
-    // All partitions that the group reads, or those that the request names.
+    // The requested partitions, or all partitions of the group if none are specified.
     std::map<std::string, std::vector<int32_t>> wanted;
     if (asked.topics)
       for (const auto& topic : *asked.topics) wanted[topic.topic_name] = topic.partitions;
@@ -288,7 +288,7 @@ task<Reply> handle_delete_share_group_offsets(RequestContext& context, Gate<ApiK
   for (auto& answered : response.responses) {
     const metadata::Topic* topic = image->find_topic(answered.topic_id);
     if (answered.error_code != ErrorCode::none || topic == nullptr) continue;
-    // All partitions, because an earlier request may have come only halfway.
+    // Delete all partitions, because an earlier request may have failed partway.
     for (const metadata::Partition& partition : topic->partitions) {
       const share::StateAnswer answer =
           co_await context.broker.shares.ask(share::DeleteState{{request.group_id, topic->id, partition.index}});

@@ -34,7 +34,7 @@ static bool serves_streams_groups(const RequestContext& context) {
 
 static std::string message_of(ErrorCode error) { return std::string(protocol::error_message(error)); }
 
-// All topics that a topology names, each once.
+// The distinct topics that a topology references.
 template <class Topology>
 static std::set<std::string> topics_of(const Topology& subtopologies) {
   std::set<std::string> topics;
@@ -76,14 +76,14 @@ static std::optional<Refused> check_topology(const protocol::StreamsGroupHeartbe
   return std::nullopt;
 }
 
-// Adds to what the member is told of missing topics.
+// Appends to the detail of the MISSING_INTERNAL_TOPICS status.
 static void add_detail(protocol::StreamsGroupHeartbeatResponse& response, const std::string& detail) {
   const auto code = static_cast<int8_t>(groups::StreamsStatus::missing_internal_topics);
   for (auto& status : *response.status)
     if (status.status_code == code) status.status_detail += detail;
 }
 
-// Creates the topics that the application needs for itself. Its member hears of them with the next heartbeat.
+// Creates the application's missing internal topics. The member sees the result in its next heartbeat.
 static task<void> create_topics(RequestContext& context, const HeartbeatGate& gate, MissingTopics missing,
                                 protocol::StreamsGroupHeartbeatResponse& response) {
   std::optional<security::Authorized> access = gate.may_on_cluster<Operation::create>(false);
@@ -144,7 +144,7 @@ task<Reply> handle_streams_group_heartbeat(RequestContext& context, HeartbeatGat
   co_return make_reply(context, response);
 }
 
-// A group whose topics the caller may not know is described by an error only.
+// Replaces the description with an error if the group uses a topic that the caller may not describe.
 static void hide_secret_topics(protocol::StreamsGroupDescribeResponse::DescribedGroup& group,
                                const Gate<ApiKey::streams_group_describe>& gate) {
   if (!group.topology || !group.topology->subtopologies) return;

@@ -1,4 +1,4 @@
-// SyncGroup: the leader hands in the assignment, the members get theirs.
+// SyncGroup: the group leader submits the assignment, and each member receives its part.
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 

@@ -1,4 +1,4 @@
-// The requests of transactional producers and of tools to a transaction coordinator (KIP-98, KIP-664, KIP-890).
+// Transaction coordinator APIs: AddPartitionsToTxn, AddOffsetsToTxn and EndTxn (KIP-98, KIP-890).
 #include "broker/api_handlers.h"
 #include "broker/broker.h"
 #include "broker/create_missing_topics.h"
@@ -23,7 +23,7 @@ using transactions::Answer;
 
 namespace {
 
-constexpr int16_t first_version_of_brokers = 4;  // AddPartitionsToTxn: brokers ask for their clients (KIP-890)
+constexpr int16_t first_version_of_brokers = 4;  // AddPartitionsToTxn v4+ is inter-broker (KIP-890)
 
 using TxnTopics = std::vector<protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTopic>;
 using TxnTopicResults = std::vector<protocol::AddPartitionsToTxnResponse::AddPartitionsToTxnTopicResult>;
@@ -35,7 +35,7 @@ transactions::Partitions partitions_of(const TxnTopics& topics) {
   return partitions;
 }
 
-// The answer for each partition. `error_of(topic, partition)` judges them first.
+// Builds a result for each partition, with the error code `error_of(topic, partition)`.
 TxnTopicResults results_of(const TxnTopics& topics, const auto& error_of) {
   TxnTopicResults results;
   for (const auto& topic : topics) {
@@ -48,7 +48,7 @@ TxnTopicResults results_of(const TxnTopics& topics, const auto& error_of) {
   return results;
 }
 
-// If one partition cannot be added, none is, and the others say so.
+// If any partition fails validation, none is added, and the valid ones get OPERATION_NOT_ATTEMPTED.
 std::optional<TxnTopicResults> refuse(const TxnTopics& topics, const auto& error_of) {
   const TxnTopicResults judged = results_of(topics, error_of);
   const bool is_good = std::ranges::all_of(judged, [](const auto& topic) {
@@ -74,7 +74,7 @@ task<Answer> ask(Broker& broker, Authorized access, std::string transactional_id
   co_return answer ? std::get<Answer>(*answer) : Answer{.error = answer.error()};
 }
 
-// Old clients know an older error for a producer that was replaced.
+// Clients that predate PRODUCER_FENCED (KIP-588) expect INVALID_PRODUCER_EPOCH.
 ErrorCode for_client(ErrorCode error, bool knows_fencing) {
   return error == ErrorCode::producer_fenced && !knows_fencing ? ErrorCode::invalid_producer_epoch : error;
 }
@@ -156,7 +156,7 @@ task<Reply> handle_add_offsets_to_txn(RequestContext& context, Gate<ApiKey::add_
     response.error_code = ErrorCode::group_authorization_failed;
     co_return make_reply(context, response);
   }
-  // The producer does this before it looks for the group's coordinator, so the topic may be missing.
+  // The producer sends this before FindCoordinator for the group, so __consumer_offsets may not exist yet.
   if (context.image()->find_topic(protocol::offsets_topic) == nullptr)
     co_await create_missing_topics(context.broker, {std::string(protocol::offsets_topic)});
   const int32_t partition =

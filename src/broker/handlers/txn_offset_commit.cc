@@ -1,5 +1,5 @@
-// TxnOffsetCommit (KIP-98): offsets of a group that take effect with the transaction of a producer. Partitions that do
-// not exist are answered here, the rest by the group's coordinator.
+// TxnOffsetCommit (KIP-98): commits a group's offsets as part of a producer's transaction. Unknown and unauthorized
+// partitions are rejected here, and the rest go to the group coordinator.
 #include "broker/api_handlers.h"
 #include "broker/group_request.h"
 #include "broker/merge_topics.h"
@@ -17,8 +17,8 @@ using TxnCommitTopic = TxnOffsetCommitRequest::TxnOffsetCommitRequestTopic;
 
 static constexpr int16_t first_txn_offset_commit_version_by_id = 6;  // KIP-1319
 
-// Takes the partitions that exist and that the caller may read out of `asked`, and answers the others. The answers to
-// those that were taken are to be added.
+// Extracts the partitions that exist and that the caller may read from `requested`, and adds errors for the others to
+// `response`. The caller must add the results for the extracted partitions.
 static std::vector<TxnCommitTopic> take_known(std::vector<TxnCommitTopic>& asked, bool by_id,
                                               Gate<ApiKey::txn_offset_commit> gate,
                                               const metadata::MetadataImage& image, TxnOffsetCommitResponse& response) {
@@ -69,7 +69,7 @@ runtime::task<Reply> handle_txn_offset_commit(RequestContext& context, Gate<ApiK
   request.topics =
       take_known(request.topics, context.version >= first_txn_offset_commit_version_by_id, gate, *image, response);
   if (request.topics.empty()) co_return make_reply(context, response);
-  // Without a topic of transactions there is none.
+  // No transaction can exist without __transaction_state.
   if (image->find_topic(protocol::transaction_state_topic) == nullptr) {
     add(response, refuse(std::move(request), ErrorCode::coordinator_not_available));
     co_return make_reply(context, response);

@@ -1,5 +1,6 @@
-// UnregisterBroker (KIP-631): takes a broker that is gone for good out of the metadata, for example one of a former
-// cluster. Kafka also does it to a broker that runs, which then serves nobody until its next start; we refuse that.
+// UnregisterBroker (KIP-631): removes a decommissioned broker from the metadata, for example one left over from a
+// previous cluster. Kafka can also unregister a running broker, which then stops serving until it restarts; this node
+// rejects a request to unregister itself.
 #include <fmt/format.h>
 
 #include "broker/api_handlers.h"

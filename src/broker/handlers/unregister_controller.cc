@@ -1,4 +1,4 @@
-// UnregisterController: takes a controller that is gone for good out of the metadata.
+// UnregisterController: removes a decommissioned controller from the metadata.
 #include "broker/api_handlers.h"
 #include "broker/ask_controller.h"
 #include "broker/handlers/set_error.h"

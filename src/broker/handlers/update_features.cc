@@ -1,4 +1,4 @@
-// UpdateFeatures (KIP-584): finalizes levels of features.
+// UpdateFeatures (KIP-584): updates finalized feature levels.
 #include "broker/api_handlers.h"
 #include "broker/ask_controller.h"
 #include "broker/reply.h"

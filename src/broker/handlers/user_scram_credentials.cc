@@ -1,4 +1,4 @@
-// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554): who may log in with a password.
+// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554): manage SCRAM credentials.
 #include <set>
 
 #include "broker/api_handlers.h"
@@ -28,7 +28,7 @@ runtime::task<Reply> handle_alter_user_scram_credentials(RequestContext& context
   MOLDAU_DECODE(AlterUserScramCredentialsRequest, request, context);
   if (const auto access = gate.may_on_cluster<security::Operation::alter>())
     co_return make_reply(context, co_await ask_controller(context, *access, std::move(request)));
-  std::set<std::string> users;  // each is answered once
+  std::set<std::string> users;  // one result per user
   for (const auto& deletion : request.deletions) users.insert(deletion.name);
   for (const auto& upsertion : request.upsertions) users.insert(upsertion.name);
   protocol::AlterUserScramCredentialsResponse response;

@@ -1,5 +1,5 @@
-// WriteTxnMarkers (KIP-98): ends transactions in partitions that this node leads. Sent by the coordinator of a
-// transaction, and by `kafka-transactions abort` for one that hangs.
+// WriteTxnMarkers (KIP-98): writes commit or abort markers to partitions that this node leads. Sent by the transaction
+// coordinator, and by `kafka-transactions abort` for a hanging transaction.
 #include <algorithm>
 #include <iterator>
 #include <map>
@@ -22,8 +22,8 @@ using security::Operation;
 
 namespace {
 
-// Apache Kafka's coordinator knows these errors. Any other one stops its sender of markers for good, but for
-// UNSUPPORTED_VERSION, which it takes for success: then the transaction stays open forever.
+// Maps to the errors that Apache Kafka's coordinator handles. Any other error permanently stops its marker sender,
+// except UNSUPPORTED_VERSION, which it treats as success, leaving a hanging transaction.
 ErrorCode for_coordinator(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:
@@ -41,7 +41,7 @@ ErrorCode for_coordinator(ErrorCode error) {
     case ErrorCode::not_coordinator:
       return ErrorCode::not_leader_or_follower;
     default:
-      return ErrorCode::kafka_storage_error;  // it tries again
+      return ErrorCode::kafka_storage_error;  // retriable
   }
 }
 
@@ -65,11 +65,11 @@ struct MarkerCall {
   Broker* broker = nullptr;
   ErrorCode* result = nullptr;
 
-  [[nodiscard]] task<void> answer(Partition& partition) const { return write(*this, partition); }
-  void refuse(ErrorCode error) const { *result = for_coordinator(error); }
+  [[nodiscard]] task<void> run(Partition& partition) const { return write(*this, partition); }
+  void reject(ErrorCode error) const { *result = for_coordinator(error); }
 
  private:
-  // The coordinator of the groups in a partition writes the marker itself, because it keeps their pending offsets.
+  // In __consumer_offsets, the group coordinator writes the marker, because it must also complete the pending offsets.
   static task<void> write(const MarkerCall& call, Partition& partition) {
     const ErrorCode error = partition.topic() == protocol::offsets_topic
                                 ? co_await call.broker->groups.end_transaction(partition.index(), call.marker)
@@ -88,8 +88,8 @@ TransactionMarker marker_of(const protocol::WriteTxnMarkersRequest::WritableTxnM
 
 }  // namespace
 
-// Whether a coordinator can have this epoch. One from the future would fence the real coordinator, and its transactions
-// would stay open. If this node's metadata is only late, the coordinator tries again.
+// Whether any coordinator can have this epoch. A future epoch would fence the real coordinator and leave its
+// transactions hanging. If this node's metadata is merely stale, the coordinator retries.
 static bool is_known_epoch(const metadata::MetadataImage& image, int32_t coordinator_epoch) {
   const metadata::Topic* topic = image.find_topic(protocol::transaction_state_topic);
   return topic == nullptr || std::ranges::any_of(topic->partitions, [=](const metadata::Partition& partition) {
@@ -107,7 +107,7 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
   std::vector<MarkerCall> calls;
   for (size_t i = 0; i < request.markers.size(); ++i) {
     auto& asked = request.markers[i];
-    std::erase_if(asked.topics, [](const auto& topic) { return topic.partition_indexes.empty(); });  // as Kafka
+    std::erase_if(asked.topics, [](const auto& topic) { return topic.partition_indexes.empty(); });  // as in Kafka
     response.markers[i].producer_id = asked.producer_id;
     response.markers[i].topics.resize(asked.topics.size());
     for (size_t j = 0; j < asked.topics.size(); ++j) {
@@ -137,8 +137,9 @@ task<protocol::WriteTxnMarkersResponse> write_markers(Broker& broker, security::
   co_return response;
 }
 
-// After an error, Apache Kafka's coordinator sends a transaction's markers again one by one, several in a request. It
-// looks up the answer by producer, so each has one entry: of several it would see the last, and wait for the others.
+// Merges the response into one entry per producer. After an error, Apache Kafka's coordinator resends a transaction's
+// markers as separate entries in one request. It looks up results by producer id, so with multiple entries it would see
+// only the last and keep waiting for the others.
 static protocol::WriteTxnMarkersResponse by_producer(protocol::WriteTxnMarkersResponse response) {
   protocol::WriteTxnMarkersResponse merged;
   std::map<int64_t, size_t> places;
