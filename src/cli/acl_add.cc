@@ -19,7 +19,7 @@ static task<ExitCode> add_acls(const Context& context, std::vector<client::Acl> 
 
 void add_acl_add(Command acl, Context& context) {
   auto choice = std::make_shared<AclChoice>();
-  Command command = acl.add_command("add", "Let somebody do something, or deny it");
+  Command command = acl.add_command("add", "Add allow or deny ACLs");
   add_acl_options(command, *choice);
   command.runs([choice, &context] {
     const auto acls = acls_of(*choice);

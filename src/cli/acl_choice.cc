@@ -40,15 +40,15 @@ result<std::vector<int8_t>, AclProblem> read_operations(const AclChoice& choice,
         operation && (*operation == metadata::all_operations || (security::operations_of(type) >> *operation & 1) != 0);
     if (!applies)
       return fail(
-          AclProblem{fmt::format("there is no operation '{}' on a {}", name,
+          AclProblem{fmt::format("invalid operation '{}' for resource type {}", name,
                                  metadata::name_of_term(metadata::acl_resource_types(), static_cast<int8_t>(type))),
-                     fmt::format("Give All, or some of: {}", operations_on(type))});
+                     fmt::format("Specify All, or any of: {}", operations_on(type))});
     codes.push_back(*operation);
   }
   return codes;
 }
 
-// What kafka-acls --producer and --consumer give.
+// The operations that kafka-acls --producer and --consumer grant.
 std::vector<int8_t> operations_of_client(const AclChoice& choice, ResourceType type) {
   std::vector<int8_t> codes;
   const auto add = [&codes](std::initializer_list<security::Operation> operations) {
@@ -65,16 +65,17 @@ std::vector<int8_t> operations_of_client(const AclChoice& choice, ResourceType t
 std::optional<AclProblem> problem_of(const AclChoice& choice) {
   const bool is_client = choice.is_producer || choice.is_consumer;
   if (is_client && (!choice.operations.empty() || choice.denies))
-    return AclProblem{"--producer and --consumer choose the operations", "Leave out the operations and --deny"};
+    return AclProblem{"--producer and --consumer imply the operations", "Omit the operations and --deny"};
   if (is_client && choice.topics.empty()) return AclProblem{"a producer or consumer needs a topic", "Add --topic NAME"};
   if (choice.is_consumer && choice.groups.empty())
     return AclProblem{"a consumer needs a group", "Add --group NAME, or --group '*' for every group"};
   if (choice.is_cluster && choice.is_prefix)
-    return AclProblem{"the cluster has no prefix", "Leave out --prefix, or give the cluster's ACLs on their own"};
+    return AclProblem{"--prefix does not apply to the cluster resource",
+                      "Omit --prefix, or use a separate command for the cluster ACLs"};
   for (const std::string& host : choice.hosts)
     if (host != metadata::acl_wildcard && !parse_ip_address(host) && !parse_subnet(host))
-      return AclProblem{fmt::format("'{}' is not an address", host),
-                        "Clients are known by their addresses: give one, or a subnet such as 10.1.0.0/16"};
+      return AclProblem{fmt::format("'{}' is not an IP address", host),
+                        "ACLs match clients by IP address: specify an address, or a subnet such as 10.1.0.0/16"};
   return std::nullopt;
 }
 
@@ -88,10 +89,10 @@ result<std::vector<Chosen>, AclProblem> resources_of(const AclChoice& choice) {
     if (!is_client) {
       MOLDAU_TRY(operations, read_operations(choice, type));
     } else if (operations.empty()) {
-      return fail(
-          AclProblem{fmt::format("a {} has nothing to do with a {}", choice.is_producer ? "producer" : "consumer",
-                                 metadata::name_of_term(metadata::acl_resource_types(), static_cast<int8_t>(type))),
-                     "Leave out that resource, or name the operations"});
+      return fail(AclProblem{
+          fmt::format("--{} does not apply to resource type {}", choice.is_producer ? "producer" : "consumer",
+                      metadata::name_of_term(metadata::acl_resource_types(), static_cast<int8_t>(type))),
+          "Omit that resource, or list the operations explicitly"});
     }
     for (const std::string& name : names) resources.push_back({type, name, operations});
     return {};
@@ -101,26 +102,25 @@ result<std::vector<Chosen>, AclProblem> resources_of(const AclChoice& choice) {
   MOLDAU_CHECK(add(ResourceType::transactional_id, choice.transactional_ids));
   if (choice.is_cluster) MOLDAU_CHECK(add(ResourceType::cluster, {std::string(security::cluster_name)}));
   if (resources.empty())
-    return fail(AclProblem{"no resource is named", "Add --topic, --group, --transactional-id or --cluster"});
+    return fail(AclProblem{"no resource specified", "Add --topic, --group, --transactional-id or --cluster"});
   return resources;
 }
 
-// The cluster takes ACLs for names that nothing can have, as Kafka does.
+// Validates on the client because brokers, as in Kafka, accept ACLs for invalid resource names.
 std::optional<AclProblem> problem_of_name(const Chosen& resource, bool is_prefix) {
   const std::string type = metadata::name_of_term(metadata::acl_resource_types(), static_cast<int8_t>(resource.type));
   const std::string& name = resource.name;
-  if (name.empty()) return AclProblem{fmt::format("the name of a {} is empty", type), "Give a name, or '*' for all"};
+  if (name.empty()) return AclProblem{fmt::format("the {} name is empty", type), "Specify a name, or '*' for all"};
   if (name == metadata::acl_wildcard)
-    return is_prefix ? std::optional(AclProblem{"'*' is not a prefix", "Leave out --prefix: '*' alone means all"})
+    return is_prefix ? std::optional(AclProblem{"'*' is not a prefix", "Omit --prefix: '*' already matches all names"})
                      : std::nullopt;
   if (resource.type != ResourceType::topic) return std::nullopt;
   const bool begins_valid_name = is_prefix && (name == "." || name == "..");
   const auto invalid = begins_valid_name ? std::nullopt : protocol::invalid_topic_name(name);
   if (!invalid) return std::nullopt;
-  return AclProblem{
-      fmt::format("no topic can be called '{}', so the ACL would do nothing", name),
-      "A topic's name has up to 249 letters, digits, dots, underscores and hyphens. For several topics, give "
-      "the beginning of their names with --prefix"};
+  return AclProblem{fmt::format("invalid topic name '{}': the ACL would have no effect", name),
+                    "Topic names have up to 249 letters, digits, dots, underscores and hyphens. To match several "
+                    "topics, specify their common prefix and --prefix"};
 }
 
 int8_t pattern_of(const AclChoice& choice) {
@@ -130,17 +130,19 @@ int8_t pattern_of(const AclChoice& choice) {
 }  // namespace
 
 void add_acl_options(Command command, AclChoice& choice) {
-  command.add_option("principal", choice.principal, "A user's name, TYPE:NAME, or '*' for everybody").required();
-  command.add_option("operations", choice.operations, "Such as read, write, describe, alter-configs or all");
+  command.add_option("principal", choice.principal, "A username, TYPE:NAME, or '*' for all users").required();
+  command.add_option("operations", choice.operations,
+                     "Operations, such as read, write, describe, alter-configs or all");
   command.add_option("--topic", choice.topics, "Topics; '*' for all");
   command.add_option("--group", choice.groups, "Groups; '*' for all");
   command.add_option("--transactional-id", choice.transactional_ids, "Transactional ids; '*' for all");
-  command.add_flag("--cluster", choice.is_cluster, "The cluster itself");
-  command.add_flag("--prefix", choice.is_prefix, "The names are prefixes: all that begin with them");
-  command.add_option("--host", choice.hosts, "Only from these addresses or subnets, such as 10.1.0.0/16");
-  command.add_flag("--deny", choice.denies, "ACLs that deny; they go before those that allow");
-  command.add_flag("--producer", choice.is_producer, "What a producer needs on the topics and transactional ids");
-  command.add_flag("--consumer", choice.is_consumer, "What a consumer needs on the topics and groups");
+  command.add_flag("--cluster", choice.is_cluster, "The cluster resource");
+  command.add_flag("--prefix", choice.is_prefix, "Treat the resource names as prefixes");
+  command.add_option("--host", choice.hosts, "Restrict to these IP addresses or subnets, such as 10.1.0.0/16");
+  command.add_flag("--deny", choice.denies, "Deny instead of allow; deny ACLs take precedence");
+  command.add_flag("--producer", choice.is_producer,
+                   "The operations a producer needs on the topics and transactional ids");
+  command.add_flag("--consumer", choice.is_consumer, "The operations a consumer needs on the topics and groups");
 }
 
 std::string principal_of(const std::string& text) {
@@ -150,8 +152,8 @@ std::string principal_of(const std::string& text) {
 result<std::vector<client::Acl>, AclProblem> acls_of(const AclChoice& choice) {
   MOLDAU_TRY(const std::vector<Chosen> resources, resources_of(choice));
   if (resources.front().operations.empty())
-    return fail(AclProblem{"no operation is named",
-                           fmt::format("Give All, or some of: {}", operations_on(resources.front().type))});
+    return fail(AclProblem{"no operation specified",
+                           fmt::format("Specify All, or any of: {}", operations_on(resources.front().type))});
   for (const Chosen& resource : resources)
     if (auto problem = problem_of_name(resource, choice.is_prefix)) return fail(*std::move(problem));
   std::vector<client::Acl> acls;

@@ -1,4 +1,4 @@
-// Turns the options of `moldau acl add` and `remove` into ACLs.
+// Converts the options of `moldau acl add` and `remove` into ACL bindings and filters.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@
 namespace moldau::cli {
 
 struct AclChoice {
-  std::string principal;  // a user's name, or TYPE:NAME
+  std::string principal;  // a username, or TYPE:NAME
   std::vector<std::string> operations;
   std::vector<std::string> topics;
   std::vector<std::string> groups;
@@ -24,10 +24,10 @@ struct AclChoice {
   bool is_consumer = false;
 };
 
-// Declares the options that both commands have.
+// Declares the options shared by both commands.
 void add_acl_options(Command command, AclChoice& choice);
 
-// A name alone is that of a user.
+// Adds the "User:" prefix to a name without a principal type.
 [[nodiscard]] std::string principal_of(const std::string& text);
 
 struct AclProblem {
@@ -35,7 +35,7 @@ struct AclProblem {
   std::string advice;
 };
 [[nodiscard]] result<std::vector<client::Acl>, AclProblem> acls_of(const AclChoice& choice);
-// Those to remove: without operations, all that the principal has on the resources.
+// Filters for the ACLs to remove. Without operations, they match all of the principal's ACLs on the resources.
 [[nodiscard]] result<std::vector<client::AclFilter>, AclProblem> filters_of(const AclChoice& choice);
 
 }  // namespace moldau::cli

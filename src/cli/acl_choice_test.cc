@@ -14,7 +14,7 @@ std::string table_of(const AclChoice& choice) {
   return acls ? acls_table(*acls) : acls.error().message + ". " + acls.error().advice;
 }
 
-TEST(AclChoice, gives_a_client_what_it_needs) {
+TEST(AclOptions, expands_producer_and_consumer_shortcuts) {
   EXPECT_EQ(table_of({.principal = "ann", .topics = {"t"}, .transactional_ids = {"x"}, .is_producer = true}),
             "RESOURCE         NAME  PATTERN  PRINCIPAL  PERMISSION  OPERATION  HOST\n"
             "Topic            t     literal  User:ann   allow       Write      *\n"
@@ -29,33 +29,34 @@ TEST(AclChoice, gives_a_client_what_it_needs) {
             "Group     g     prefix   User:*     allow       Read       *\n");
 }
 
-TEST(AclChoice, says_what_is_wrong) {
-  EXPECT_THAT(table_of({.principal = "ann", .operations = {"write"}, .groups = {"g"}}),
-              HasSubstr("no operation 'write' on a Group. Give All, or some of: Read, Delete, Describe"));
+TEST(AclOptions, reports_invalid_options) {
+  EXPECT_THAT(
+      table_of({.principal = "ann", .operations = {"write"}, .groups = {"g"}}),
+      HasSubstr("invalid operation 'write' for resource type Group. Specify All, or any of: Read, Delete, Describe"));
   EXPECT_THAT(table_of({.principal = "ann", .operations = {"read"}}), HasSubstr("Add --topic"));
-  EXPECT_THAT(table_of({.principal = "ann", .topics = {"t"}}), HasSubstr("no operation is named"));
+  EXPECT_THAT(table_of({.principal = "ann", .topics = {"t"}}), HasSubstr("no operation specified"));
   EXPECT_THAT(table_of({.principal = "ann", .topics = {"t"}, .is_consumer = true}), HasSubstr("needs a group"));
   EXPECT_THAT(table_of({.principal = "ann", .topics = {"t"}, .groups = {"g"}, .is_producer = true}),
-              HasSubstr("nothing to do with a Group"));
+              HasSubstr("does not apply to resource type Group"));
   EXPECT_THAT(table_of({.principal = "ann", .operations = {"read"}, .topics = {"t"}, .hosts = {"db.example.com"}}),
-              HasSubstr("known by their addresses"));
+              HasSubstr("match clients by IP address"));
 }
 
-TEST(AclChoice, refuses_names_that_nothing_can_have) {
+TEST(AclOptions, rejects_invalid_resource_names) {
   const auto of_topic = [](std::string name, bool is_prefix = false) {
     return table_of({.principal = "ann", .operations = {"read"}, .topics = {std::move(name)}, .is_prefix = is_prefix});
   };
-  EXPECT_THAT(of_topic("a b"), HasSubstr("no topic can be called 'a b'"));
+  EXPECT_THAT(of_topic("a b"), HasSubstr("invalid topic name 'a b'"));
   EXPECT_THAT(of_topic("orders*"), HasSubstr("--prefix"));
   EXPECT_THAT(of_topic(""), HasSubstr("is empty"));
-  EXPECT_THAT(of_topic("*", true), HasSubstr("Leave out --prefix"));
+  EXPECT_THAT(of_topic("*", true), HasSubstr("Omit --prefix"));
   for (const char* good : {"a-b_c.D9", "*"}) EXPECT_THAT(of_topic(good), HasSubstr("literal")) << good;
   EXPECT_THAT(of_topic(".", true), HasSubstr("prefix"));
   EXPECT_THAT(table_of({.principal = "ann", .operations = {"read"}, .groups = {"a b"}}), HasSubstr("literal"));
   EXPECT_TRUE(filters_of({.principal = "ann", .topics = {"a b"}})) << "such ACLs can be removed";
 }
 
-TEST(AclChoice, removes_everything_that_is_not_narrowed) {
+TEST(AclOptions, unspecified_filter_fields_match_anything) {
   const auto filters = filters_of({.principal = "Group:ops", .topics = {"t"}});
   ASSERT_TRUE(filters);
   EXPECT_EQ(filters->size(), 1U);

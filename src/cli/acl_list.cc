@@ -19,7 +19,7 @@ struct AclListOptions {
   bool is_cluster = false;
 };
 
-// A named resource is shown with all that applies to it, also by prefix or for `*`.
+// For a named resource, lists every ACL that applies to it, including prefixed and wildcard ACLs.
 std::vector<client::AclFilter> chosen(const AclListOptions& options) {
   client::AclFilter every = client::every_acl();
   if (!options.principal.empty()) every.principal_filter = principal_of(options.principal);
@@ -50,7 +50,7 @@ task<ExitCode> list_acls(const Context& context, std::vector<client::AclFilter> 
   if (context.is_json)
     print_json(acls_json(all));
   else if (all.empty())
-    print("There are no such ACLs. Add one with: moldau acl add USER read --topic NAME\n");
+    print("No matching ACLs. Add one with: moldau acl add USER read --topic NAME\n");
   else
     print(acls_table(std::move(all)));
   co_return ExitCode::ok;
@@ -60,12 +60,12 @@ task<ExitCode> list_acls(const Context& context, std::vector<client::AclFilter> 
 
 void add_acl_list(Command acl, Context& context) {
   auto options = std::make_shared<AclListOptions>();
-  Command command = acl.add_command("list", "List ACLs: all, or those that apply to a resource");
-  command.add_option("principal", options->principal, "Only those of this user, or TYPE:NAME");
-  command.add_option("--topic", options->topic, "What applies to this topic, also by prefix");
-  command.add_option("--group", options->group, "What applies to this group");
-  command.add_option("--transactional-id", options->transactional_id, "What applies to this transactional id");
-  command.add_flag("--cluster", options->is_cluster, "What applies to the cluster itself");
+  Command command = acl.add_command("list", "List all ACLs, or those that apply to a resource");
+  command.add_option("principal", options->principal, "Only ACLs for this username or TYPE:NAME");
+  command.add_option("--topic", options->topic, "ACLs that apply to this topic, including prefixed ones");
+  command.add_option("--group", options->group, "ACLs that apply to this group");
+  command.add_option("--transactional-id", options->transactional_id, "ACLs that apply to this transactional id");
+  command.add_flag("--cluster", options->is_cluster, "ACLs that apply to the cluster resource");
   command.runs([options, &context] {
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return list_acls(context, chosen(*options), cluster); });

@@ -19,7 +19,7 @@ static task<ExitCode> remove_acls(const Context& context, std::vector<client::Ac
     found.insert(found.end(), some->begin(), some->end());
   }
   if (found.empty()) {
-    complain(context, "there are no such ACLs", "See which exist with: moldau acl list");
+    complain(context, "no matching ACLs", "List the existing ACLs with: moldau acl list");
     co_return ExitCode::failed;
   }
   if (!is_sure && !context.is_json) print(acls_table(found));
@@ -36,7 +36,8 @@ static task<ExitCode> remove_acls(const Context& context, std::vector<client::Ac
 void add_acl_remove(Command acl, Context& context) {
   auto choice = std::make_shared<AclChoice>();
   auto is_sure = std::make_shared<bool>(false);
-  Command command = acl.add_command("remove", "Remove ACLs; without operations, all that somebody has on a resource");
+  Command command =
+      acl.add_command("remove", "Remove ACLs; without operations, all of a principal's ACLs on a resource");
   add_acl_options(command, *choice);
   command.add_flag("-y,--yes", *is_sure, "Do not ask for confirmation");
   command.runs([choice, is_sure, &context] {

@@ -18,7 +18,7 @@ std::string range_text(protocol::VersionRange range) {
   return range.min == range.max ? fmt::format("{}", range.min) : fmt::format("{} to {}", range.min, range.max);
 }
 
-// Compares the versions that the broker offers with those of Apache Kafka 4.4.
+// Compares the versions that the broker supports with those of Apache Kafka 4.4.
 std::string_view difference(protocol::VersionRange offered, protocol::VersionRange kafka) {
   if (offered == kafka) return "";
   if (offered.is_empty()) return "missing";

@@ -112,7 +112,7 @@ result<Work, Misread> CommandLine::read(int argc, const char* const* argv) {
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() != static_cast<int>(CLI::ExitCodes::Success))
       return fail(misread_of(error, *app_, {argv, argv + argc}));
-    app_->exit(error);  // --help or --version: prints the answer
+    app_->exit(error);  // prints the --help or --version output
     return Work();
   }
   return chosen_;

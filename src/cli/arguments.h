@@ -5,8 +5,8 @@
 // variables must live as long as that function, so commands share ownership of them with it. Command and Argument are
 // handles: cheap to copy, and valid as long as their CommandLine.
 //
-// CLI11 does the parsing. Only arguments.cc and misread.cc include it, because it is all templates and inline
-// methods, and each source that includes it takes ten seconds to compile.
+// CLI11 does the parsing. Only arguments.cc and misread.cc include it, because it is header-only and adds ten seconds
+// of compile time to each source file that includes it.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@ class Option;
 
 namespace moldau::cli {
 
-// An option or a positional argument. Its functions refine the declaration.
+// An option or a positional argument. Its chainable methods refine the declaration.
 class Argument {
  public:
   explicit Argument(CLI::Option& option) : option_(&option) {}
@@ -39,7 +39,7 @@ class Argument {
   Argument between(int lowest, int highest);
   Argument one_of(std::vector<std::string> words);
 
-  // Whether the command line or the environment sets it. Call this after parsing.
+  // Whether it was set on the command line or in the environment. Valid after parsing.
   [[nodiscard]] bool is_given() const;
 
  private:
@@ -53,11 +53,11 @@ class Command {
  public:
   Command(CLI::App& app, Work& chosen) : app_(&app), chosen_(&chosen) {}
 
-  // Adds a subcommand. The user must then name one of the subcommands.
+  // Adds a subcommand, and makes choosing a subcommand mandatory.
   Command add_command(std::string_view name, std::string_view description);
 
-  // `names` is "-p,--partitions" for an option, or a name without dashes for a positional argument. A list takes all
-  // words up to the next option, and may be repeated.
+  // `names` is "-p,--partitions" for an option, or a name without dashes for a positional argument. A list option
+  // consumes all arguments up to the next option, and may be repeated.
   Argument add_option(std::string_view names, std::string& value, std::string_view description);
   Argument add_option(std::string_view names, std::vector<std::string>& values, std::string_view description);
   Argument add_option(std::string_view names, int16_t& value, std::string_view description);
@@ -79,9 +79,9 @@ class CommandLine {
   struct Program {
     std::string name;
     std::string description;
-    std::string version;         // printed by --version; without it, that option does not exist
-    std::string footer;          // the end of the program's --help
-    std::string command_footer;  // the end of each command's --help
+    std::string version;         // printed by --version; empty disables that option
+    std::string footer;          // appended to the program's --help
+    std::string command_footer;  // appended to each command's --help
   };
 
   explicit CommandLine(const Program& program);
@@ -91,8 +91,8 @@ class CommandLine {
 
   [[nodiscard]] Command root() { return {*app_, chosen_}; }
 
-  // Returns the function that runs the chosen command, or the error in the command line. The function is empty after
-  // --help and --version, which are answered here.
+  // Returns the function that runs the chosen command, or a usage error. The function is empty for --help and
+  // --version, which are handled here.
   [[nodiscard]] result<Work, Misread> read(int argc, const char* const* argv);
 
  private:

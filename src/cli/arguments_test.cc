@@ -68,7 +68,7 @@ TEST_F(Arguments, parsing_returns_the_chosen_command_without_running_it) {
   EXPECT_TRUE(is_verbose);
 }
 
-TEST_F(Arguments, an_option_knows_that_it_was_not_given) {
+TEST_F(Arguments, is_given_is_false_for_an_omitted_option) {
   const auto work = read({"copy", "x"});
   ASSERT_TRUE(work);
   EXPECT_EQ((*work)(), ExitCode::ok);
@@ -76,14 +76,14 @@ TEST_F(Arguments, an_option_knows_that_it_was_not_given) {
   EXPECT_EQ(how, "slow");
 }
 
-TEST_F(Arguments, the_programs_options_are_accepted_after_any_command) {
+TEST_F(Arguments, global_options_are_accepted_after_any_subcommand) {
   const auto work = read({"list", "all", "--at", "there"});
   ASSERT_TRUE(work);
   EXPECT_EQ((*work)(), ExitCode::damaged);
   EXPECT_EQ(at, "there");
 }
 
-TEST_F(Arguments, the_environment_sets_an_option_that_the_line_omits) {
+TEST_F(Arguments, omitted_option_falls_back_to_the_environment) {
   ::setenv("MOLDAU_TEST_AT", "outside", 1);
   EXPECT_TRUE(read({"list", "all"}));
   EXPECT_EQ(at, "outside");
@@ -109,7 +109,7 @@ TEST_F(Arguments, an_error_names_the_command_and_the_argument) {
   expect({"copy", "x", "--how", "soon"}, "--how: invalid value 'soon'; expected one of slow, fast", "p copy");
 }
 
-TEST_F(Arguments, help_and_version_are_answered_without_running_a_command) {
+TEST_F(Arguments, help_and_version_do_not_run_a_command) {
   for (const auto& [words, said] :
        {std::pair{std::vector<const char*>{"--help"}, "-a,--at TEXT=here (Env:MOLDAU_TEST_AT)"},
         {{"--help"}, "The end."},

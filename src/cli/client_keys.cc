@@ -11,7 +11,7 @@ namespace moldau::cli {
 
 namespace {
 
-// Of consumers, producers and administrators; sorted.
+// Consumer, producer and admin client keys, sorted.
 constexpr std::string_view client_keys[] = {"acks",
                                             "allow.auto.create.topics",
                                             "auto.commit.interval.ms",
@@ -159,7 +159,7 @@ constexpr std::string_view client_keys[] = {"acks",
                                             "value.deserializer",
                                             "value.serializer"};
 
-// What librdkafka calls its settings, and Kafka's name for the same.
+// librdkafka keys and their Java client equivalents.
 constexpr std::pair<std::string_view, std::string_view> foreign_keys[] = {
     {"metadata.broker.list", "bootstrap.servers"},  {"sasl.mechanisms", "sasl.mechanism"},
     {"sasl.password", "sasl.jaas.config"},          {"sasl.username", "sasl.jaas.config"},

@@ -1,4 +1,4 @@
-// The settings of Kafka's clients, to find misspelt ones in a file for --command-config.
+// Kafka's client config keys, used to detect misspellings in a --command-config file.
 #pragma once
 
 #include <optional>
@@ -7,8 +7,8 @@
 
 namespace moldau::cli {
 
-// Says what is wrong with a key that no client of Kafka 4.4 has; nothing for the others, even if they have no effect
-// here.
+// Returns a warning for a key that no Kafka 4.4 client defines. Returns null for known keys, even if they have no
+// effect here.
 [[nodiscard]] std::optional<std::string> find_fault_with_client_key(std::string_view key);
 
 }  // namespace moldau::cli

@@ -5,7 +5,7 @@
 namespace moldau::cli {
 namespace {
 
-TEST(ClientKeys, finds_misspelt_keys_and_those_of_librdkafka) {
+TEST(ClientKeys, detects_misspelled_and_librdkafka_keys) {
   EXPECT_EQ(find_fault_with_client_key("sasl.mechanisms"),
             "unknown setting 'sasl.mechanisms'; did you mean 'sasl.mechanism'?");
   EXPECT_EQ(find_fault_with_client_key("ssl.trustore.location"),

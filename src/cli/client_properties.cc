@@ -43,7 +43,7 @@ client_result<ClientProperties> ClientProperties::read(const std::string& path) 
     const auto protocol = metadata::find_security_protocol(upper_case(*name));
     if (!protocol)
       return fail(invalid(fmt::format(
-          "{}: security.protocol: {} is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL", path, *name)));
+          "{}: security.protocol: {} is not one of PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", path, *name)));
     read.protocol_ = *protocol;
   }
   return read;
@@ -53,8 +53,9 @@ result<client::Credentials, std::string> ClientProperties::load_credentials() co
   const std::string* mechanism = find("sasl.mechanism");
   const std::string* text = find("sasl.jaas.config");
   if (mechanism == nullptr)
-    return fail(std::string("sasl.mechanism: not set; name the one that the broker expects, such as SCRAM-SHA-512"));
-  if (text == nullptr) return fail(std::string("sasl.jaas.config: not set, so there is no username and password"));
+    return fail(
+        std::string("sasl.mechanism: not set; specify the mechanism that the broker expects, such as SCRAM-SHA-512"));
+  if (text == nullptr) return fail(std::string("sasl.jaas.config: not set; it must provide the username and password"));
   const auto login = sasl::parse_jaas_config(*text);
   if (!login) return fail("sasl.jaas.config: " + login.error());
   return client::make_credentials(*mechanism, *login, given_);

@@ -1,5 +1,5 @@
-// Kafka's client properties (--command-config): how to connect to a cluster that protects itself. Keys that have no
-// meaning for this program are ignored, so that one file serves all of Kafka's tools too.
+// Kafka client properties (--command-config) for connecting to a secured cluster. Keys that this program does not use
+// are ignored, so that the same file also works with Kafka's tools.
 #pragma once
 
 #include <string>
@@ -15,7 +15,7 @@ namespace moldau::cli {
 
 class ClientProperties {
  public:
-  // Plain text.
+  // Uses the PLAINTEXT security protocol.
   ClientProperties() = default;
   // The error names the file, the line or the key.
   [[nodiscard]] static client::client_result<ClientProperties> read(const std::string& path);
@@ -23,10 +23,10 @@ class ClientProperties {
   // Null if the key is not set.
   [[nodiscard]] const std::string* find(std::string_view key) const { return metadata::find_given(given_, key); }
 
-  // What no client of Kafka's understands, a sentence for each.
+  // One warning for each unknown key.
   [[nodiscard]] const std::vector<std::string>& faults() const { return faults_; }
 
-  // Reads the certificates.
+  // Loads the TLS certificates and SASL credentials. Returns null for PLAINTEXT.
   [[nodiscard]] runtime::task<client::client_result<client::SecurityPtr>> load_security(
       runtime::Environment& environment) const;
 

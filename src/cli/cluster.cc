@@ -3,7 +3,7 @@
 namespace moldau::cli {
 
 void add_cluster(Command app, Context& context) {
-  Command cluster = app.add_command("cluster", "Watch a cluster, and move its partitions between brokers");
+  Command cluster = app.add_command("cluster", "Inspect and manage a cluster, and reassign its partitions");
   add_cluster_status(cluster, context);
   add_cluster_brokers(cluster, context);
   add_cluster_quorum(cluster, context);

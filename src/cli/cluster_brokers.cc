@@ -18,7 +18,7 @@ namespace {
 struct BrokerLoad {
   int64_t leaders = 0;
   int64_t replicas = 0;
-  std::optional<int64_t> size_bytes;  // null: the broker does not answer
+  std::optional<int64_t> size_bytes;  // null if the broker does not respond
 };
 
 task<std::optional<int64_t>> size_on_disk(client::Cluster& cluster, int32_t broker_id) {

@@ -19,13 +19,13 @@ using doctor::Deviation;
 static void show_deviations(const std::vector<Deviation>& found, size_t topics, size_t running_brokers) {
   if (found.empty()) {
     print(fmt::format(
-        "{} checked, and all is well: replication factor {}, min.insync.replicas {}, no unclean election.\n",
+        "{} checked, no problems found: replication factor {}, min.insync.replicas {}, no unclean leader election.\n",
         counted(topics, "topic"), doctor::durable_replication_factor, doctor::durable_min_insync_replicas));
     return;
   }
-  Table table({{"TOPIC"}, {"SETTING"}, {"VALUE"}, {"WANTED"}});
+  Table table({{"TOPIC"}, {"SETTING"}, {"VALUE"}, {"RECOMMENDED"}});
   for (const Deviation& one : found) table.add({one.topic, one.setting, one.value, one.wanted});
-  print(table.to_string() + "\nTo mend this:\n");
+  print(table.to_string() + "\nTo fix this:\n");
   if (running_brokers < doctor::durable_replication_factor)
     print(
         fmt::format("  Start {} first.\n",
@@ -33,7 +33,7 @@ static void show_deviations(const std::vector<Deviation>& found, size_t topics, 
   for (const Deviation& one : found) print(fmt::format("  {}\n", printable(one.remedy)));
 }
 
-// What topics would get that are created from now on.
+// Checks the defaults that newly created topics would get.
 static task<std::vector<Deviation>> check_defaults(client::Cluster& cluster,
                                                    const client::ClusterDescription& described,
                                                    const std::vector<client::TopicMetadata>& topics) {
@@ -78,9 +78,8 @@ static task<ExitCode> check_recipe(const Context& context, client::Cluster& clus
 
 void add_cluster_check(Command cluster, Context& context) {
   Command command = cluster.add_command("check",
-                                        "Name each topic that may lose records or stop when a broker fails, and the "
-                                        "command that mends it; exit code 1 if "
-                                        "there is any");
+                                        "List topics that could lose records or become unavailable if a broker fails, "
+                                        "with the commands to fix them; exit code 1 if there are any");
   command.runs([&context] {
     return run_with_cluster(context, [&](client::Cluster& connected) { return check_recipe(context, connected); });
   });

@@ -16,7 +16,7 @@ namespace moldau::cli {
 namespace {
 
 struct ClusterConfigOptions {
-  int32_t broker = -1;  // all of them
+  int32_t broker = -1;  // -1: all brokers
   std::vector<std::string> set;
   std::vector<std::string> unset;
   bool with_defaults = false;
@@ -25,7 +25,7 @@ struct ClusterConfigOptions {
   [[nodiscard]] std::optional<int32_t> chosen() const { return broker < 0 ? std::nullopt : std::optional(broker); }
 };
 
-// Brokers take any name, because plug-ins of Apache Kafka have settings of their own.
+// Validates on the client because brokers accept any key: Apache Kafka plugins define their own configs.
 bool are_known(const Context& context, const std::vector<client::ConfigChange>& changes) {
   for (const client::ConfigChange& change : changes) {
     const bool is_known = metadata::find_node_key(change.name) != nullptr ||
@@ -33,7 +33,8 @@ bool are_known(const Context& context, const std::vector<client::ConfigChange>& 
     if (is_known || !change.value) continue;
     const std::string_view nearest = metadata::nearest_node_key(change.name);
     complain(context, fmt::format("unknown setting '{}'", printable(change.name)),
-             nearest.empty() ? "The manual lists them in configuration.md" : fmt::format("Did you mean {}?", nearest));
+             nearest.empty() ? "See configuration.md in the manual for valid settings"
+                             : fmt::format("Did you mean {}?", nearest));
     return false;
   }
   return true;
@@ -55,7 +56,7 @@ void show_settings(const Context& context, const ClusterConfigOptions& options, 
   else if (options.chosen())
     print(fmt::format("Broker {} has only defaults (--all lists them).\n", options.broker));
   else
-    print("The cluster has no settings of its own. Those of a single broker: --broker ID\n");
+    print("No cluster-wide dynamic settings. To see a single broker's settings, use --broker ID\n");
 }
 
 task<ExitCode> config_command(const Context& context, const ClusterConfigOptions& options,
@@ -83,12 +84,12 @@ task<ExitCode> config_command(const Context& context, const ClusterConfigOptions
 void add_cluster_config(Command cluster, Context& context) {
   auto options = std::make_shared<ClusterConfigOptions>();
   Command command = cluster.add_command(
-      "config", "Show or change settings that apply at once: those of all brokers, or with --broker of one");
-  command.add_option("--broker", options->broker, "Id of a broker").not_negative();
+      "config", "Show or change dynamic broker settings, cluster-wide or for one broker with --broker");
+  command.add_option("--broker", options->broker, "Broker id").not_negative();
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
-  command.add_option("--unset", options->unset, "Remove a setting, so that server.properties or the default counts");
+  command.add_option("--unset", options->unset, "Remove a setting, so that server.properties or the default applies");
   command.add_flag("--all", options->with_defaults, "Also list defaults");
-  command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
+  command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.runs([options, &context] {
     auto changes = config_changes(context, options->set, options->unset);
     if (!changes || !are_known(context, *changes)) return ExitCode::usage;

@@ -28,7 +28,7 @@ bool holds_replicas(const Placement& placement, int32_t broker) {
   });
 }
 
-// Moves again if topics were created on the broker meanwhile.
+// Repeats if the broker received replicas of new topics in the meantime.
 task<ExitCode> move_everything(const Context& context, DrainOptions& options, client::Cluster& cluster,
                                StopRequest& stop) {
   while (true) {
@@ -44,7 +44,7 @@ task<ExitCode> move_everything(const Context& context, DrainOptions& options, cl
                "Start another broker first, or lower the replication factor");
       co_return ExitCode::failed;
     }
-    if (moves->empty()) {  // an earlier command's moves
+    if (moves->empty()) {  // reassignments from an earlier command are still in progress
       co_await stop.changed.wait_until(runtime::Shard::current().now_us() + watch_interval_us);
       if (stop.is_requested) co_return ExitCode::interrupted;
       continue;
@@ -67,18 +67,18 @@ void say_drained(const Context& context, int32_t broker, bool is_voter, bool is_
         boost::json::object{{"broker", broker}, {"drained", true}, {"voter", is_voter}, {"stopped", is_stopped}});
     return;
   }
-  print(fmt::format("Broker {} holds no replicas any more.\n", broker));
+  print(fmt::format("Broker {} no longer hosts any replicas.\n", broker));
   if (is_voter)
     print(
-        fmt::format("It is also a voter of the metadata quorum. Replace it by a node with the same id, or take it out: "
-                    "moldau cluster remove-voter {}\n",
+        fmt::format("It is also a voter in the metadata quorum. Replace it with a node that has the same id, or remove "
+                    "it: moldau cluster remove-voter {}\n",
                     broker));
-  if (!is_stopped) print("It may be stopped for good.\n");
+  if (!is_stopped) print("It can now be shut down permanently.\n");
 }
 
 task<ExitCode> unregister_when_stopped(const Context& context, DrainOptions& options, client::Cluster& cluster,
                                        StopRequest& stop) {
-  std::fflush(stdout);  // whoever stops the broker waits for this
+  std::fflush(stdout);  // scripts wait for this output before stopping the broker
   if (!context.is_json && is_error_terminal())
     fmt::print(stderr, "Waiting until broker {} is stopped...\n", options.broker);
   while (true) {
@@ -88,7 +88,7 @@ task<ExitCode> unregister_when_stopped(const Context& context, DrainOptions& opt
     co_await stop.changed.wait_until(runtime::Shard::current().now_us() + watch_interval_us);
     if (stop.is_requested) co_return ExitCode::interrupted;
   }
-  // Until it stopped, it could get replicas of new topics.
+  // The broker may have been assigned replicas of new topics before it stopped.
   if (const ExitCode moved = co_await move_everything(context, options, cluster, stop); moved != ExitCode::ok)
     co_return moved;
   const auto unregistered = co_await client::unregister_broker(cluster, options.broker);
@@ -119,13 +119,13 @@ void add_cluster_drain(Command cluster, Context& context) {
   auto options = std::make_shared<DrainOptions>();
   options->moves.waits = true;
   Command command =
-      cluster.add_command("drain", "Move everything off a broker, and say when it may be stopped for good");
-  command.add_option("broker", options->broker, "Id of the broker, which may be running or dead")
+      cluster.add_command("drain", "Move all replicas off a broker and report when it can be decommissioned");
+  command.add_option("broker", options->broker, "Broker id; the broker may be running or down")
       .required()
       .not_negative();
-  command.add_option("--throttle", options->throttle, "Bytes per second that each broker may copy, as 50MB");
-  command.add_flag("--unregister", options->unregisters,
-                   "Then wait until it is stopped, and take it out of the metadata");
+  command.add_option("--throttle", options->throttle,
+                     "Replication throttle per broker in bytes per second, such as 50MB");
+  command.add_flag("--unregister", options->unregisters, "Then wait until the broker is stopped, and unregister it");
   command.add_flag("--dry-run", options->moves.is_dry_run, "Only show the plan");
   command.add_flag("-y,--yes", options->moves.is_sure, "Do not ask for confirmation");
   command.runs([options, &context] {

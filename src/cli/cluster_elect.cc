@@ -26,7 +26,7 @@ struct ElectOptions {
 
 struct PreferredElections {
   std::vector<client::TopicPartition> possible;
-  std::vector<client::TopicPartition> premature;  // the preferred replica is not in sync
+  std::vector<client::TopicPartition> premature;  // the preferred replica is offline or not in the ISR
 };
 
 PreferredElections preferred_elections(const std::vector<client::TopicMetadata>& topics, const ElectOptions& options) {
@@ -69,23 +69,25 @@ task<ExitCode> elect_preferred(const Context& context, const ElectOptions& optio
   if (context.is_json)
     print_json(boost::json::object{{"elected", *elected}, {"not_in_sync", premature.size()}});
   else if (possible.empty() && is_complete)
-    print("The preferred replicas lead already.\n");
+    print("The preferred replicas are already the leaders.\n");
   else
-    print(fmt::format("The preferred replicas of {} lead again.\n", counted(*elected, "partition")));
+    print(fmt::format("Elected the preferred leader for {}.\n", counted(*elected, "partition")));
   if (!premature.empty() && !context.is_json)
-    complain(context,
-             fmt::format("{} must wait until the preferred replica is in sync", counted(premature.size(), "partition")),
-             "moldau cluster status shows which brokers are down");
+    complain(
+        context,
+        fmt::format("skipped {} because the preferred replica is not in sync", counted(premature.size(), "partition")),
+        "moldau cluster status shows which brokers are down");
   co_return is_complete ? ExitCode::ok : ExitCode::failed;
 }
 
-// Puts the replica with the most bytes first. An election takes the first that runs, which may have a new, empty disk.
+// Moves the largest replica to the front. An unclean election picks the first live replica, which might otherwise be
+// one with a new, empty disk.
 task<std::vector<int32_t>> fullest_first(client::Cluster& cluster, const client::TopicPartition& partition,
                                          std::vector<int32_t> replicas) {
   std::map<int32_t, int64_t> sizes;
   for (const int32_t broker : replicas) {
     const auto directories = co_await client::log_directories_of(cluster, broker);
-    if (!directories) continue;  // it does not run
+    if (!directories) continue;  // the broker is down
     for (const client::LogDirectoryMetadata& directory : *directories)
       for (const client::ReplicaInDirectory& replica : directory.replicas)
         if (!replica.is_future && replica.topic == partition.topic && replica.partition == partition.partition)
@@ -104,10 +106,11 @@ std::string alternative_to_election(const client::ClusterDescription& cluster,
   const auto is_running = [&cluster](int32_t broker) { return cluster.is_running(broker); };
   std::erase_if(last_in_sync, is_running);
   if (!last_in_sync.empty())
-    return fmt::format("Start broker {} instead if you can: it was in sync last", fmt::join(last_in_sync, " or "));
+    return fmt::format("Start broker {} instead if you can: it was in the last known ISR",
+                       fmt::join(last_in_sync, " or "));
   const auto offline = std::ranges::find_if(partition.offline, is_running);
-  if (offline == partition.offline.end()) return "No broker is known to have all of them";
-  return fmt::format("Broker {} runs, but its replica is offline. Restart it with that disk instead if you can{}",
+  if (offline == partition.offline.end()) return "No broker is known to have all acknowledged records";
+  return fmt::format("Broker {} is running, but its replica is offline. Restart it with that disk instead if you can{}",
                      *offline,
                      partition.offline.size() == partition.replicas.size() ? ": the partition may start empty" : "");
 }
@@ -118,29 +121,30 @@ task<ExitCode> elect_uncleanly(const Context& context, const ElectOptions& optio
   const auto topic = std::ranges::find(*topics, options.topic, &client::TopicMetadata::name);
   const std::string name = fmt::format("{}-{}", options.topic, options.partition);
   if (topic == topics->end() || std::cmp_greater_equal(options.partition, topic->partitions.size())) {
-    complain(context, fmt::format("there is no partition {}", name), "moldau topic list shows the topics");
+    complain(context, fmt::format("partition {} does not exist", name), "moldau topic list shows the topics");
     co_return ExitCode::failed;
   }
   const auto& partition = topic->partitions[static_cast<size_t>(options.partition)];
   if (partition.leader_id >= 0) {
     complain(context, fmt::format("{} has a leader, broker {}", name, partition.leader_id),
-             "An unclean election is only for partitions that have none");
+             "Unclean leader election applies only to partitions without a leader");
     co_return ExitCode::failed;
   }
   const auto described = co_await client::describe_cluster(cluster);
   if (!described) co_return fail_with(context, described.error());
   if (std::ranges::none_of(partition.replicas, [&](int32_t broker) { return described->is_running(broker); })) {
-    complain(context, fmt::format("no replica of {} runs", name),
+    complain(context, fmt::format("all replicas of {} are down", name),
              fmt::format("Start one of its brokers: {}", fmt::join(partition.replicas, ", ")));
     co_return ExitCode::failed;
   }
   const auto in_sync = co_await client::last_in_sync(cluster, {options.topic, options.partition});
   if (!in_sync) co_return fail_with(context, in_sync.error());
   complain(context,
-           fmt::format(
-               "an unclean election may lose acknowledged records of {} for good: all that the new leader lacks", name),
+           fmt::format("an unclean leader election permanently loses any acknowledged records of {} that the new "
+                       "leader does not have",
+                       name),
            alternative_to_election(*described, partition, *in_sync));
-  if (!confirm(options.is_sure, "Elect another replica all the same?")) co_return ExitCode::failed;
+  if (!confirm(options.is_sure, "Elect another replica anyway?")) co_return ExitCode::failed;
   const client::TopicPartition meant{options.topic, options.partition};
   std::vector<int32_t> order = co_await fullest_first(cluster, meant, partition.replicas);
   if (order != partition.replicas) {
@@ -163,17 +167,18 @@ task<ExitCode> elect_uncleanly(const Context& context, const ElectOptions& optio
 void add_cluster_elect(Command cluster, Context& context) {
   auto options = std::make_shared<ElectOptions>();
   Command command = cluster.add_command(
-      "elect", "Let the preferred replicas lead again, or with --unclean any replica of a partition without leader");
+      "elect",
+      "Run a preferred leader election, or with --unclean an unclean leader election for a leaderless partition");
   command.add_option("--topic", options->topic, "Only this topic");
   command.add_option("--partition", options->partition, "Only this partition of the topic").not_negative();
   command.add_flag("--unclean", options->is_unclean,
-                   "Also a replica that lacks acknowledged records, which are then lost");
+                   "Allow an out-of-sync replica to become leader, which may lose acknowledged records");
   command.add_flag("-y,--yes", options->is_sure, "Do not ask for confirmation");
   command.runs([options, &context] {
     const bool lacks_topic = options->topic.empty() && options->partition >= 0;
     if (lacks_topic || (options->is_unclean && (options->topic.empty() || options->partition < 0))) {
       complain(context, lacks_topic ? "--partition needs --topic" : "--unclean needs --topic and --partition",
-               "Name the partition: --topic orders --partition 3");
+               "Specify the partition: --topic orders --partition 3");
       return ExitCode::usage;
     }
     return run_with_cluster(context, [&](client::Cluster& connected) {

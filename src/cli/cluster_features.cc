@@ -24,8 +24,8 @@ struct FeaturesOptions {
   bool is_dry_run = false;
 };
 
-// What a new cluster of the release would have, as far as it is supported and higher than now. kraft.version, which
-// cannot be lowered again, is raised only by name.
+// Upgrades each feature to the release's default level, capped at the supported maximum. kraft.version cannot be
+// downgraded, so it is upgraded only when named explicitly.
 std::vector<client::FeatureChange> changes_to(const metadata::MetadataVersion& release, const States& states) {
   std::vector<client::FeatureChange> changes;
   for (const metadata::Feature& feature : metadata::supported_features()) {
@@ -50,8 +50,7 @@ std::optional<std::vector<client::FeatureChange>> parse_levels(const Context& co
       if (error != std::errc{} || end != parsed->second.data() + parsed->second.size()) level = -1;
     }
     if (level < 0 || level > INT16_MAX) {
-      complain(context, fmt::format("invalid level '{}'", text),
-               "Write --set NAME=LEVEL, such as --set kraft.version=1");
+      complain(context, fmt::format("invalid level '{}'", text), "Use --set NAME=LEVEL, such as --set kraft.version=1");
       return std::nullopt;
     }
     changes.push_back({parsed->first, static_cast<int16_t>(level)});
@@ -101,7 +100,7 @@ task<ExitCode> features_command(const Context& context, const FeaturesOptions& o
     print_json(boost::json::object{{"changed", std::move(json)}, {"dry_run", options.is_dry_run}});
     co_return ExitCode::ok;
   }
-  if (changes.empty()) print("Nothing to change: the features have these levels already.\n");
+  if (changes.empty()) print("Nothing to change: the features are already at these levels.\n");
   for (const client::FeatureChange& change : changes)
     print(fmt::format(
         "{} {} to {}.\n",
@@ -115,20 +114,20 @@ task<ExitCode> features_command(const Context& context, const FeaturesOptions& o
 void add_cluster_features(Command cluster, Context& context) {
   auto options = std::make_shared<FeaturesOptions>();
   Command command = cluster.add_command(
-      "features", "Show the levels of the cluster's features, or change them after all nodes have been upgraded");
+      "features", "Show the cluster's feature levels, or change them after all nodes have been upgraded");
   command.add_option("--release", options->release,
-                     "Raise all features to those of this release of Kafka, such as 4.4");
-  command.add_option("--set", options->set, "Raise or lower one feature, NAME=LEVEL; may be repeated");
-  command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
+                     "Upgrade all features to the levels of this Kafka release, such as 4.4");
+  command.add_option("--set", options->set, "Upgrade or downgrade one feature, NAME=LEVEL; may be repeated");
+  command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.runs([options, &context] {
     auto changes = parse_levels(context, *options);
     if (!changes) return ExitCode::usage;
     if (!options->release.empty() && !changes->empty()) {
-      complain(context, "--release and --set exclude each other", "Give one of them");
+      complain(context, "--release and --set are mutually exclusive", "Specify only one of them");
       return ExitCode::usage;
     }
     if (!options->release.empty() && metadata::find_metadata_version(options->release) == nullptr) {
-      complain(context, fmt::format("unknown release '{}'", options->release), "Give one from 3.3 to 4.4");
+      complain(context, fmt::format("unknown release '{}'", options->release), "Specify a release from 3.3 to 4.4");
       return ExitCode::usage;
     }
     return run_with_cluster(context, [&](client::Cluster& connected) {

@@ -34,7 +34,7 @@ ClusterHealth health_of(const ClusterReport& report) {
       ++health.partitions;
       if (partition.leader_id < 0)
         health.leaderless.push_back(name);
-      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // as leaders count
+      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // the effective min ISR
         health.under_min_isr.push_back(name);
       if (partition.leader_id < 0 && std::ranges::all_of(partition.replicas, is_running)) health.lost.push_back(name);
       if (partition.isr.size() + adding < partition.replicas.size()) health.under_replicated.push_back(name);
@@ -48,7 +48,7 @@ ClusterHealth health_of(const ClusterReport& report) {
 
 namespace {
 
-constexpr size_t max_named = 5;  // so that the report fits a screen
+constexpr size_t max_named = 5;  // keeps the report on one screen
 
 std::string named(const std::vector<TopicPartition>& partitions) {
   std::string text;
@@ -73,10 +73,10 @@ std::string broker_line(const ClusterHealth& health) {
 }
 
 std::string verdict(const ClusterReport& report, const ClusterHealth& health) {
-  if (!report.controller_id) return "has no controller, so this may be out of date";
-  if (health.hurts_clients()) return "fails some producers or consumers";
-  return health.lacks_nothing() ? "serves all clients, but lacks controllers"
-                                : "serves all clients, but lacks brokers or replicas";
+  if (!report.controller_id) return "has no active controller, so this report may be stale";
+  if (health.hurts_clients()) return "is unavailable to some producers or consumers";
+  return health.lacks_nothing() ? "is available, but is missing controllers"
+                                : "is available, but is missing brokers or replicas";
 }
 
 boost::json::array partitions_json(const std::vector<TopicPartition>& partitions) {
@@ -103,16 +103,16 @@ std::string health_text(const ClusterReport& report, const ClusterHealth& health
   std::string text = fmt::format("Cluster {} {}.\n", report.cluster.id, verdict(report, health));
   text += fmt::format("  {:<18}{}\n", "controller",
                       report.controller_id ? std::to_string(*report.controller_id)
-                                           : "none answers: no broker is fenced, no leader elected, no topic created");
-  if (!report.controller_id) text += fmt::format("  {:<18}Start controllers until a majority runs\n", "");
+                                           : "none responding: cannot fence brokers, elect leaders or create topics");
+  if (!report.controller_id) text += fmt::format("  {:<18}Start controllers until a majority is running\n", "");
   if (!report.silent_voters.empty())
-    text += fmt::format("  {:<18}{}: start or replace them; moldau doctor says how\n", "silent voters",
+    text += fmt::format("  {:<18}{}: start or replace them; run moldau doctor for instructions\n", "missing voters",
                         fmt::join(report.silent_voters, ", "));
   text += broker_line(health) + fmt::format("  {:<18}{}\n", "content", size);
-  text += problem_line("without leader", health.leaderless, "nobody can read or write them");
+  text += problem_line("no leader", health.leaderless, "offline for producers and consumers");
   text += problem_line("needs election", health.lost,
-                       "the brokers run, but lack records; see moldau cluster elect --unclean");
-  text += problem_line("under min ISR", health.under_min_isr, "producers with acks=all are refused");
+                       "the brokers are up, but may be missing records; see moldau cluster elect --unclean");
+  text += problem_line("under min ISR", health.under_min_isr, "producers with acks=all get NOT_ENOUGH_REPLICAS");
   text += problem_line("under-replicated", health.under_replicated, "some replicas are not in sync");
   return text + moves;
 }

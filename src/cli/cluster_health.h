@@ -1,4 +1,5 @@
-// What `moldau cluster status` says of a cluster: which brokers are up, and which partitions lack a leader or replicas.
+// The health summary of `moldau cluster status`: which brokers are up, and which partitions are offline or
+// under-replicated.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -12,23 +13,23 @@
 
 namespace moldau::cli {
 
-// What the cluster told.
+// The state collected from the cluster.
 struct ClusterReport {
   client::ClusterDescription cluster;
   std::vector<client::TopicMetadata> topics;
   std::map<std::string, int64_t> min_insync_replicas;  // by topic
   std::vector<client::Reassignment> reassignments;     // sorted by partition
-  std::optional<int32_t> controller_id;                // null: no controller answers
-  std::vector<int32_t> silent_voters;                  // controllers that no longer follow the active one
+  std::optional<int32_t> controller_id;                // null if no controller responds
+  std::vector<int32_t> silent_voters;                  // voters that have stopped fetching from the leader
 };
 
 struct ClusterHealth {
   std::vector<int32_t> up;
   std::vector<int32_t> fenced;
-  std::vector<int32_t> missing;  // hold replicas, but are not registered
+  std::vector<int32_t> missing;  // assigned replicas but not registered
   std::vector<client::TopicPartition> leaderless;
-  std::vector<client::TopicPartition> lost;           // those of them whose brokers all run
-  std::vector<client::TopicPartition> under_min_isr;  // acks=all is refused
+  std::vector<client::TopicPartition> lost;           // leaderless although all their brokers are up
+  std::vector<client::TopicPartition> under_min_isr;  // acks=all is rejected
   std::vector<client::TopicPartition> under_replicated;
   size_t partitions = 0;
 

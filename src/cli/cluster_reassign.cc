@@ -50,8 +50,8 @@ client::client_result<> require_topics(const Placement& placement, const std::ve
   return {};
 }
 
-// Without --to, any running broker that is not cordoned may get replicas. With --from, only that broker's replicas
-// move; else all that are not on the brokers of --to.
+// Without --to, any running broker that is not cordoned may receive replicas. With --from, only that broker's replicas
+// move; otherwise all replicas on brokers outside --to do.
 client::client_result<PlacementGoal> goal_of(const ReassignOptions& options, const Placement& placement,
                                              const std::set<int32_t>& to) {
   MOLDAU_CHECK(require_topics(placement, options.topics));
@@ -80,7 +80,7 @@ task<ExitCode> begin_reassignment(const Context& context, const ReassignOptions&
   if (!goal) co_return refuse_move(context, goal.error());
   auto moves = plan_moves(placement->cluster, placement->topics, *goal);
   if (!moves) {
-    complain(context, moves.error() + "; nothing was moved", "Name more brokers with --to, or start more");
+    complain(context, moves.error() + "; nothing was moved", "List more brokers in --to, or start more brokers");
     co_return ExitCode::failed;
   }
   co_return co_await carry_out(context, options.moves, cluster, stop, *placement, std::move(*moves));
@@ -98,7 +98,8 @@ task<ReplicaSizes> sizes_on(client::Cluster& cluster, std::set<int32_t> brokers)
   co_return sizes;
 }
 
-// The share of the largest replica that the slowest new one has, in percent; null if a broker does not answer.
+// Size of the smallest adding replica as a percentage of the largest replica; null if the size of an adding replica is
+// unknown.
 std::optional<int64_t> copied_percent(const client::Reassignment& moving, const ReplicaSizes& sizes) {
   int64_t largest = 0;
   int64_t smallest_new = INT64_MAX;
@@ -138,7 +139,7 @@ task<ExitCode> list_moves(const Context& context, client::Cluster& cluster) {
   if (context.is_json)
     print_json(json);
   else
-    print(table.is_empty() ? "Nothing is moving.\n" : table.to_string());
+    print(table.is_empty() ? "No reassignments in progress.\n" : table.to_string());
   co_return ExitCode::ok;
 }
 
@@ -152,7 +153,7 @@ task<ExitCode> unthrottle(const Context& context, client::Cluster& cluster) {
   if (context.is_json)
     print_json(boost::json::object{{"throttled", false}});
   else
-    print("Replication is not throttled any more.\n");
+    print("Removed the replication throttles.\n");
   co_return ExitCode::ok;
 }
 
@@ -170,7 +171,7 @@ task<ExitCode> cancel_moves(const Context& context, const ReassignOptions& optio
   if (context.is_json)
     print_json(boost::json::object{{"cancelled", count - refused->size()}});
   else
-    print(fmt::format("Cancelled the moves of {}.\n", counted(count - refused->size(), "partition")));
+    print(fmt::format("Canceled the reassignment of {}.\n", counted(count - refused->size(), "partition")));
   co_return refused->empty() ? ExitCode::ok : ExitCode::failed;
 }
 
@@ -183,14 +184,14 @@ ExitCode run_reassign(const Context& context, ReassignOptions& options) {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return unthrottle(context, cluster); });
   const auto to = parse_brokers(options.to);
   if (!to || to->contains(options.from)) {
-    complain(context, to ? "--to names the broker of --from" : fmt::format("'{}' is no list of brokers", options.to),
-             "Write the brokers' ids: --to 1,2,3");
+    complain(context, to ? "--to includes the --from broker" : fmt::format("invalid broker list '{}'", options.to),
+             "Use comma-separated broker ids: --to 1,2,3");
     return ExitCode::usage;
   }
   const bool has_change = !to->empty() || options.replication_factor > 0;
   if (options.from < 0 && (options.topics.empty() || !has_change)) {
     complain(context, "nothing to move",
-             "Give --topic T with --to BROKERS or --replication-factor N, or --from BROKER, --list or --cancel");
+             "Specify --topic T with --to BROKERS or --replication-factor N, or use --from BROKER, --list or --cancel");
     return ExitCode::usage;
   }
   if (!read_throttle(context, options.throttle, options.moves)) return ExitCode::usage;
@@ -203,20 +204,21 @@ ExitCode run_reassign(const Context& context, ReassignOptions& options) {
 
 void add_cluster_reassign(Command cluster, Context& context) {
   auto options = std::make_shared<ReassignOptions>();
-  Command command = cluster.add_command("reassign", "Move replicas to other brokers; show the plan first");
-  command.add_option("--topic", options->topics, "Topics to move; may be repeated");
-  command.add_option("--to", options->to, "Brokers that may hold the replicas, as 1,2,3 (default: all that run)");
+  Command command = cluster.add_command("reassign", "Reassign replicas to other brokers; shows the plan first");
+  command.add_option("--topic", options->topics, "Topics to reassign; may be repeated");
+  command.add_option("--to", options->to, "Target brokers, such as 1,2,3 (default: all running brokers)");
   command.add_option("--from", options->from, "Move only the replicas of this broker").not_negative();
-  command.add_option("--replication-factor", options->replication_factor, "New number of replicas of each partition")
-      .between(1, 100);
+  command.add_option("--replication-factor", options->replication_factor, "New replication factor").between(1, 100);
   command.add_option("--throttle", options->throttle,
-                     "Bytes per second that each broker may copy, as 50MB; waits, and then removes the limit");
-  command.add_flag("--wait", options->moves.waits, "Wait until the moves are complete");
+                     "Replication throttle per broker in bytes per second, such as 50MB; waits for completion, then "
+                     "removes the throttle");
+  command.add_flag("--wait", options->moves.waits, "Wait until the reassignments are complete");
   command.add_flag("--dry-run", options->moves.is_dry_run, "Only show the plan");
   command.add_flag("-y,--yes", options->moves.is_sure, "Do not ask for confirmation");
-  command.add_flag("--list", options->lists, "Show the moves under way");
-  command.add_flag("--cancel", options->cancels, "Move back what is not complete, of all topics or those of --topic");
-  command.add_flag("--unthrottle", options->unthrottles, "Remove the limits that an interrupted command has left");
+  command.add_flag("--list", options->lists, "List reassignments in progress");
+  command.add_flag("--cancel", options->cancels,
+                   "Cancel reassignments in progress, for all topics or those in --topic");
+  command.add_flag("--unthrottle", options->unthrottles, "Remove replication throttles left by an interrupted command");
   command.runs([options, &context] { return run_reassign(context, *options); });
 }
 

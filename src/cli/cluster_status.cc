@@ -17,14 +17,15 @@ static task<client::client_result<ClusterReport>> ask_for_report(client::Cluster
   MOLDAU_CO_TRY(const auto configs, co_await client::configs_of_topics(cluster, std::move(names), {setting}));
   for (const auto& [topic, entries] : configs)
     if (const auto number = client::number_in(entries, setting)) report.min_insync_replicas[topic] = *number;
-  // Brokers pass these two on to the controller. The report is needed most when there is none.
+  // Brokers forward DescribeQuorum and ListPartitionReassignments to the active controller. Tolerate its absence,
+  // because that is when the report is needed most.
   const auto quorum = co_await client::describe_quorum(cluster);
   if (!quorum && quorum.error().kind != client::Error::Kind::timed_out && !client::is_worth_retrying(quorum.error()))
     co_return fail(quorum.error());
   if (quorum && quorum->leader_id >= 0) {
     report.controller_id = quorum->leader_id;
     report.silent_voters = quorum->missing_voters();
-    std::erase_if(report.silent_voters, [&report](int32_t id) {  // what is down is named as such
+    std::erase_if(report.silent_voters, [&report](int32_t id) {  // fenced brokers are reported separately
       const client::BrokerDescription* broker = report.cluster.find(id);
       return broker != nullptr && broker->is_fenced;
     });
@@ -47,7 +48,7 @@ static task<ExitCode> show_status(const Context& context, client::Cluster& clust
 void add_cluster_status(Command cluster, Context& context) {
   Command command = cluster.add_command(
       "status",
-      "Say whether the cluster is healthy; exit code 1 if it fails producers or consumers, or no controller answers");
+      "Report cluster health; exit code 1 if partitions are offline or under min ISR, or no controller responds");
   command.runs([&context] {
     return run_with_cluster(context, [&](client::Cluster& connected) { return show_status(context, connected); });
   });

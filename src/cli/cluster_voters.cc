@@ -22,7 +22,9 @@ static task<ExitCode> change_voters(const Context& context, client::Cluster& clu
   }
   print(fmt::format("Node {} is {} voter of the metadata quorum.\n", node, is_voter ? "now a" : "no longer a"));
   if (const auto quorum = co_await client::describe_quorum(cluster); quorum && quorum->voters.size() == 2)
-    print("The quorum has two voters and needs both. Start a third controller, then: moldau cluster add-voter ID\n");
+    print(
+        "The quorum has two voters and cannot tolerate a failure. Start a third controller, then: moldau cluster "
+        "add-voter ID\n");
   co_return ExitCode::ok;
 }
 
@@ -30,7 +32,7 @@ static void add_change(Command cluster, Context& context, const char* name, cons
                        bool is_voter) {
   auto node = std::make_shared<int32_t>(-1);
   Command command = cluster.add_command(name, about);
-  command.add_option("node", *node, "Id of the controller").required().not_negative();
+  command.add_option("node", *node, "Controller id").required().not_negative();
   command.runs([=, &context] {
     return run_with_cluster(context, [&](client::Cluster& connected) {
       return change_voters(context, connected, *node, change, is_voter);
@@ -39,9 +41,9 @@ static void add_change(Command cluster, Context& context, const char* name, cons
 }
 
 void add_cluster_voters(Command cluster, Context& context) {
-  add_change(cluster, context, "add-voter", "Let a running controller vote in the metadata quorum", client::add_voter,
-             true);
-  add_change(cluster, context, "remove-voter", "Take a controller, running or lost, out of the metadata quorum",
+  add_change(cluster, context, "add-voter", "Add a running controller to the metadata quorum as a voter",
+             client::add_voter, true);
+  add_change(cluster, context, "remove-voter", "Remove a voter, running or not, from the metadata quorum",
              client::remove_voter, false);
 }
 

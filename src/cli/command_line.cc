@@ -16,7 +16,7 @@ namespace moldau::cli {
 namespace {
 
 constexpr const char* footer = R"(
-Exit codes: 0 success; 1 refused or failed; 2 invalid command line; 3 no broker reachable; 4 damaged data found;
+Exit codes: 0 success; 1 rejected or failed; 2 invalid command line; 3 no broker reachable; 4 corrupt data found;
             5 timed out; 10 doctor has findings; 130 interrupted.
 Environment: MOLDAU_BOOTSTRAP_SERVER and MOLDAU_COMMAND_CONFIG set the defaults of --bootstrap-server and
              --command-config.
@@ -31,7 +31,7 @@ Examples:
   moldau log verify ./moldau-data)";
 
 constexpr const char* command_footer = R"(
-'moldau --help' lists the options of all commands, such as --bootstrap-server and --json, and the exit codes.)";
+'moldau --help' lists the global options, such as --bootstrap-server and --json, and the exit codes.)";
 
 }  // namespace
 
@@ -48,7 +48,7 @@ int run_command_line(int argc, const char* const* argv) {
           .from_environment("MOLDAU_BOOTSTRAP_SERVER")
           .shows_default();
   app.add_option("-C,--command-config", context.command_config,
-                 "File of Kafka's client properties: how to connect with TLS and log in")
+                 "Kafka client properties file with TLS and SASL settings")
       .from_environment("MOLDAU_COMMAND_CONFIG");
   app.add_option("--timeout", context.timeout, "Time limit for a request, including retries, such as 500ms or 2m")
       .shows_default();
@@ -74,11 +74,11 @@ int run_command_line(int argc, const char* const* argv) {
   add_storage(app, context);
   add_api_versions(app, context);
 
-  // Names in Kafka's protocol have at most 32767 bytes.
+  // Strings in the Kafka protocol are limited to 32767 bytes.
   constexpr size_t longest_argument = 32'000;
   for (int i = 1; i < argc; ++i)
     if (std::string_view(argv[i]).size() > longest_argument) {
-      complain(context, fmt::format("argument {} has more than {} bytes", i, longest_argument), "Shorten it");
+      complain(context, fmt::format("argument {} is longer than {} bytes", i, longest_argument), "Shorten it");
       return static_cast<int>(ExitCode::usage);
     }
   const auto work = line.read(argc, argv);

@@ -1,4 +1,4 @@
-// An invalid command line gets one line that names the wrong word, and one that says what to do.
+// An invalid command line produces one line that identifies the bad argument and one line of advice.
 #include "cli/command_line.h"
 
 #include <gmock/gmock.h>
@@ -38,7 +38,7 @@ TEST(CommandLine, a_missing_or_unknown_command_lists_the_available_ones) {
   expect_usage({"group", "lag"}, "group: unknown command 'lag'; available: list,");
 }
 
-TEST(CommandLine, a_missing_argument_is_named) {
+TEST(CommandLine, reports_a_missing_argument) {
   expect_usage({"topic", "create"}, "topic create: missing argument 'name'\n        See: moldau topic create --help\n");
   expect_usage({"produce"}, "produce: missing argument 'topic'\n");
   expect_usage({"directory", "move", "t"}, "directory move: missing argument 'partition'\n");
@@ -47,7 +47,7 @@ TEST(CommandLine, a_missing_argument_is_named) {
   expect_usage({"topic", "create", "t", "--set"}, "--set needs a value\n");
 }
 
-TEST(CommandLine, the_first_unknown_word_is_named) {
+TEST(CommandLine, reports_the_first_unknown_argument) {
   expect_usage({"topic", "create", "t", "--config", "retention.ms=5"}, "topic create: unknown option --config\n");
   expect_usage({"topic", "create", "t", "--config=retention.ms=5"}, "topic create: unknown option --config\n");
   expect_usage({"consume", "t", "-x"}, "consume: unknown option -x\n");
@@ -65,21 +65,21 @@ TEST(CommandLine, an_invalid_value_is_explained) {
                "--decode: invalid value 'all'; expected one of auto, metadata, groups, transactions, shares, none\n");
   expect_usage({"topic", "list", "-b", "a:1", "-b", "b:2"}, "--bootstrap-server was given more than once\n");
   expect_usage({"topic", "list", "--timeout", "soon"},
-               "invalid timeout 'soon'\n        Write --timeout 30s, 500ms or 2m\n");
+               "invalid timeout 'soon'\n        Use --timeout 30s, 500ms or 2m\n");
 }
 
 TEST(CommandLine, an_invalid_broker_address_shows_the_right_form) {
   expect_usage({"topic", "list", "-b", "http://127.0.0.1:9092"},
                "invalid broker address 'http://127.0.0.1:9092': remove http://\n"
-               "        Write --bootstrap-server 127.0.0.1:9092\n");
+               "        Use --bootstrap-server 127.0.0.1:9092\n");
   for (const char* wrong : {"host:", ":9092", "host:99999", "host:kafka", "::1:9092"})
     expect_usage(
         {"topic", "list", "-b", wrong},
-        ("invalid broker address '" + std::string(wrong) + "'\n        Write --bootstrap-server host:port").c_str());
-  expect_usage({"topic", "list", "-b", ""}, "--bootstrap-server names no broker\n");
+        ("invalid broker address '" + std::string(wrong) + "'\n        Use --bootstrap-server host:port").c_str());
+  expect_usage({"topic", "list", "-b", ""}, "--bootstrap-server is empty\n");
 }
 
-TEST(CommandLine, a_missing_folder_is_named) {
+TEST(CommandLine, reports_a_missing_directory) {
   for (const std::vector<const char*>& words :
        {std::vector<const char*>{"log", "salvage", "/nowhere/t-0", "--to", "/nowhere/u-0"},
         std::vector<const char*>{"log", "repair-index", "/nowhere/t-0"}})

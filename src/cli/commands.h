@@ -1,5 +1,5 @@
-// One function for each command of `moldau`: it declares the command, its options and the function that runs it. Each
-// command has its own file. The context is filled before the command runs, not when it is declared.
+// One function per `moldau` command, which declares the command, its options and its handler. Each command has its own
+// file. The context is populated before the command runs, not when it is declared.
 #pragma once
 
 #include "cli/arguments.h"

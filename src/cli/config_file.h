@@ -1,4 +1,4 @@
-// Reads a node's configuration, for the commands that act for a node: `server` and `storage`.
+// Loads a node's configuration for the commands that need it, such as `server` and `storage`.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,7 @@ struct ConfigSource {
   bool strict = false;                 // unknown keys are errors
 };
 
-// Returns null after reporting on standard error what is wrong, a line for each problem.
+// On failure, prints one line per problem to standard error and returns null.
 [[nodiscard]] std::optional<metadata::LoadedConfig> load_config(const ConfigSource& source);
 
 }  // namespace moldau::cli

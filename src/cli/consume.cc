@@ -19,10 +19,10 @@ using client::TopicPartition;
 
 struct Start {
   int64_t offset = 0;
-  int64_t end = 0;  // the partition's end at the time of the lookup
+  int64_t end = 0;  // end offset at the time of the lookup
 };
 
-// Finds the offset at which to start reading each partition, and its current end.
+// Looks up the starting offset and the current end offset of each partition.
 task<client::client_result<std::map<TopicPartition, Start>>> find_starts(const ConsumeOptions& options,
                                                                          client::Cluster& cluster) {
   MOLDAU_CO_TRY(const auto topic, co_await cluster.topic(options.from.topic));
@@ -81,7 +81,7 @@ task<ExitCode> consume(const Context& context, const ConsumeOptions& options, Re
     const int32_t wait_ms = static_cast<int32_t>(std::min<int64_t>(500, options.idle_ms.value_or(500)));
     const auto fetched = co_await fetcher.poll(wait_ms);
     if (!fetched) {
-      // A leader may have ended; another takes its place, or it comes back.
+      // The leader may have failed. Retry until it restarts or a new one is elected.
       if (!give_up_us) give_up_us = cluster.retry_deadline_us();
       if (client::is_worth_retrying(fetched.error()) && co_await cluster.back_off(*give_up_us)) continue;
       output.report();
@@ -134,7 +134,7 @@ ExitCode run_consume(const Context& context, const ConsumeWords& words, bool has
   const auto from = parse_partition_list(words.from);
   if (!from)
     return refuse(context, fmt::format("invalid topic or partition list '{}'", words.from),
-                  "Write orders, or orders:0,2,5-7");
+                  "Use TOPIC or TOPIC:PARTITIONS, such as orders:0,2,5-7");
   options.from = *from;
   options.group = words.group;
   options.from_beginning = words.from_beginning;
@@ -148,30 +148,30 @@ ExitCode run_consume(const Context& context, const ConsumeWords& words, bool has
     if (const auto ago = parse_duration_ms(words.since); !options.since_ms && ago) options.since_ms = -std::abs(*ago);
     if (!options.since_ms)
       return refuse(context, fmt::format("invalid time '{}'", words.since),
-                    "Write --since 2h, or --since 2026-11-22T16:00:00Z");
+                    "Use --since 2h, or --since 2026-11-22T16:00:00Z");
   }
   if (!words.idle.empty()) {
     options.idle_ms = parse_duration_ms(words.idle);
     if (!options.idle_ms || *options.idle_ms <= 0)
-      return refuse(context, fmt::format("invalid duration '{}'", words.idle), "Write --idle 500ms or --idle 10s");
+      return refuse(context, fmt::format("invalid duration '{}'", words.idle), "Use --idle 500ms or --idle 10s");
   }
   if (words.from_beginning + has_offset + has_tail + !words.since.empty() > 1)
-    return refuse(context, "the starting point is given more than once",
-                  "Give only one of --from-beginning, --offset, --since, --tail");
+    return refuse(context, "more than one start position specified",
+                  "Specify only one of --from-beginning, --offset, --since, --tail");
   if (words.isolation == "read_committed")
     options.isolation = client::Isolation::read_committed;
   else if (words.isolation != "read_uncommitted")
     return refuse(context, fmt::format("invalid isolation level '{}'", words.isolation),
-                  "Write read_committed or read_uncommitted");
+                  "Use read_committed or read_uncommitted");
   auto format = RecordFormat::parse(context.is_json ? "json" : words.format);
   if (!format)
     return refuse(context, fmt::format("invalid format '{}'", words.format),
-                  "Write value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");
+                  "Use value, key-value, full, json, or a template such as '%t-%p@%o %k=%v\\n'");
   RecordOutput output(options, std::move(*format), words.is_quiet || !is_output_terminal());
   if (!options.group.empty()) {
     if (has_offset || has_tail || !words.since.empty() || !options.from.partitions.empty())
       return refuse(
-          context, "--group reads from the group's committed offsets and chooses partitions itself",
+          context, "--group starts from the group's committed offsets and assigns partitions automatically",
           "Change the offsets first with: moldau group seek. Only --from-beginning is allowed, for a new group");
   }
   return run_until_stopped(context, [&](client::Cluster& cluster, StopRequest& stop) {

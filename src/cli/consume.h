@@ -18,7 +18,7 @@ struct ConsumeOptions {
   PartitionList from;
   std::string group;                // empty: read without a group
   std::optional<int64_t> offset;    // negative: relative to the end
-  std::optional<int64_t> since_ms;  // since 1970; negative: relative to now
+  std::optional<int64_t> since_ms;  // Unix time; negative: relative to now
   std::optional<int64_t> tail;
   bool from_beginning = false;
   std::optional<int64_t> count;
@@ -38,8 +38,8 @@ class RecordOutput {
   [[nodiscard]] bool put(const client::TopicPartition& partition, const client::FetchedRecord& record);
   // Flushes standard output; call it after each batch of records. Returns false if the output cannot be written.
   [[nodiscard]] bool flush();
-  // Returns `failed` and prints an error if the output could not be written; `ok` if its reader closed the pipe, as
-  // `head` does; `timed_out` if fewer than `count` records came.
+  // Returns `failed` and prints an error if the output could not be written; `ok` if the reader closed the pipe, as
+  // `head` does; `timed_out` if fewer than `count` records arrived.
   [[nodiscard]] ExitCode exit_code_at_end(const Context& context) const;
   // Prints the number of records to standard error if that is a terminal and the records went elsewhere.
   void report();

@@ -1,4 +1,4 @@
-// `moldau consume --group`: prints what a member of a consumer group reads.
+// `moldau consume --group`: consumes and prints records as a consumer group member.
 //
 // Records are printed on a thread of their own, because whoever reads the output may be slow (`| less`), and the member
 // keeps its place in the group meanwhile. Their offsets are committed once the output is flushed.
@@ -22,10 +22,10 @@ using client::Error;
 using client::FetchedRecord;
 using client::TopicPartition;
 
-constexpr size_t records_at_once = 1000;  // between two flushes
+constexpr size_t records_at_once = 1000;
 constexpr int64_t heartbeat_check_us = 500'000;
 constexpr int64_t pause_after_error_us = 500'000;
-constexpr int64_t last_words_ms = 5000;  // for commit and leave after a stop signal
+constexpr int64_t last_words_ms = 5000;  // for the final commit and LeaveGroup after a stop signal
 
 class GroupReading {
  public:
@@ -45,7 +45,7 @@ class GroupReading {
   task<ExitCode> run();
 
  private:
-  // Returns an error that does not pass by itself.
+  // Retries retriable errors once the member has had an assignment; returns any other error.
   task<client_result<>> read_all();
   task<client_result<>> read_some();
   task<client_result<>> note_assignment();
@@ -62,12 +62,12 @@ class GroupReading {
   client::Cluster& cluster_;
   StopRequest& stop_;
   client::GroupConsumer consumer_;
-  std::map<TopicPartition, int64_t> ends_;  // for --until-end: where each partition ended when this member first had it
+  std::map<TopicPartition, int64_t> ends_;  // for --until-end: end offsets at the time of first assignment
   int assignments_ = 0;
   int64_t last_record_us_ = 0;
   bool goes_on_ = true;
   bool is_waiting_for_broker_ = false;
-  // Of the records that are being printed.
+  // State of the batch that is being printed.
   size_t printed_ = 0;
   bool is_printing_ = false;
   runtime::Signal has_printed_;
@@ -92,7 +92,7 @@ task<ExitCode> GroupReading::run() {
   co_return was_stopped ? ExitCode::interrupted : output_.exit_code_at_end(context_);
 }
 
-// Whatever the member waits for then ends at once, such as the other members' joining.
+// On a stop signal, aborts whatever the member is blocked on, such as a JoinGroup request.
 task<void> GroupReading::give_up_when_stopped() {
   while (goes_on_ && !stop_.is_requested) co_await stop_.changed.wait();
   if (stop_.is_requested) cluster_.give_up();
@@ -115,10 +115,10 @@ task<client_result<>> GroupReading::read_all() {
       is_waiting_for_broker_ = false;
       continue;
     }
-    // Whoever was a member waits for brokers that restart, however long it takes.
+    // Once it has joined, the member retries indefinitely so that it survives broker restarts.
     if (stop_.is_requested || assignments_ == 0 || !client::is_worth_retrying(done.error())) co_return done;
     if (!std::exchange(is_waiting_for_broker_, true))
-      warn(context_, fmt::format("{}; trying again until it works", done.error().message));
+      warn(context_, fmt::format("{}; retrying indefinitely", done.error().message));
     (void)co_await stop_.changed.wait_until(runtime::Shard::current().now_us() + pause_after_error_us);
   }
   co_return client_result<>{};
@@ -158,8 +158,8 @@ task<client_result<>> GroupReading::note_assignment() {
     }
   }
   if (consumer_.assignment().empty())
-    warn(context_, fmt::format("group {} has no partition of {} left for this member; it waits for one", options_.group,
-                               options_.from.topic));
+    warn(context_, fmt::format("group {} assigned no partitions of {} to this member; waiting for an assignment",
+                               options_.group, options_.from.topic));
   assignments_ = consumer_.assignments();
   last_record_us_ = runtime::Shard::current().now_us();
   co_return client_result<>{};
@@ -180,20 +180,20 @@ task<client_result<>> GroupReading::print(const client::FetchedPartition& fetche
   while (!left.empty()) {
     const auto now = left.first(std::min(left.size(), records_at_once));
     co_await print_off_shard(fetched.partition, now);
-    // Records that did not reach the output are not done.
+    // Do not commit records that did not reach the output.
     if (printed_ == 0) co_return client_result<>{};
     consumer_.done(fetched.partition, now[printed_ - 1].offset + 1);
     left = left.subspan(printed_);
     last_record_us_ = runtime::Shard::current().now_us();
     if (!goes_on_ || stop_.is_requested) co_return client_result<>{};
   }
-  // Behind the last record there may be markers of transactions.
+  // Transaction markers may follow the last record.
   consumer_.done(fetched.partition, std::min(fetched.next_offset, end));
   if (fetched.error && !client::is_worth_retrying(*fetched.error)) co_return fail(Error(*fetched.error));
   co_return client_result<>{};
 }
 
-// Sets `printed_` to how many of them were printed and flushed, and `goes_on_` to whether more are wanted.
+// Sets `printed_` to the number of records printed and flushed, and `keep_running_` to whether to continue.
 task<void> GroupReading::print_off_shard(const TopicPartition& partition, std::span<const FetchedRecord> records) {
   printed_ = 0;
   is_printing_ = true;

@@ -86,7 +86,8 @@ bool is_error_terminal() { return ::isatty(STDERR_FILENO) == 1; }
 bool confirm(bool is_sure, std::string_view question) {
   if (is_sure || ::isatty(STDIN_FILENO) != 1 || !is_error_terminal()) return true;
   fmt::print(stderr, "{} [y/N] ", question);
-  // A command that can be stopped in an orderly way blocks these signals, but here it has nothing to put in order.
+  // Commands that shut down gracefully block these signals. There is nothing to clean up at the prompt, so let them
+  // terminate the process.
   sigset_t stops;
   sigset_t before;
   sigemptyset(&stops);

@@ -1,7 +1,7 @@
 // The options that all commands share, and functions that print results and errors.
 //
-// Results go to standard output; errors, progress and questions go to standard error. With --json, results and errors
-// are JSON, one value per line.
+// Results go to standard output; errors, progress and prompts go to standard error. With --json, results and errors are
+// JSON, one value per line.
 #pragma once
 
 #include <boost/json/value.hpp>
@@ -17,7 +17,7 @@ namespace moldau::cli {
 
 struct Context {
   std::string bootstrap = "127.0.0.1:9092";  // host:port[,host:port]...
-  std::string command_config;                // a file of Kafka's client properties; empty: plain text
+  std::string command_config;                // Kafka client properties file; empty: PLAINTEXT
   std::string timeout = "30s";
   std::string client_id = "moldau-cli";
   bool is_json = false;
@@ -29,7 +29,7 @@ void complain(const Context& context, const client::Error& error);
 // Reports an error that was found before any request was sent.
 void complain(const Context& context, std::string_view message, std::string_view advice);
 
-// Tells something that the user should know, although the command goes on.
+// Prints a warning; the command continues.
 void warn(const Context& context, std::string_view message);
 
 // Reports the error and returns its exit code.
@@ -37,7 +37,7 @@ void warn(const Context& context, std::string_view message);
 
 [[nodiscard]] bool is_output_terminal();
 [[nodiscard]] bool is_error_terminal();
-// Asks the user on the terminal. Returns true without asking if `is_sure`, or if no terminal is attached (scripts).
+// Prompts for confirmation. Returns true without prompting if `assume_yes` is set or no terminal is attached (scripts).
 [[nodiscard]] bool confirm(bool is_sure, std::string_view question);
 
 }  // namespace moldau::cli

@@ -38,7 +38,7 @@ task<ExitCode> list(const Context& context, const ListOptions& options, client::
   DeadLetterReader reader(cluster, options.topic, {});
   if (const auto begun = co_await reader.begin(options.all); !begun) co_return fail_with(context, begun.error());
   using enum Table::Align;
-  Table table({{"LETTER"}, {"RECORD"}, {"GROUP"}, {"DELIVERIES", right}, {"WHY"}, {"VALUE"}});
+  Table table({{"DEAD LETTER"}, {"RECORD"}, {"GROUP"}, {"DELIVERIES", right}, {"REASON"}, {"VALUE"}});
   int64_t count = 0;
   while (true) {
     const auto letters = co_await reader.read();
@@ -58,11 +58,12 @@ task<ExitCode> list(const Context& context, const ListOptions& options, client::
   if (context.is_json) co_return ExitCode::ok;
   if (count == 0) {
     print(options.all ? "There are no dead letters.\n"
-                      : "There are no dead letters that were not sent back. --all shows the others.\n");
+                      : "There are no pending dead letters. --all includes those already resent.\n");
     co_return ExitCode::ok;
   }
   print(table.to_string());
-  if (count > options.count) print(fmt::format("{} more. -n shows more of them.\n", count_text(count - options.count)));
+  if (count > options.count)
+    print(fmt::format("{} more not shown. Use -n to raise the limit.\n", count_text(count - options.count)));
   co_return ExitCode::ok;
 }
 
@@ -70,9 +71,9 @@ task<ExitCode> list(const Context& context, const ListOptions& options, client::
 
 void add_dead_letter_list(Command dead_letter, Context& context) {
   auto options = std::make_shared<ListOptions>();
-  Command command = dead_letter.add_command("list", "Show dead letters, and why each record was given up");
-  command.add_option("topic", options->topic, "The topic of dead letters").required();
-  command.add_flag("--all", options->all, "Also those that were sent back");
+  Command command = dead_letter.add_command("list", "List dead letters and the reason for each");
+  command.add_option("topic", options->topic, "The dead-letter topic").required();
+  command.add_flag("--all", options->all, "Include dead letters that were already resent");
   command.add_option("-n,--count", options->count, "Show at most N").not_negative().shows_default();
   command.runs([options, &context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return list(context, *options, cluster); });

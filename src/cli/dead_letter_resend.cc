@@ -20,7 +20,7 @@ static task<ExitCode> resend(const Context& context, const std::string& topic, b
                                    {"deleted", resent.deleted},
                                    {"undeliverable", resent.undeliverable}});
   else if (!resent.error || resent.records > 0)
-    print(fmt::format("Sent back {} record{}.\n", count_text(resent.records), resent.records == 1 ? "" : "s"));
+    print(fmt::format("Resent {} record{}.\n", count_text(resent.records), resent.records == 1 ? "" : "s"));
   if (resent.error) co_return fail_with(context, *resent.error);
   co_return resent.deleted + resent.undeliverable > 0 ? ExitCode::failed : ExitCode::ok;
 }
@@ -29,13 +29,16 @@ void add_dead_letter_resend(Command dead_letter, Context& context) {
   auto topic = std::make_shared<std::string>();
   auto skips = std::make_shared<bool>(false);
   auto is_sure = std::make_shared<bool>(false);
-  Command command = dead_letter.add_command("resend", "Write the records of dead letters to their topics again");
-  command.add_option("topic", *topic, "The topic of dead letters").required();
-  command.add_flag("--skip-undeliverable", *skips, "Go on behind letters whose topic is gone or refuses their size");
+  Command command = dead_letter.add_command("resend", "Resend dead-lettered records to their source topics");
+  command.add_option("topic", *topic, "The dead-letter topic").required();
+  command.add_flag("--skip-undeliverable", *skips,
+                   "Skip dead letters whose source topic no longer exists or rejects them as too large");
   command.add_flag("-y,--yes", *is_sure, "Do not ask for confirmation");
   command.runs([topic, skips, is_sure, &context] {
-    if (!confirm(*is_sure, fmt::format("Send back all records of {}? Every group of their topics will get them again",
-                                       printable(*topic))))
+    if (!confirm(*is_sure,
+                 fmt::format(
+                     "Resend all records of {}? Every group that consumes their source topics will receive them again",
+                     printable(*topic))))
       return ExitCode::failed;
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return resend(context, *topic, *skips, cluster); });

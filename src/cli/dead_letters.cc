@@ -66,9 +66,9 @@ int64_t DeadLetterReader::unread() const {
   return count;
 }
 
-// Anybody may write to a topic of dead letters, and a stray record must not hold up the letters behind it. In any other
-// topic, such a record shows that the user has named the wrong one. A user who may not see the setting goes by the
-// name.
+// Any producer can write to a dead-letter topic, and a stray record must not block the dead letters after it. In any
+// other topic, such a record means that the user specified the wrong topic. If the topic config cannot be read, for
+// example without DescribeConfigs permission, the topic name decides.
 task<bool> DeadLetterReader::may_skip_strays() {
   if (!takes_dead_letters_) {
     const std::string name(client::takes_dead_letters_config);

@@ -1,4 +1,4 @@
-// The dead letters of a topic.
+// Reads and formats the records of a dead-letter topic.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -10,18 +10,19 @@
 
 namespace moldau::cli {
 
-// Reads the letters of a topic, up to its end at the time of begin().
+// Reads a dead-letter topic up to its end offsets at the time of begin().
 class DeadLetterReader {
  public:
-  // `options` limit the letters' size; the isolation level is always read_committed.
+  // `options` limit the fetch size; the isolation level is always read_committed.
   DeadLetterReader(client::Cluster& cluster, std::string topic, client::FetchOptions options)
       : cluster_(cluster), topic_(std::move(topic)), fetcher_(cluster, committed_only(options)) {}
 
-  // Skips those that have been sent back, unless it is to begin `from_first`.
+  // Skips dead letters that were already resent, unless `from_beginning` is set.
   client::task<client::client_result<>> begin(bool from_first);
-  // Returns some of them; none at the end, or if it has found none when the environment's uptime reaches `deadline_ms`.
+  // Returns the next dead letters. The result is empty at the end of the topic, or if none were found before the
+  // environment's uptime reached `deadline_ms`.
   client::task<client::client_result<std::vector<client::DeadLetter>>> read(int64_t deadline_ms = INT64_MAX);
-  // The number of offsets behind what read() has returned.
+  // The number of offsets that remain to be read.
   [[nodiscard]] int64_t unread() const;
 
  private:
@@ -36,7 +37,7 @@ class DeadLetterReader {
   client::Fetcher fetcher_;
   std::map<client::TopicPartition, int64_t> positions_;
   std::map<client::TopicPartition, int64_t> ends_;
-  bool takes_dead_letters_ = false;  // the topic's setting, once it has been read
+  bool takes_dead_letters_ = false;  // cached from the topic config
 };
 
 [[nodiscard]] boost::json::object letter_json(const client::DeadLetter& letter);

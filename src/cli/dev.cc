@@ -1,5 +1,5 @@
-// `moldau dev`: a throw-away broker for a test suite, on a free port, with its data in memory. It ends with the process
-// that has started it.
+// `moldau dev`: a throwaway broker for test suites, on a free port, with its data in memory. It exits when its parent
+// process does.
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
@@ -33,7 +33,7 @@ struct DevOptions {
 constexpr std::string_view folder_prefix = "moldau-dev-";
 constexpr uintmax_t least_memory_bytes = 1 << 30;
 
-// Where files are kept in memory, if there is room: containers often have 64 MB.
+// Prefers tmpfs if it has enough space: containers often limit /dev/shm to 64 MB.
 fs::path place_for_data() {
   const fs::path memory = "/dev/shm";
   std::error_code error;
@@ -43,8 +43,8 @@ fs::path place_for_data() {
              : fs::temp_directory_path();
 }
 
-// Whoever holds the lock is alive; a broker that was killed has left its folder. Returns the descriptor that holds it,
-// or -1 if somebody else does.
+// A running broker holds the lock, so an unlocked directory was left by a killed one. Returns the file descriptor that
+// holds the lock, or -1 if it cannot be acquired.
 int lock_folder(const fs::path& folder) {
   const int file = open((folder / "lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (file >= 0 && flock(file, LOCK_EX | LOCK_NB) == 0) return file;
@@ -54,7 +54,7 @@ int lock_folder(const fs::path& folder) {
 
 void remove_left_folders(const fs::path& place) {
   std::error_code error;
-  // A younger one may belong to a broker that is just about to lock it.
+  // A newer directory may belong to a broker that is about to lock it.
   const auto youngest = fs::file_time_type::clock::now() - std::chrono::minutes(1);
   for (const fs::directory_entry& entry : fs::directory_iterator(place, error)) {
     if (!entry.path().filename().string().starts_with(folder_prefix)) continue;
@@ -66,15 +66,15 @@ void remove_left_folders(const fs::path& place) {
   }
 }
 
-// Whether the process that has started this one had ended before we could see it, so that another has adopted this one.
-// A process begins in its parent's session, and leaves it only to lead one of its own.
+// Whether the original parent has already exited and this process was reparented. A process starts in its parent's
+// session and can leave it only by becoming a session leader.
 bool is_adopted(pid_t parent) {
   const pid_t session = getsid(0);
   const pid_t session_of_parent = getsid(parent);
   return parent > 0 && session_of_parent >= 0 && session != getpid() && session != session_of_parent;
 }
 
-// A thread, because the signal that Linux can send at a parent's death comes when the parent's thread ends.
+// Polls from a thread, because PR_SET_PDEATHSIG fires when the parent thread exits, not the parent process.
 std::jthread end_with_parent(fs::path folder, pid_t parent) {
   return std::jthread([folder = std::move(folder), parent](const std::stop_token& stop) {
     std::mutex mutex;
@@ -93,15 +93,15 @@ std::jthread end_with_parent(fs::path folder, pid_t parent) {
 ExitCode run_dev(const DevOptions& options) {
   const pid_t parent = getppid();
   if (is_adopted(parent)) {
-    fmt::print(stderr, "moldau: the process that has started this broker has ended, so the broker ends too\n");
+    fmt::print(stderr, "moldau: the parent process has already exited; not starting the broker\n");
     return ExitCode::failed;
   }
   const fs::path place = place_for_data();
   remove_left_folders(place);
   std::string folder = place / (std::string(folder_prefix) + "XXXXXX");
-  // The lock stays until this process ends.
+  // The lock is held until this process exits.
   if (mkdtemp(folder.data()) == nullptr || lock_folder(folder) < 0) {
-    fmt::print(stderr, "moldau: cannot create a folder in {}\n", place.string());
+    fmt::print(stderr, "moldau: cannot create a directory in {}\n", place.string());
     return ExitCode::failed;
   }
   ConfigSource source;
@@ -121,7 +121,7 @@ ExitCode run_dev(const DevOptions& options) {
   }
   set_log_level(LogLevel::error);
   server::RunOptions run;
-  // Not earlier: the thread must not take the signals that the node waits for.
+  // Start the thread no earlier than this, or it could receive the signals that the node waits for.
   run.on_starting = [folder, parent](server::Node&) -> std::shared_ptr<void> {
     return std::make_shared<std::jthread>(end_with_parent(folder, parent));
   };
@@ -141,9 +141,10 @@ ExitCode run_dev(const DevOptions& options) {
 void add_dev(Command app) {
   const auto options = std::make_shared<DevOptions>();
   Command command = app.add_command(
-      "dev", "Run a throw-away broker for tests: prints its address, keeps its data in memory, ends with its parent");
-  command.add_option("--port", options->port, "Its port (default: a free one)").between(0, 65535);
-  command.add_option("--override", options->overrides, "Set KEY=VALUE of the node's configuration; may be repeated");
+      "dev",
+      "Run a throwaway broker for tests: prints its address, keeps its data in memory, exits with its parent process");
+  command.add_option("--port", options->port, "Listener port (default: any free port)").between(0, 65535);
+  command.add_option("--override", options->overrides, "Override a node setting, KEY=VALUE; may be repeated");
   command.runs([options] { return run_dev(*options); });
 }
 

@@ -20,8 +20,8 @@ struct DirectoryMoveOptions {
 };
 
 struct Place {
-  std::string directory;                // the current log's
-  std::optional<int64_t> records_left;  // to copy; null if no move is in progress
+  std::string directory;                // of the current log
+  std::optional<int64_t> records_left;  // future log's lag; null if no move is in progress
 };
 
 Place place_of(const std::vector<client::LogDirectoryMetadata>& directories, const DirectoryMoveOptions& options) {

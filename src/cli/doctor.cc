@@ -22,7 +22,7 @@ struct DoctorWords {
 };
 
 constexpr int64_t usual_pause_ms = 60'000;
-// A broker that is silent for longer is a finding, and an examination must end.
+// Bounds the duration of a run. A broker that takes longer to respond is reported as a finding.
 constexpr int64_t longest_timeout_ms = 5'000;
 
 task<ExitCode> examine_once(const Context& context, const doctor::ExaminationOptions& options, client::Cluster& cluster,
@@ -74,13 +74,13 @@ ExitCode run_doctor(Context context, const DoctorWords& words) {
   };
   const auto window_ms = parse_duration_ms(words.since);
   if (!window_ms || *window_ms <= 0)
-    return refuse(fmt::format("invalid duration '{}'", words.since), "Write --since 10m, 90s or 1h");
+    return refuse(fmt::format("invalid duration '{}'", words.since), "Use --since 10m, 90s or 1h");
   const auto pause_ms = words.watch.empty() ? std::optional(usual_pause_ms) : parse_duration_ms(words.watch);
   if (!pause_ms || *pause_ms <= 0)
-    return refuse(fmt::format("invalid duration '{}'", words.watch), "Write --watch 60s, 5m or 1h");
+    return refuse(fmt::format("invalid duration '{}'", words.watch), "Use --watch 60s, 5m or 1h");
   const auto address = words.metrics.empty() ? std::nullopt : parse_host_port(words.metrics);
   if (!address && !words.metrics.empty())
-    return refuse(fmt::format("invalid address '{}'", words.metrics), "Write --metrics 127.0.0.1:9650");
+    return refuse(fmt::format("invalid address '{}'", words.metrics), "Use --metrics 127.0.0.1:9650");
   if (const auto timeout_ms = parse_duration_ms(context.timeout); timeout_ms && *timeout_ms > longest_timeout_ms)
     context.timeout = std::to_string(longest_timeout_ms);
 
@@ -96,10 +96,9 @@ ExitCode run_doctor(Context context, const DoctorWords& words) {
 void add_doctor(Command app, Context& context) {
   const auto words = std::make_shared<DoctorWords>();
   Command command = app.add_command(
-      "doctor",
-      "Find what goes wrong in a cluster and its clients, and say how to cure it; exit code 10 if it finds any");
+      "doctor", "Diagnose problems in a cluster and its clients, and suggest fixes; exit code 10 if there are any");
   command.add_option("--since", words->since, "How far back to look, such as 10m");
-  command.add_option("--watch", words->watch, "Examine again and again, with such a pause (60s) in between");
+  command.add_option("--watch", words->watch, "Run repeatedly at this interval, such as 60s");
   command.add_option("--metrics", words->metrics,
                      "Serve the findings as Prometheus metrics at this address (127.0.0.1:9650); implies --watch 60s");
   command.runs([&context, words] { return run_doctor(context, *words); });

@@ -9,9 +9,8 @@ static MetricFamily gauge(std::string name, std::string help, double value) {
 }
 
 void DoctorMetrics::set(const doctor::Facts& facts, const doctor::Findings& findings) {
-  MetricFamily found{.name = "moldau_doctor_finding",
-                     .help = "1 for each thing that moldau doctor has found.",
-                     .kind = MetricKind::gauge};
+  MetricFamily found{
+      .name = "moldau_doctor_finding", .help = "1 for each finding of moldau doctor.", .kind = MetricKind::gauge};
   std::vector<std::string> problems;
   for (const doctor::Finding& one : findings) {
     MetricLabels labels{{"severity", std::string(name_of(one.severity))}, {"pitfall", std::string(one.pitfall)}};
@@ -24,13 +23,15 @@ void DoctorMetrics::set(const doctor::Facts& facts, const doctor::Findings& find
   size_t unseen = 0;
   for (const auto& [reason, names] : facts.unseen) unseen += names.size();
   std::vector<MetricFamily> families;
-  // Several findings may be about the same, such as two settings of many topics.
+  // Merges findings with identical labels, such as two config findings that each cover many topics.
   merge_metrics(families, {std::move(found)});
-  families.push_back(gauge("moldau_doctor_examination_timestamp_seconds", "When the last examination ended.",
+  families.push_back(gauge("moldau_doctor_examination_timestamp_seconds",
+                           "Unix time at which the last doctor run completed.",
                            static_cast<double>(facts.now_ms) / 1000));
-  families.push_back(gauge("moldau_doctor_not_examined",
-                           "Brokers, topics and groups that did not answer or may not be read.",
-                           static_cast<double>(unseen)));
+  families.push_back(
+      gauge("moldau_doctor_not_examined",
+            "Number of brokers, topics and groups skipped because they did not respond or access was denied.",
+            static_cast<double>(unseen)));
   const std::lock_guard lock(mutex_);
   families_ = std::move(families);
   problems_ = std::move(problems);
@@ -43,7 +44,8 @@ std::vector<MetricFamily> DoctorMetrics::collect(admin::Detail) {
 
 admin::MetricsSource::Readiness DoctorMetrics::readiness() {
   const std::lock_guard lock(mutex_);
-  return families_.empty() ? Readiness{.reason = "no examination has ended yet"} : Readiness{.is_ready = true};
+  return families_.empty() ? Readiness{.reason = "the first doctor run has not completed yet"}
+                           : Readiness{.is_ready = true};
 }
 
 std::vector<std::string> DoctorMetrics::problems() {

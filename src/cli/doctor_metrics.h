@@ -1,6 +1,6 @@
 // Serves the doctor's findings as Prometheus metrics.
 //
-// The doctor's shard sets them; the HTTP server's thread reads them.
+// Written by the doctor's shard and read by the HTTP server's thread.
 #pragma once
 
 #include <memory>
@@ -23,7 +23,7 @@ class DoctorMetrics final : public admin::MetricsSource {
 
  private:
   std::mutex mutex_;
-  std::vector<MetricFamily> families_;  // empty before the first examination
+  std::vector<MetricFamily> families_;  // empty until the first run completes
   std::vector<std::string> problems_;
 };
 

@@ -19,7 +19,7 @@ using doctor::Findings;
 
 namespace {
 
-constexpr size_t shown_of_a_kind = 5;  // after an outage, hundreds of groups may be behind
+constexpr size_t shown_of_a_kind = 5;  // after an outage, hundreds of groups may be lagging
 
 std::string text_of(const Finding& finding) {
   std::string text =
@@ -33,7 +33,7 @@ boost::json::array to_json(const std::vector<std::string>& lines) {
   return boost::json::array(lines.begin(), lines.end());
 }
 
-// The first record that the finding's group has not read.
+// The offset of the first record that the finding's group has not consumed.
 std::optional<int64_t> unread_offset(const Facts& facts, const doctor::Subject& subject) {
   const auto group = facts.groups.find(subject.group);
   if (group == facts.groups.end()) return std::nullopt;
@@ -54,7 +54,7 @@ boost::json::object to_json(const Facts& facts, const Finding& finding) {
   return json;
 }
 
-// Of all partitions of a schedule topic whose leaders have told.
+// Totals over the partitions of a schedule topic whose leaders responded.
 struct WaitingRecords {
   int64_t count = 0;
   int64_t due_count = 0;
@@ -86,20 +86,21 @@ std::string doctor_report(const Facts& facts, const Findings& findings) {
     if (count > shown_of_a_kind)
       text += fmt::format("{} of {} findings about {} are shown; --json lists all.\n\n", shown_of_a_kind,
                           count_text(static_cast<int64_t>(count)), pitfall);
-  const std::string_view scope = facts.unseen.empty() ? "" : ", as far as could be examined";
+  const std::string_view scope = facts.unseen.empty() ? "" : ", as far as could be checked";
   if (findings.empty())
     text += fmt::format("Healthy{}: nothing found.\n", scope);
   else if (doctor::is_healthy(findings))
     text += fmt::format("Healthy{}, apart from notices.\n", scope);
   for (const auto& [name, waiting] : waiting_by_topic(facts))
     if (waiting.count > 0)
-      text += fmt::format("Waiting in {}: {}, {} due{}.\n", printable(name),
+      text += fmt::format("Pending in {}: {}, {} due{}.\n", printable(name),
                           counted(static_cast<size_t>(waiting.count), "record"), count_text(waiting.due_count),
                           waiting.next_due_ms ? "; the next due time is " + instant_text(*waiting.next_due_ms) : "");
-  text += fmt::format("Examined {}, {} and {}; read {} ({}) of the last {}.\n", counted(facts.brokers.size(), "broker"),
-                      counted(facts.topics.size(), "topic"), counted(facts.groups.size(), "group"),
-                      counted(static_cast<size_t>(facts.sampled_records), "record"),
-                      size_text(static_cast<uint64_t>(facts.sampled_bytes)), duration_text(facts.window_ms));
+  text +=
+      fmt::format("Examined {}, {} and {}; sampled {} ({}) from the last {}.\n",
+                  counted(facts.brokers.size(), "broker"), counted(facts.topics.size(), "topic"),
+                  counted(facts.groups.size(), "group"), counted(static_cast<size_t>(facts.sampled_records), "record"),
+                  size_text(static_cast<uint64_t>(facts.sampled_bytes)), duration_text(facts.window_ms));
   for (const auto& [reason, names] : facts.unseen)
     text +=
         printable(fmt::format("Not examined: {}: {}", doctor::list_of({names.begin(), names.end()}), reason)) + "\n";

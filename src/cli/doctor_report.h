@@ -1,4 +1,4 @@
-// Prints what the doctor found, as text or JSON.
+// Formats the doctor's findings as text or JSON.
 #pragma once
 
 #include <boost/json/object.hpp>

@@ -7,11 +7,11 @@ namespace moldau::cli {
 
 enum class ExitCode : int {
   ok = 0,
-  failed = 1,          // the operation was refused or failed
+  failed = 1,          // the operation was rejected or failed
   usage = 2,           // the command line is invalid; nothing was done
   cannot_connect = 3,  // no broker could be reached
-  damaged = 4,         // a `log` command found damage
-  timed_out = 5,       // no answer in time, or --idle ended `consume -n` early
+  damaged = 4,         // a `log` command found corruption
+  timed_out = 5,       // a request timed out, or --idle ended `consume -n` early
   unhealthy = 10,      // `doctor` has findings
   interrupted = 130,   // SIGINT or SIGTERM before the work was done
 };

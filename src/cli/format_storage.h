@@ -8,7 +8,8 @@
 
 namespace moldau::cli {
 
-// Returns the directories that were formatted. Unless told to ignore them, formatted directories are an error.
+// Returns the directories that were formatted. An already formatted directory is an error unless `ignore_formatted` is
+// set.
 [[nodiscard]] result<std::vector<std::string>, std::string> format_storage(const metadata::NodeConfig& config,
                                                                            const replicas::StorageFormat& format,
                                                                            bool ignores_formatted);

@@ -38,16 +38,16 @@ task<ExitCode> alter_group(const Context& context, const GroupAlterOptions& opti
 
 void add_group_alter(Command group, Context& context) {
   auto options = std::make_shared<GroupAlterOptions>();
-  Command command = group.add_command("alter", "Change a group's settings, also before it exists");
+  Command command = group.add_command("alter", "Change a group's settings, even if it does not exist yet");
   command.add_option("name", options->name, "The group").required();
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
-  command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
+  command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.runs([options, &context] {
     const auto changes = config_changes(context, options->set, options->unset);
     if (!changes) return ExitCode::usage;
     if (changes->empty()) {
-      complain(context, "nothing to change", "Give --set key=value or --unset key");
+      complain(context, "nothing to change", "Specify --set key=value or --unset key");
       return ExitCode::usage;
     }
     return run_with_cluster(

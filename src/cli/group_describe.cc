@@ -12,11 +12,11 @@ namespace moldau::cli {
 
 namespace {
 
-// A group may get its settings before its first member joins.
+// A group can be configured before its first member joins.
 task<void> show_settings_of_future_group(client::Cluster& cluster, std::string name) {
   const auto settings = co_await client::configs_of_group(cluster, name);
   if (const std::string text = settings ? group_settings_text(*settings) : ""; !text.empty())
-    print("Group " + printable(name) + ", once a member has joined it\n" + text);
+    print("Group " + printable(name) + " (settings apply once a member joins)\n" + text);
 }
 
 task<ExitCode> describe_named_groups(const Context& context, const std::vector<std::string>& names,
@@ -34,7 +34,7 @@ task<ExitCode> describe_named_groups(const Context& context, const std::vector<s
     }
     const auto lags = co_await group_lag(cluster, *group);
     if (!lags) co_return fail_with(context, lags.error());
-    // The caller may lack the right to see them, and brokers before Kafka 4.0 have none.
+    // Best effort: the caller may lack DescribeConfigs permission, and brokers before Kafka 4.0 have no group configs.
     const auto settings = co_await client::configs_of_group(cluster, name);
     if (context.is_json) {
       boost::json::object json = group_json(*group, *lags);
@@ -52,7 +52,7 @@ task<ExitCode> describe_named_groups(const Context& context, const std::vector<s
 
 void add_group_describe(Command group, Context& context) {
   auto names = std::make_shared<std::vector<std::string>>();
-  Command command = group.add_command("describe", "Show members, settings, offsets, lag and records in flight");
+  Command command = group.add_command("describe", "Show members, settings, offsets, lag and in-flight records");
   command.add_option("name", *names, "Groups to describe").required();
   command.runs([names, &context] {
     return run_with_cluster(context,

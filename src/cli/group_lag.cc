@@ -16,7 +16,7 @@ constexpr int fetch_rounds = 20;
 
 // Sets age_ms of each partition from the timestamp of the record at the committed offset.
 task<client_result<>> find_ages(client::Cluster& cluster, std::vector<PartitionLag>& lags) {
-  // The broker returns one whole batch anyway.
+  // The broker returns at least one full batch regardless of the limit (KIP-74).
   client::Fetcher fetcher(cluster, client::for_preview({.partition_max_bytes = 1, .first_record_only = true}, 0));
   std::map<client::TopicPartition, PartitionLag*> open;
   for (PartitionLag& lag : lags) {
@@ -53,7 +53,7 @@ task<void> find_in_flight(client::Cluster& cluster, const client::GroupDescripti
   for (PartitionLag& lag : lags) {
     const auto one = found.find(lag.partition);
     if (one == found.end()) continue;
-    // A leader learns that the offsets were set anew only when the next member arrives.
+    // The partition leader learns of an offset reset only when the next member fetches.
     const auto& ranges = one->second.ranges;
     const bool is_stale = group.members.empty() && !ranges.empty() && ranges.front().first_offset != lag.committed;
     lag.in_flight = is_stale ? client::InFlight{} : std::move(one->second);
@@ -71,7 +71,7 @@ task<client_result<std::vector<PartitionLag>>> group_lag(client::Cluster& cluste
     by_partition[offset.partition].left = offset.left;
   }
   for (const auto& member : group.members) {
-    if (is_shared) {  // any number of members read a partition
+    if (is_shared) {  // partitions have no single owner
       for (const auto& partition : member.assignment) by_partition[partition];
       continue;
     }

@@ -91,7 +91,7 @@ boost::json::object lag_json(const PartitionLag& lag) {
 
 std::string or_dash(const std::string& text) { return text.empty() ? "-" : text; }
 
-// While partitions move: "what is -> what is to be".
+// Formats a pending change as "current -> target".
 std::string change_text(const std::string& now, const std::string& target) {
   return now == target ? or_dash(now) : or_dash(now) + " -> " + or_dash(target);
 }
@@ -119,12 +119,12 @@ std::string summary_text(const GroupDescription& group) {
 }
 
 std::string range_state_text(const InFlight::Range& range) {
-  if (range.state == InFlight::Range::State::archiving) return "waits for the dead-letter topic";
+  if (range.state == InFlight::Range::State::archiving) return "pending dead-letter topic write";
   if (range.remaining_ms == 0) return std::string(state_name(range));
   return fmt::format("{}, {} left", state_name(range), duration_text(range.remaining_ms));
 }
 
-// Lists the first records in flight of each partition: these hold up the group's start offset.
+// Lists the first in-flight records of each partition, which hold back the share-partition start offset.
 std::string in_flight_text(const std::vector<PartitionLag>& lags) {
   constexpr size_t ranges_per_partition = 5;
   Table table({{"IN FLIGHT"}, {"DELIVERIES", right}, {"STATE"}, {"MEMBER"}});
@@ -149,14 +149,14 @@ std::string in_flight_text(const std::vector<PartitionLag>& lags) {
   return text;
 }
 
-// Of a share group, whose members all read all partitions that are assigned to them.
+// The lag table for a share group, where partitions have no single owner.
 std::string shared_lags_text(const std::vector<PartitionLag>& lags) {
   if (lags.empty()) return "The group has not read anything yet.\n";
   Table table({{"TOPIC"},
                {"PARTITION", right},
-               {"FIRST LEFT", right},
+               {"START", right},
                {"END", right},
-               {"LEFT", right},
+               {"LAG", right},
                {"IN FLIGHT", right},
                {"OLDEST", right}});
   int64_t total = 0;
@@ -171,7 +171,7 @@ std::string shared_lags_text(const std::vector<PartitionLag>& lags) {
                lag.age_ms < 0 ? "-" : duration_text(lag.age_ms)});
   }
   return table.to_string() +
-         fmt::format("Records that are not done: {}{}\n", count_text(total),
+         fmt::format("Unprocessed records: {}{}\n", count_text(total),
                      unknown > 0 ? ", and unknown for " + counted(unknown, "partition") : "") +
          in_flight_text(lags);
 }

@@ -1,4 +1,4 @@
-// What `moldau group describe` shows of a group: as text, or as JSON.
+// Formats the output of `moldau group describe` as text or JSON.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -10,7 +10,7 @@
 
 namespace moldau::cli {
 
-// Returns a line for each of `settings` that was set for the group itself.
+// Returns one line for each group-level override in `settings`.
 [[nodiscard]] std::string group_settings_text(const client::ConfigEntries& settings);
 [[nodiscard]] std::string group_text(const client::GroupDescription& group, const std::vector<PartitionLag>& lags,
                                      const client::ConfigEntries& settings = {});

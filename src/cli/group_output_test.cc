@@ -46,7 +46,7 @@ std::vector<PartitionLag> lags() {
           {.partition = {"orders", 1}, .start = 0, .end = 20, .member_id = "a", .target_member_id = "b"}};
 }
 
-TEST(GroupOutput, shows_which_partitions_are_moving_to_whom) {
+TEST(GroupOutput, shows_current_and_target_owners) {
   EXPECT_EQ(group_text(moving_group(), lags()),
             "Group billing\n"
             "  state        Reconciling\n"
@@ -65,7 +65,7 @@ TEST(GroupOutput, shows_which_partitions_are_moving_to_whom) {
             "b       static    two     /10.0.0.2      7      0 -> 1  payments, matching ord.*\n");
 }
 
-TEST(GroupOutput, says_which_static_member_is_away) {
+TEST(GroupOutput, marks_a_temporarily_absent_static_member) {
   client::GroupDescription group = moving_group();
   group.members[1].epoch = client::away_epoch;
   EXPECT_THAT(group_text(group, lags()), ::testing::HasSubstr("/10.0.0.2   away "));
@@ -82,21 +82,20 @@ TEST(GroupOutput, has_both_assignments_in_json) {
   EXPECT_EQ(member.at("target"), boost::json::parse(R"({"orders": [1]})"));
 }
 
-TEST(GroupOutput, shows_what_a_share_group_has_not_done) {
+TEST(GroupOutput, shows_share_group_lag) {
   client::GroupDescription group{.id = "workers", .state = "Stable", .type = "share", .coordinator = "127.0.0.1:9092"};
   group.members = {{.id = "a", .has_classic_protocol = false}};
   const std::vector<PartitionLag> lags{
       {.partition = {"jobs", 0}, .committed = 1200, .left = 3, .start = 0, .end = 1500, .age_ms = 4000}};
-  EXPECT_THAT(group_text(group, lags),
-              ::testing::HasSubstr("TOPIC  PARTITION  FIRST LEFT    END  LEFT  IN FLIGHT  OLDEST\n"
-                                   "jobs           0       1,200  1,500     3          -   4.0 s\n"
-                                   "Records that are not done: 3\n"));
+  EXPECT_THAT(group_text(group, lags), ::testing::HasSubstr("TOPIC  PARTITION  START    END  LAG  IN FLIGHT  OLDEST\n"
+                                                            "jobs           0  1,200  1,500    3          -   4.0 s\n"
+                                                            "Unprocessed records: 3\n"));
   const boost::json::object json = group_json(group, lags);
   EXPECT_EQ(json.at("partitions").at(0).at("lag"), 3);
   EXPECT_EQ(json.at("members").at(0).at("protocol"), "share");
 }
 
-TEST(GroupOutput, lists_the_records_in_flight_and_counts_the_rest) {
+TEST(GroupOutput, lists_in_flight_records_and_counts_the_rest) {
   using enum client::InFlight::Range::State;
   const client::GroupDescription group{.id = "workers", .state = "Stable", .type = "share"};
   const client::InFlight records{.count = 50,
@@ -108,7 +107,7 @@ TEST(GroupOutput, lists_the_records_in_flight_and_counts_the_rest) {
   const std::vector<PartitionLag> lags{{.partition = {"jobs", 0}, .committed = 7, .left = 60, .in_flight = records}};
   EXPECT_THAT(group_text(group, lags),
               ::testing::HasSubstr("IN FLIGHT      DELIVERIES  STATE                            MEMBER\n"
-                                   "jobs-0@7                5  waits for the dead-letter topic  -\n"
+                                   "jobs-0@7                5  pending dead-letter topic write  -\n"
                                    "jobs-0@8                2  backing off, 4.0 s left          -\n"
                                    "jobs-0@9                1  available                        -\n"
                                    "jobs-0@10..19           1  locked, 27.0 s left              a\n"
@@ -117,7 +116,7 @@ TEST(GroupOutput, lists_the_records_in_flight_and_counts_the_rest) {
   EXPECT_EQ(group_json(group, lags).at("partitions").at(0).at("in_flight").at("ranges").at(3).at("member"), "a");
 }
 
-TEST(GroupOutput, shows_only_the_settings_of_the_group_itself) {
+TEST(GroupOutput, shows_only_group_level_overrides) {
   using enum client::ConfigEntry::Source;
   const client::ConfigEntries settings{{"a", {.name = "a", .value = "1", .source = group}},
                                        {"b", {.name = "b", .value = "2", .source = fallback}},

@@ -32,8 +32,9 @@ std::optional<SeekTarget> target_of(const Context& context, const GroupSeekOptio
   const int given = options.to_earliest + options.to_latest + (options.to_offset >= 0) + !options.to_time.empty() +
                     !options.back.empty() + options.has_shift;
   if (given != 1) {
-    complain(context, given == 0 ? "missing target" : "the target is given more than once",
-             "Give exactly one of --to-earliest, --to-latest, --to-offset N, --to-time TIME, --back DURATION, --by N");
+    complain(
+        context, given == 0 ? "missing target" : "more than one target specified",
+        "Specify exactly one of --to-earliest, --to-latest, --to-offset N, --to-time TIME, --back DURATION, --by N");
     return std::nullopt;
   }
   if (options.to_earliest) return SeekTarget{SeekTarget::Kind::earliest};
@@ -42,13 +43,14 @@ std::optional<SeekTarget> target_of(const Context& context, const GroupSeekOptio
   if (options.has_shift) return SeekTarget{SeekTarget::Kind::shift, options.shift};
   if (!options.to_time.empty()) {
     if (const auto instant = parse_instant_ms(options.to_time)) return SeekTarget{SeekTarget::Kind::time, *instant};
-    complain(context, fmt::format("invalid time '{}'", options.to_time),
-             "Write --to-time 2026-11-22T16:00:00Z (UTC without a zone), or @milliseconds since 1970");
+    complain(
+        context, fmt::format("invalid time '{}'", options.to_time),
+        "Use --to-time 2026-11-22T16:00:00Z (UTC if no zone is given), or @ followed by Unix time in milliseconds");
     return std::nullopt;
   }
   const auto duration = parse_duration_ms(options.back);
   if (duration && *duration > 0) return SeekTarget{SeekTarget::Kind::time, -*duration};
-  complain(context, fmt::format("invalid duration '{}'", options.back), "Write --back 90s, 2h, 1d12h or PT2H");
+  complain(context, fmt::format("invalid duration '{}'", options.back), "Use --back 90s, 2h, 1d12h or PT2H");
   return std::nullopt;
 }
 
@@ -86,18 +88,18 @@ task<ExitCode> seek(const Context& context, const GroupSeekOptions& options, See
 
 void add_group_seek(Command group, Context& context) {
   auto options = std::make_shared<GroupSeekOptions>();
-  Command command = group.add_command("seek", "Change the committed offsets of a group that has no members");
+  Command command = group.add_command("seek", "Reset the committed offsets of a group that has no members");
   command.add_option("name", options->group, "The group").required();
   command.add_option("--topic", options->topics,
                      "Topic, or topic:0,2,5-7, to change; may be repeated (default: all with committed offsets)");
-  command.add_flag("--to-earliest", options->to_earliest, "To the first record that still exists");
-  command.add_flag("--to-latest", options->to_latest, "To the end, after the last record");
-  command.add_option("--to-offset", options->to_offset, "To this offset").not_negative();
+  command.add_flag("--to-earliest", options->to_earliest, "Reset to the earliest offset");
+  command.add_flag("--to-latest", options->to_latest, "Reset to the latest offset");
+  command.add_option("--to-offset", options->to_offset, "Reset to this offset").not_negative();
   command.add_option("--to-time", options->to_time,
-                     "To the first record at or after this time, such as 2026-11-22T16:00:00Z");
-  command.add_option("--back", options->back, "To the first record of the last 2h, 90s or similar");
-  const Argument shift = command.add_option("--by", options->shift, "By N records forward; negative: back");
-  command.add_flag("--dry-run", options->is_dry_run, "Show the changes without making them");
+                     "Reset to the first record at or after this time, such as 2026-11-22T16:00:00Z");
+  command.add_option("--back", options->back, "Reset to this long before now, such as 2h or 90s");
+  const Argument shift = command.add_option("--by", options->shift, "Shift the offsets by N, which may be negative");
+  command.add_flag("--dry-run", options->is_dry_run, "Show the changes without applying them");
   command.runs([options, shift, &context] {
     options->has_shift = shift.is_given();
     const auto target = target_of(context, *options);
@@ -107,7 +109,7 @@ void add_group_seek(Command group, Context& context) {
       auto list = parse_partition_list(topic);
       if (!list) {
         complain(context, fmt::format("invalid topic or partition list '{}'", topic),
-                 "Write --topic orders or --topic orders:0,2,5-7");
+                 "Use --topic orders or --topic orders:0,2,5-7");
         return ExitCode::usage;
       }
       lists.push_back(std::move(*list));

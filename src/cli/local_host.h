@@ -1,4 +1,4 @@
-// Which hosts of listeners only this machine can reach.
+// Detects loopback listener hosts, which are reachable only from this machine.
 #pragma once
 
 #include <string_view>

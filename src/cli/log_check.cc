@@ -24,12 +24,12 @@ struct OffsetRange {
   int64_t last = -1;
 };
 
-// Returns the number of records in a batch, or describes the first fault in `what`.
+// Returns the number of records in a batch. On failure, returns null and describes the first error in `reason`.
 std::optional<int64_t> check_records(ByteView bytes, int8_t magic, OffsetRange& offsets, std::string& what) {
   if (magic < 2) {
     const auto legacy = protocol::read_legacy_batch(bytes, decompressed_max_bytes);
     if (!legacy || legacy->records_error || !legacy->is_crc_right) {
-      what = !legacy ? legacy.error().what : !legacy->is_crc_right ? "wrong CRC" : legacy->records_error->what;
+      what = !legacy ? legacy.error().what : !legacy->is_crc_right ? "CRC mismatch" : legacy->records_error->what;
       return std::nullopt;
     }
     if (!legacy->records.empty()) {
@@ -41,8 +41,7 @@ std::optional<int64_t> check_records(ByteView bytes, int8_t magic, OffsetRange& 
   const protocol::RecordBatchHeader header = protocol::read_batch_header(bytes);
   offsets = {header.base_offset.value(), header.last_offset().value()};
   if (!protocol::is_batch_crc_right(bytes)) {
-    what =
-        fmt::format("wrong CRC: the header has {:08x}, the bytes have {:08x}", header.crc, protocol::batch_crc(bytes));
+    what = fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", header.crc, protocol::batch_crc(bytes));
     return std::nullopt;
   }
   if (header.last_offset_delta < 0) {
@@ -106,11 +105,11 @@ CheckedSegment check_segment(const std::string& path, ByteView bytes, int64_t ba
     if (!count) {
       damage.push_back(
           {path, position,
-           fmt::format("the batch of offsets {} to {} is damaged: {}", offsets.first, offsets.last, what)});
+           fmt::format("the batch with offsets {} to {} is corrupt: {}", offsets.first, offsets.last, what)});
     } else if (offsets.first < next_offset) {
-      damage.push_back(
-          {path, position,
-           fmt::format("offsets decrease: the batch starts at {}, expected {} or higher", offsets.first, next_offset)});
+      damage.push_back({path, position,
+                        fmt::format("non-monotonic offsets: the batch starts at {}, expected {} or higher",
+                                    offsets.first, next_offset)});
     }
     segment.records += count.value_or(0);
     next_offset = std::max(next_offset, offsets.last + 1);

@@ -1,8 +1,8 @@
 // Checks the records of a segment. Works on bytes in memory and opens no files.
 //
-// The node's own checks (storage/) verify only headers and checksums. This one also decompresses and reads every
-// record. storage/ alone checks indexes, snapshots and checkpoints. An incomplete batch at the end of the last segment
-// is reported as well, although it is normal after a crash and the next start removes it.
+// The node's own checks (storage/) verify only headers and checksums; this one also decompresses and reads every
+// record. Indexes, snapshots and checkpoints are checked only by storage/. An incomplete batch at the end of the last
+// segment is reported too, although it is normal after a crash and log recovery truncates it at the next startup.
 #pragma once
 
 #include <cstdint>

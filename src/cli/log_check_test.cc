@@ -37,7 +37,7 @@ struct Check {
   }
 };
 
-TEST(LogCheck, a_good_segment_has_no_damage) {
+TEST(LogCheck, valid_segment_has_no_corruption) {
   Check check;
   const auto segment = check.segment(joined({batch(0, 3), batch(3, 1), batch(10, 2)}));
   EXPECT_THAT(check.damage, IsEmpty());
@@ -45,7 +45,7 @@ TEST(LogCheck, a_good_segment_has_no_damage) {
   EXPECT_EQ(segment.end_offset, 12);
 }
 
-TEST(LogCheck, a_batch_of_a_newer_release_is_named_as_such) {
+TEST(LogCheck, reports_a_batch_with_a_newer_magic) {
   Check check;
   Bytes bytes = joined({batch(0, 1), batch(1, 1)});
   const size_t second = batch(0, 1).size();
@@ -54,13 +54,13 @@ TEST(LogCheck, a_batch_of_a_newer_release_is_named_as_such) {
   ASSERT_EQ(check.damage.size(), 1U);
   EXPECT_EQ(check.damage[0].position, second);
   EXPECT_THAT(check.damage[0].what,
-              HasSubstr("magic 3, where this release knows 0 to 2: a newer Apache Kafka has written it"));
+              HasSubstr("magic 3 (this release supports 0 to 2; unless the batch is corrupt, a newer Apache Kafka"));
   bytes[second + 16] = std::byte{0xff};
   check.segment(bytes);
   EXPECT_THAT(check.damage.back().what, HasSubstr("unknown magic -1"));
 }
 
-TEST(LogCheck, a_flipped_bit_damages_only_its_batch) {
+TEST(LogCheck, bit_flip_corrupts_only_its_batch) {
   Check check;
   Bytes bytes = joined({batch(0, 1), batch(1, 1), batch(2, 1)});
   const size_t second = batch(0, 1).size();
@@ -68,7 +68,7 @@ TEST(LogCheck, a_flipped_bit_damages_only_its_batch) {
   const auto segment = check.segment(bytes);
   ASSERT_EQ(check.damage.size(), 1U);
   EXPECT_EQ(check.damage[0].position, second);
-  EXPECT_THAT(check.damage[0].what, HasSubstr("offsets 1 to 1 is damaged: wrong CRC"));
+  EXPECT_THAT(check.damage[0].what, HasSubstr("offsets 1 to 1 is corrupt: CRC mismatch"));
   EXPECT_EQ(segment.batches, 3);
 }
 
@@ -86,7 +86,7 @@ TEST(LogCheck, offsets_may_not_decrease_within_or_between_segments) {
   Check within;
   within.segment(joined({batch(5, 1), batch(3, 1)}));
   ASSERT_EQ(within.damage.size(), 1U);
-  EXPECT_THAT(within.damage[0].what, HasSubstr("offsets decrease"));
+  EXPECT_THAT(within.damage[0].what, HasSubstr("non-monotonic offsets"));
   Check between;
   between.segment(batch(5, 1), 5, 9);
   EXPECT_FALSE(between.damage.empty());
@@ -104,7 +104,7 @@ TEST(LogCheck, every_batch_is_compared_with_the_indexes) {
   }
 }
 
-TEST(LogFiles, a_files_kind_and_partition_follow_from_its_path) {
+TEST(LogFiles, derives_file_kind_and_partition_from_the_path) {
   const auto segment = log_file_of("/data/orders-with-dash-3/00000000000000000042.log");
   ASSERT_TRUE(segment);
   EXPECT_EQ(segment->topic, "orders-with-dash");
@@ -118,7 +118,7 @@ TEST(LogFiles, a_files_kind_and_partition_follow_from_its_path) {
   EXPECT_FALSE(log_file_of("/d/t-0/42.log"));
 }
 
-TEST(LogRecords, a_committed_offset_is_decoded_and_unknown_records_say_why_not) {
+TEST(LogRecords, decodes_offset_commits_and_flags_unknown_records) {
   const Bytes key = from_hex(
       "0001"
       "000167"

@@ -29,10 +29,10 @@ struct LogDumpOptions {
   bool with_records = false;
   std::string decoder = "auto";
   int64_t from_offset = 0;
-  int64_t limit = -1;  // batches or entries of a file
+  int64_t limit = -1;  // batches or entries per file
 };
 
-// Prints each line as text or as JSON, and remembers whether any damage was found.
+// Prints each line as text or JSON, and tracks whether any corruption was found.
 class Dump {
  public:
   explicit Dump(const Context& context) : is_json_(context.is_json) {}
@@ -48,7 +48,7 @@ class Dump {
   }
   void damage(uint64_t position, const std::string& what) {
     is_damaged_ = true;
-    line(fmt::format("@{}: DAMAGED: {}", position, what), {{"position", position}, {"damage", what}});
+    line(fmt::format("@{}: CORRUPT: {}", position, what), {{"position", position}, {"damage", what}});
   }
   [[nodiscard]] bool is_damaged() const { return is_damaged_; }
 
@@ -132,8 +132,8 @@ void dump_batch(Dump& dump, const LogDumpOptions& options, RecordDecoder decoder
   }
   dump.line(text, std::move(json));
   if (!protocol::is_batch_crc_right(bytes)) {
-    dump.damage(position, fmt::format("wrong CRC: the header has {:08x}, the bytes have {:08x}", header.crc,
-                                      protocol::batch_crc(bytes)));
+    dump.damage(position,
+                fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", header.crc, protocol::batch_crc(bytes)));
     return;
   }
   if (!options.with_records) return;
@@ -157,7 +157,7 @@ void dump_legacy(Dump& dump, const LogDumpOptions& options, uint64_t position, B
              {"count", batch->records.size()},
              {"codec", protocol::codec_name(batch->codec)},
              {"max_timestamp", batch->max_timestamp_ms}});
-  if (!batch->is_crc_right) dump.damage(position, "wrong CRC");
+  if (!batch->is_crc_right) dump.damage(position, "CRC mismatch");
   for (const auto& record : batch->records) {
     if (!options.with_records || record.offset.value() < options.from_offset) continue;
     boost::json::object json{{"offset", record.offset.value()}, {"timestamp", record.timestamp_ms}};
@@ -281,13 +281,13 @@ ExitCode dump_all(const Context& context, const LogDumpOptions& options) {
     const auto files = find_log_files(path);
     if (!files) {
       complain(context, files.error(),
-               "Give a segment, an index, a snapshot, a partition's directory or a whole log directory");
+               "Specify a segment, an index, a snapshot, a partition directory or a log directory");
       return ExitCode::usage;
     }
     for (const LogFile& file : *files) {
       const auto mapped = MappedFile::open(file.path);
       if (!mapped) {
-        complain(context, mapped.error(), "Check that this user may read it");
+        complain(context, mapped.error(), "Check the file's permissions");
         return ExitCode::failed;
       }
       dump.heading(file.path);

@@ -89,7 +89,7 @@ result<std::vector<LogFile>, std::string> find_log_files(const std::string& path
   std::vector<LogFile> files;
   if (!fs::is_directory(status)) {
     auto file = log_file_of(path);
-    if (!file) return fail(fmt::format("{} is not a file of a Kafka log directory", path));
+    if (!file) return fail(fmt::format("{} is not a recognized Kafka log file", path));
     files.push_back(std::move(*file));
     return files;
   }

@@ -102,7 +102,7 @@ boost::json::object decoded_control_record(const std::optional<ByteView>& key, c
   if (key_reader.failed()) return undecoded("incomplete");
   struct ControlType {
     std::string_view name;
-    std::string_view message;  // of the value
+    std::string_view message;  // schema name of the value
   };
   static constexpr ControlType types[] = {{"abort", "EndTxnMarker"},
                                           {"commit", "EndTxnMarker"},
@@ -117,7 +117,8 @@ boost::json::object decoded_control_record(const std::optional<ByteView>& key, c
   boost::json::object json{{"type", control.name}};
   const MessageType* message = protocol::find_message_type(control.message, protocol::record_types());
   if (!value || value->size() < 2 || message == nullptr) return json;
-  // The first two bytes are the version. In the quorum's messages they are also the first field, so they stay there.
+  // The first two bytes are the version. In KRaft control records they are also the message's first field, so they must
+  // not be skipped.
   protocol::Reader value_reader(*value);
   const bool has_prefix = control.message == "EndTxnMarker";
   const auto version = load_be<int16_t>(value->data());

@@ -23,7 +23,7 @@ using storage::QuarantinedRange;
 namespace {
 
 std::string offsets_text(const QuarantinedRange& range) {
-  if (range.end_offset == Offset(INT64_MAX)) return fmt::format("offsets from {} on", range.first_offset);
+  if (range.end_offset == Offset(INT64_MAX)) return fmt::format("offsets from {} onward", range.first_offset);
   if (range.end_offset - range.first_offset <= 1) return fmt::format("offset {}", range.first_offset);
   return fmt::format("offsets {} to {}", range.first_offset, range.end_offset - 1);
 }
@@ -54,8 +54,8 @@ boost::json::array damage_json(const std::vector<QuarantinedRange>& damage) {
 ExitCode refuse(const Context& context, const storage::Error& error) {
   const bool is_usage = error.code == protocol::ErrorCode::invalid_request;
   complain(context, error.message,
-           is_usage ? "Give the directory of one partition, such as TOPIC-0, and for --to a path that does not exist"
-                    : "Stop the node that uses it, and check that this user may read and write there");
+           is_usage ? "Specify a partition directory, such as TOPIC-0, and a --to path that does not exist yet"
+                    : "Stop the node that uses the directory, and check that you have read and write permission");
   return is_usage ? ExitCode::usage : ExitCode::failed;
 }
 
@@ -90,11 +90,11 @@ task<void> salvage(runtime::Environment& environment, const Context& context, st
     co_return;
   }
   print_damage(salvaged->left_out);
-  print(fmt::format("Copied {} segments ({}) to {}; the log ends at offset {}. {}\n", salvaged->segments,
+  print(fmt::format("Copied {} segments ({}) to {}; the log end offset is {}. {}\n", salvaged->segments,
                     size_text(salvaged->bytes_copied), to, salvaged->end_offset,
                     salvaged->left_out.empty()
-                        ? "Nothing was damaged."
-                        : fmt::format("Skipped {} damaged range(s), listed above.", salvaged->left_out.size())));
+                        ? "No corruption found."
+                        : fmt::format("Skipped {} corrupt range(s), listed above.", salvaged->left_out.size())));
 }
 
 task<void> repair(runtime::Environment& environment, const Context& context, std::string directory, ExitCode& code) {
@@ -127,7 +127,7 @@ task<void> repair(runtime::Environment& environment, const Context& context, std
                                                : fmt::format("Rebuilt {}.", repaired->repaired.size())));
 }
 
-// The storage looks for the lock file in the parent directory, so it needs an absolute path.
+// The storage layer looks for the lock file in the parent directory, so it needs an absolute path.
 std::string whole_path(const std::string& path) { return std::filesystem::absolute(path).lexically_normal().string(); }
 
 // Runs `work`, a task that stores its exit code in `code`, on a partition's directory.
@@ -135,10 +135,10 @@ template <class Work>
 ExitCode run_offline(const Context& context, const std::string& folder, Work work) {
   if (std::error_code ignored; !std::filesystem::is_directory(folder, ignored)) {
     complain(context, fmt::format("{} is not a directory", folder),
-             "Give the directory of one partition, such as moldau-data/TOPIC-0");
+             "Specify a partition directory, such as moldau-data/TOPIC-0");
     return ExitCode::usage;
   }
-  set_log_level(LogLevel::off);  // the command itself prints what the storage would log
+  set_log_level(LogLevel::off);  // the command prints what the storage layer would log
   ExitCode code = ExitCode::failed;
   const auto environment = runtime::make_real_environment({.is_private = raft::may_hold_secrets});
   environment->run([&] { return work(*environment, code); });
@@ -153,8 +153,9 @@ void add_log_salvage(Command log, Context& context) {
   };
   auto options = std::make_shared<LogSalvageOptions>();
   Command command = log.add_command(
-      "salvage", "Copy the valid batches of a damaged partition to a new directory; exit code 4 if any were damaged");
-  command.add_option("partition", options->from, "The partition's directory, which does not change").required();
+      "salvage",
+      "Copy the valid batches of a corrupt partition to a new directory; exit code 4 if any batch was corrupt");
+  command.add_option("partition", options->from, "The source partition directory, which is not modified").required();
   command.add_option("--to", options->to, "The directory to create").required();
   command.runs([options, &context] {
     return run_offline(context, options->from, [&](runtime::Environment& environment, ExitCode& code) {

@@ -44,7 +44,7 @@ Bytes index_of(const std::vector<LogFile>& files, const LogFile& segment, LogFil
 // Checks a segment with its offset index and time index. Returns the segment's end offset.
 int64_t check_segment_of(const std::vector<LogFile>& files, const LogFile& file, ByteView bytes, int64_t previous_end,
                          Tally& tally) {
-  const bool is_snapshot = file.path.ends_with(".checkpoint");  // a snapshot of the metadata log has no indexes
+  const bool is_snapshot = file.path.ends_with(".checkpoint");  // metadata snapshots have no indexes
   storage::IndexCheck indexes(Offset(file.base_offset),
                               index_of(files, file, LogFile::Kind::offset_index, storage::OffsetIndex::entry_size),
                               index_of(files, file, LogFile::Kind::time_index, storage::TimeIndex::entry_size));
@@ -70,7 +70,7 @@ int64_t check_segment_of(const std::vector<LogFile>& files, const LogFile& file,
   return checked.end_offset >= 0 ? checked.end_offset : previous_end;
 }
 
-// Checks any other file with the functions of storage/. Returns the fault, or an empty string.
+// Checks any other file using the decoders in storage/. Returns the error, or an empty string.
 std::string fault_in(const LogFile& file, ByteView bytes) {
   if (file.kind == LogFile::Kind::transaction_index)
     return storage::transaction_index_fault(bytes, Offset(file.base_offset), Offset(INT64_MAX));
@@ -113,7 +113,7 @@ void check_folder(const std::vector<LogFile>& files, Tally& tally, Progress& pro
   }
 }
 
-// Adds the segment to a single index, which can only be checked against it.
+// If `files` is a single index, adds its segment, which is needed to verify it.
 std::vector<LogFile> with_segment(std::vector<LogFile> files) {
   if (files.size() != 1 || (files[0].kind != LogFile::Kind::offset_index && files[0].kind != LogFile::Kind::time_index))
     return files;
@@ -129,12 +129,12 @@ ExitCode verify(const Context& context, const std::vector<std::string>& paths) {
   for (const std::string& path : paths) {
     auto found = find_log_files(path);
     if (!found) {
-      complain(context, found.error(), "Give a segment, an index, a partition's directory or a whole log directory");
+      complain(context, found.error(), "Specify a segment, an index, a partition directory or a log directory");
       return ExitCode::usage;
     }
     if (found->empty()) {
       complain(context, fmt::format("{} contains no log files", path),
-               "Give a directory from log.dirs, or a partition's directory in it");
+               "Specify a directory from log.dirs, or a partition directory inside one");
       return ExitCode::usage;
     }
     std::map<std::string, std::vector<LogFile>> folders;
@@ -159,8 +159,8 @@ ExitCode verify(const Context& context, const std::vector<std::string>& paths) {
                       size_text(tally.bytes), count_text(tally.segments), count_text(tally.batches),
                       count_text(tally.records)));
     print(tally.damage.empty()
-              ? std::string("No damage found.\n")
-              : fmt::format("Found {} fault{}.\n", tally.damage.size(), tally.damage.size() == 1 ? "" : "s"));
+              ? std::string("No corruption found.\n")
+              : fmt::format("Found {} error{}.\n", tally.damage.size(), tally.damage.size() == 1 ? "" : "s"));
   }
   return tally.damage.empty() ? ExitCode::ok : ExitCode::damaged;
 }
@@ -169,8 +169,8 @@ ExitCode verify(const Context& context, const std::vector<std::string>& paths) {
 
 void add_log_verify(Command log, Context& context) {
   auto paths = std::make_shared<std::vector<std::string>>();
-  Command command =
-      log.add_command("verify", "Check files, partitions or whole log directories; exit code 4 if damaged");
+  Command command = log.add_command(
+      "verify", "Verify files, partitions or entire log directories; exit code 4 if corruption is found");
   command.add_option("path", *paths, "Files, partition directories or log directories").required();
   command.runs([paths, &context] { return verify(context, *paths); });
 }

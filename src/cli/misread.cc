@@ -29,7 +29,7 @@ std::string prefix_of(const CLI::App& app) {
   return path.substr(path.find(' ') + 1) + ": ";
 }
 
-// Returns the first word after the command's name that is not an option.
+// Returns the first non-option argument after the command name.
 std::string word_after(const CLI::App& command, const std::vector<std::string>& words) {
   auto at = command.get_parent() == nullptr ? words.begin() : std::ranges::find(words, command.get_name());
   if (at != words.end())
@@ -46,7 +46,7 @@ std::string without_command(const CLI::App& command, const std::vector<std::stri
                      fmt::join(names, ", "));
 }
 
-// Names the first word that no option or argument accepted.
+// Reports the first argument that was not consumed by any option or positional parameter.
 std::string unexpected(const CLI::App& command, const std::vector<std::string>& words) {
   const CLI::App* root = &command;
   while (root->get_parent() != nullptr) root = root->get_parent();

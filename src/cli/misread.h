@@ -13,11 +13,11 @@ class ParseError;
 namespace moldau::cli {
 
 struct Misread {
-  std::string message;  // names the invalid word or argument; without the program's name
+  std::string message;  // identifies the invalid argument; excludes the program name
   std::string command;  // the innermost command that was parsed, such as "moldau topic create"
 };
 
-// `error` is the exception that `app` threw while parsing `words`, which start with the program's name.
+// `error` is the exception that `app` threw while parsing `args`, which start with the program name.
 [[nodiscard]] Misread misread_of(const CLI::ParseError& error, const CLI::App& app,
                                  const std::vector<std::string>& words);
 

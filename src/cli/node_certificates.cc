@@ -27,7 +27,7 @@ static result<std::string, std::string> read_text(const fs::path& path) {
 
 result<void, std::string> write_secret(const fs::path& path, std::string_view text) {
   const std::string unfinished = path.string() + ".tmp";
-  (void)unlink(unfinished.c_str());  // perhaps readable by others
+  (void)unlink(unfinished.c_str());  // a leftover file may have looser permissions
   const int file = open(unfinished.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   bool is_written =
       file >= 0 && write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(file) == 0;

@@ -1,5 +1,5 @@
-// Certificates for the nodes of a cluster that has no authority of its own: a folder with ca.pem, ca.key.pem and the
-// certificates that they have signed. Errors are sentences that name the file and say what to do.
+// Issues node certificates for clusters without an existing certificate authority (CA). One directory holds ca.pem,
+// ca.key.pem and the certificates signed with them. Errors are user-facing messages that name the file.
 #pragma once
 
 #include <filesystem>
@@ -11,18 +11,18 @@
 
 namespace moldau::cli {
 
-// The organizational unit in the names of these certificates, by which listeners tell nodes from clients.
+// The organizational unit (OU) in the certificate subject, which listeners use to distinguish nodes from clients.
 constexpr std::string_view node_unit = "moldau-node";
 
-constexpr int certificate_days = 825;  // some systems refuse certificates that are valid for longer
+constexpr int certificate_days = 825;  // some systems reject longer validity periods
 
-// Replaces a file as a whole; only its owner may read it.
+// Atomically replaces a file, readable only by its owner.
 [[nodiscard]] result<void, std::string> write_secret(const std::filesystem::path& path, std::string_view text);
 
 [[nodiscard]] result<void, std::string> make_authority(const std::filesystem::path& folder, const std::string& host);
 
-// Makes or replaces `name`.pem, a key with its certificate. Valid for `hosts` or, if there are none, for those of the
-// file that it replaces. Returns the hosts.
+// Creates or replaces `name`.pem, which holds a private key and its certificate. The certificate is valid for `hosts`
+// or, if that is empty, for the hosts of the certificate it replaces, or else for `name`. Returns the hosts.
 [[nodiscard]] result<std::vector<std::string>, std::string> issue_node_certificate(const std::filesystem::path& folder,
                                                                                    const std::string& name,
                                                                                    std::vector<std::string> hosts);

@@ -22,7 +22,8 @@ namespace moldau::cli {
 
 namespace {
 
-// A partition has about 25 series. With more of them, a scrape would cost the node a second, and Prometheus gigabytes.
+// Each partition has about 25 series. With more partitions than this, a scrape would take the node a second and cost
+// Prometheus gigabytes.
 constexpr ptrdiff_t most_partitions_in_detail = 10'000;
 
 class NodeMetrics final : public admin::MetricsSource {
@@ -33,7 +34,7 @@ class NodeMetrics final : public admin::MetricsSource {
     };
     runtime::Environment& environment = node.broker().replicas.environment;
     for (runtime::Shard* shard : environment.shards()) watch(fmt::format("shard {}", shard->index()), *shard);
-    watch("the shard of the metadata quorum", environment.quorum_shard());
+    watch("the metadata quorum shard", environment.quorum_shard());
     ticker_ = std::jthread([this](const std::stop_token& stop) { tick_until(stop); });
   }
 
@@ -41,7 +42,7 @@ class NodeMetrics final : public admin::MetricsSource {
     std::vector<MetricFamily> all = node_.counted();
     const size_t hung = watch_.hung_shards().size();
     all.push_back({"moldau_hung_shards",
-                   "Shards that have ceased to respond.",
+                   "Number of unresponsive shards.",
                    MetricKind::gauge,
                    {MetricSample{.value = static_cast<double>(hung)}}});
     std::optional<server::Node::Measured> measured = hung == 0 ? ask_shards() : std::nullopt;
@@ -78,7 +79,7 @@ class NodeMetrics final : public admin::MetricsSource {
     }
   }
 
-  // Returns null if the shards do not answer in time.
+  // Returns null if the shards do not respond in time.
   std::optional<server::Node::Measured> ask_shards() {
     using Measured = std::optional<server::Node::Measured>;
     if (!node_.is_ready()) return std::nullopt;
@@ -107,7 +108,7 @@ admin::HostNames host_names(const metadata::LoadedConfig& config) {
 struct Http {
   std::unique_ptr<NodeMetrics> source;
   std::unique_ptr<admin::HttpServer> server;  // destroyed before the source that it uses
-  std::unique_ptr<admin::Pages> console;      // destroyed first: it holds connections of the server
+  std::unique_ptr<admin::Pages> console;      // destroyed first: it holds server connections
 
   ~Http() {
     if (server != nullptr) server->stop();

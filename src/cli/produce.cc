@@ -77,7 +77,7 @@ void report(const Context& context, const ProduceOptions& options, const Produce
   }
 }
 
-// Says nothing if the user may not see the topic's settings.
+// Does not warn if the user is not authorized to describe the topic's configs.
 task<void> warn_of_ignored_header(const Context& context, const std::string& topic,
                                   std::vector<std::pair<std::string, std::string>> headers, client::Cluster& cluster) {
   std::erase_if(headers, [](const auto& header) { return !doctor::is_delivery_header(header.first); });
@@ -98,7 +98,7 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
   if (!topic) co_return fail_with(context, topic.error());
   co_await warn_of_ignored_header(context, options.topic, headers, cluster);
   if (::isatty(STDIN_FILENO) == 1 && is_error_terminal())
-    fmt::print(stderr, "Type one record of {} per line. Ctrl-D ends the input.\n", options.topic);
+    fmt::print(stderr, "Producing to {}. Type one record per line; Ctrl-D ends the input.\n", options.topic);
 
   client::Producer producer(cluster, producer_options);
   LineSource lines(STDIN_FILENO, stop);
@@ -130,7 +130,7 @@ task<ExitCode> produce(const Context& context, const ProduceOptions& options, cl
       if (!tally.first_error) tally.first_error = queued.error();
       break;
     }
-    // A file always has a next line, so without this yield no response would be processed.
+    // Reading from a file never suspends, so without this yield no response would be processed.
     if (++tally.sent % 64 == 0) co_await runtime::yield();
     if (progress.is_due())
       progress.show(
@@ -152,13 +152,12 @@ std::optional<client::ProducerOptions> producer_options_of(const Context& contex
   else if (options.acks == "1" || options.acks == "0")
     producer.acks = static_cast<int16_t>(options.acks.front() - '0');
   else {
-    complain(context, fmt::format("invalid acks '{}'", options.acks), "Write --acks all, 1 or 0");
+    complain(context, fmt::format("invalid acks '{}'", options.acks), "Use --acks all, 1 or 0");
     return std::nullopt;
   }
   const auto codec = protocol::parse_codec(options.codec);
   if (!codec) {
-    complain(context, fmt::format("unknown codec '{}'", options.codec),
-             "Write --codec none, gzip, snappy, lz4 or zstd");
+    complain(context, fmt::format("unknown codec '{}'", options.codec), "Use --codec none, gzip, snappy, lz4 or zstd");
     return std::nullopt;
   }
   producer.codec = *codec;
@@ -177,7 +176,8 @@ void add_produce(Command app, Context& context) {
   auto options = std::make_shared<ProduceOptions>();
   Command command = app.add_command("produce", "Write each line of standard input as a record");
   command.add_option("topic", options->topic, "The topic").required();
-  command.add_option("-K,--key-separator", options->key_separator, "Text that separates key and value in a line");
+  command.add_option("-K,--key-separator", options->key_separator,
+                     "Separator between the key and the value in each line");
   const Argument null_text =
       command.add_option("--null", options->null_text, "Send null for keys and values equal to this");
   command.add_option("-H,--header", options->headers, "Add the header name=value to each record; may be repeated");
@@ -190,7 +190,7 @@ void add_produce(Command app, Context& context) {
                   "Acknowledgements to wait for: all (in-sync replicas), 1 (the leader) or 0 (none)")
       .shows_default();
   command.add_flag("--no-idempotence", options->without_idempotence,
-                   "Allow a retried batch to be stored twice (--acks 1 and 0 always do)");
+                   "Disable idempotence, so that retries may write duplicates (implied by --acks 1 and 0)");
   command.add_option("-z,--codec", options->codec, "Compression: none, gzip, snappy, lz4 or zstd").shows_default();
   command.add_option("--rate", options->rate, "Maximum number of records per second").positive();
   command.add_option("--batch-bytes", options->batch_bytes, "Maximum size of a batch before compression")
@@ -209,7 +209,7 @@ void add_produce(Command app, Context& context) {
     for (const std::string& header : options->headers) {
       auto parsed = parse_key_value(header);
       if (!parsed) {
-        complain(context, fmt::format("invalid header '{}'", header), "Write --header name=value");
+        complain(context, fmt::format("invalid header '{}'", header), "Use --header name=value");
         return ExitCode::usage;
       }
       headers.push_back(std::move(*parsed));

@@ -9,7 +9,7 @@ namespace moldau::cli {
 
 class Progress {
  public:
-  // With `is_wanted` false (JSON, quiet), it never prints.
+  // Never prints if `is_enabled` is false (JSON or quiet mode).
   explicit Progress(bool is_wanted);
   ~Progress() { clear(); }
   Progress(const Progress&) = delete;

@@ -112,7 +112,7 @@ ExitCode run_change(const Context& context, const QuotaOptions& options, bool se
     const auto value = pair && sets ? parse_value(pair->first, pair->second) : std::nullopt;
     if (sets && !value) {
       complain(context, fmt::format("invalid quota '{}'", printable(word)),
-               "Write KEY=VALUE, such as producer_byte_rate=10MB or request_percentage=50");
+               "Use KEY=VALUE, such as producer_byte_rate=10MB or request_percentage=50");
       return ExitCode::usage;
     }
     changes.push_back({pair->first, value});
@@ -125,7 +125,7 @@ ExitCode run_change(const Context& context, const QuotaOptions& options, bool se
 }  // namespace
 
 void add_quota(Command app, Context& context) {
-  Command quota = app.add_command("quota", "Limit how much users, clients and addresses may ask of each broker");
+  Command quota = app.add_command("quota", "Manage per-broker quotas for users, client ids and IP addresses");
   quota.add_command("list", "List quotas").runs([&context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return list_quotas(context, cluster); });
   });
@@ -135,11 +135,11 @@ void add_quota(Command app, Context& context) {
     add_quota_entity(command, options->entity);
     Argument argument = command.add_option("quotas", options->words, words);
     if (sets) argument.required();
-    command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
+    command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
     command.runs([options, sets, &context] { return run_change(context, *options, sets); });
   };
   add_change("set", "Set quotas", "KEY=VALUE, such as producer_byte_rate=10MB", true);
-  add_change("remove", "Remove quotas", "Their keys; all of them if none is named", false);
+  add_change("remove", "Remove quotas", "Quota keys to remove (default: all)", false);
 }
 
 }  // namespace moldau::cli

@@ -1,5 +1,5 @@
-// `moldau quota`, and whom a quota is for on the command line: --user, --client and --ip, and what stands for each that
-// has none of its own.
+// `moldau quota`, and the options that select a quota entity: --user, --client and --ip, or the corresponding default
+// entities (--every-user and so on).
 #pragma once
 
 #include <optional>
@@ -21,7 +21,7 @@ struct QuotaEntityOptions {
 };
 
 void add_quota_entity(Command command, QuotaEntityOptions& options);
-// Complains and returns null if the options name nobody, or contradict each other.
+// Prints an error and returns null if the options conflict or select no entity.
 [[nodiscard]] std::optional<client::QuotaEntity> quota_entity(const Context& context,
                                                               const QuotaEntityOptions& options);
 // "user ann, every client"

@@ -5,12 +5,12 @@
 namespace moldau::cli {
 
 void add_quota_entity(Command command, QuotaEntityOptions& options) {
-  command.add_option("--user", options.user, "A user, whatever the client");
-  command.add_option("--client", options.client, "A client id; with --user, only that user's");
+  command.add_option("--user", options.user, "User principal; covers all of its clients");
+  command.add_option("--client", options.client, "Client id; with --user, only for that user");
   command.add_option("--ip", options.ip, "An IP address");
-  command.add_flag("--every-user", options.every_user, "Each user without a quota of its own");
-  command.add_flag("--every-client", options.every_client, "Each client id without a quota of its own");
-  command.add_flag("--every-ip", options.every_ip, "Each IP address without a quota of its own");
+  command.add_flag("--every-user", options.every_user, "Default quota for users");
+  command.add_flag("--every-client", options.every_client, "Default quota for client ids");
+  command.add_flag("--every-ip", options.every_ip, "Default quota for IP addresses");
 }
 
 std::optional<client::QuotaEntity> quota_entity(const Context& context, const QuotaEntityOptions& options) {
@@ -26,13 +26,14 @@ std::optional<client::QuotaEntity> quota_entity(const Context& context, const Qu
   client::QuotaEntity entity;
   for (const Part& part : parts) {
     if (part.every && !part.name.empty()) {
-      complain(context, fmt::format("--{0} and --every-{0} exclude each other", part.option), "Give one of them");
+      complain(context, fmt::format("--{0} and --every-{0} are mutually exclusive", part.option),
+               "Specify only one of them");
       return std::nullopt;
     }
     if (part.every || !part.name.empty()) entity[part.type] = part.every ? std::nullopt : std::optional(part.name);
   }
   if (!entity.empty()) return entity;
-  complain(context, "whom is the quota for?", "Give --user NAME, --client ID or --ip ADDRESS, or --every-client");
+  complain(context, "no quota entity specified", "Specify --user NAME, --client ID or --ip ADDRESS, or --every-client");
   return std::nullopt;
 }
 

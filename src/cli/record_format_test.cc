@@ -22,7 +22,7 @@ TEST(RecordFormat, named_formats_end_with_a_newline) {
             "2025-06-15T15:06:40.000Z  orders-2@7  k  v1  h=x,n=null\n");
 }
 
-TEST(RecordFormat, a_template_prints_the_fields_that_it_names) {
+TEST(RecordFormat, template_expands_its_fields) {
   EXPECT_EQ((*RecordFormat::parse("%t/%p/%o %T %K:%V 100%%"))(partition, record()),
             "orders/2/7 1750000000000 1:2 100%\n");
   EXPECT_EQ((*RecordFormat::parse("%v\\0"))(partition, record()), std::string("v1\0", 3));

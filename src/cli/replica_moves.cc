@@ -18,7 +18,7 @@ namespace moldau::cli {
 namespace {
 
 constexpr int64_t move_poll_interval_us = 500'000;
-constexpr int max_idle_polls = 20;  // brokers may learn of the end of a move a little later than the controller
+constexpr int max_idle_polls = 20;  // broker metadata may lag the controller when a reassignment completes
 
 std::string partition_text(const client::TopicPartition& partition) {
   return fmt::format("{}-{}", partition.topic, partition.partition);
@@ -40,35 +40,35 @@ void show_plan(const Context& context, const std::vector<ReplicaMove>& moves, bo
   for (const ReplicaMove& move : moves)
     table.add({partition_text(move.partition), fmt::format("{}", fmt::join(move.from, ",")),
                fmt::format("{}", fmt::join(move.to, ","))});
-  print(moves.empty() ? "Nothing has to move.\n" : table.to_string());
+  print(moves.empty() ? "No replicas need to move.\n" : table.to_string());
 }
 
 std::string advice_for_leaderless(const client::ClusterDescription& cluster, const ReplicaMove& move) {
   std::vector<int32_t> down = move.from;
   std::erase_if(down, [&cluster](int32_t broker) { return cluster.is_running(broker); });
-  const std::string elect =
-      fmt::format("accept the loss of records: moldau cluster elect --unclean --topic {} --partition {}",
-                  move.partition.topic, move.partition.partition);
+  const std::string elect = fmt::format("accept data loss: moldau cluster elect --unclean --topic {} --partition {}",
+                                        move.partition.topic, move.partition.partition);
   if (down.empty())
-    return "Its brokers run, but none has all its records. Bring back the disk that has them, or " + elect;
+    return "Its brokers are running, but none has all of its records. Restore the disk that has them, or " + elect;
   return fmt::format("Start one of its brokers ({}), or {}", fmt::join(down, ", "),
-                     down.size() == move.from.size() ? "delete the topic if they are gone for good" : elect);
+                     down.size() == move.from.size() ? "delete the topic if they are permanently lost" : elect);
 }
 
-// New replicas are copied from the leader, so a partition without one would never finish.
+// New replicas fetch from the leader, so the reassignment of a leaderless partition would never complete.
 client::client_result<> require_leaders(const Placement& placement, const std::vector<ReplicaMove>& moves) {
   for (const ReplicaMove& move : moves) {
     const auto topic =
         std::ranges::lower_bound(placement.topics, move.partition.topic, {}, &client::TopicMetadata::name);
     if (topic->partitions[static_cast<size_t>(move.partition.partition)].leader_id >= 0) continue;
     return fail(client::Error{
-        .message = fmt::format("{} has no leader to copy it from; nothing was moved", partition_text(move.partition)),
+        .message = fmt::format("{} has no leader to replicate from; nothing was moved", partition_text(move.partition)),
         .advice = advice_for_leaderless(placement.cluster, move)});
   }
   return {};
 }
 
-// Whether each partition has exactly the replicas it should, and no reassignment.
+// Counts the partitions that are still being reassigned or do not have their target replicas. Sets `in_progress` to the
+// number still being reassigned.
 task<client::client_result<size_t>> count_unfinished(client::Cluster& cluster, const std::vector<ReplicaMove>& moves,
                                                      size_t& under_way) {
   MOLDAU_CO_TRY(const auto reassignments, co_await client::list_reassignments(cluster));
@@ -80,9 +80,9 @@ task<client::client_result<size_t>> count_unfinished(client::Cluster& cluster, c
         std::ranges::binary_search(reassignments, move.partition, {}, &client::Reassignment::partition);
     under_way += moves_still ? 1 : 0;
     const auto topic = std::ranges::lower_bound(topics, move.partition.topic, {}, &client::TopicMetadata::name);
-    if (topic == topics.end() || topic->name != move.partition.topic) continue;  // deleted meanwhile
+    if (topic == topics.end() || topic->name != move.partition.topic) continue;  // deleted since
     const auto index = static_cast<size_t>(move.partition.partition);
-    if (index >= topic->partitions.size()) continue;  // deleted and created anew
+    if (index >= topic->partitions.size()) continue;  // deleted and recreated
     unfinished += moves_still || topic->partitions[index].replicas != move.to ? 1 : 0;
   }
   co_return unfinished;
@@ -106,17 +106,18 @@ task<ExitCode> wait_for_moves(const Context& context, client::Cluster& cluster, 
       co_await stop.changed.wait_until(runtime::Shard::current().now_us() + move_poll_interval_us);
     if (stop.is_requested) {
       progress.clear();
-      complain(context, "interrupted; the brokers go on moving replicas",
-               "moldau cluster reassign --list shows the progress, --cancel moves them back");
+      complain(context, "interrupted; the reassignments continue on the brokers",
+               "moldau cluster reassign --list shows their progress, and --cancel reverts them");
       co_return ExitCode::interrupted;
     }
   }
   progress.clear();
-  complain(context, "some moves ended before they were complete", "Another command may have cancelled them");
+  complain(context, "some reassignments ended without reaching their target replicas",
+           "Another command may have canceled them");
   co_return ExitCode::failed;
 }
 
-// Begins the moves, and drops those that are refused from the list.
+// Starts the reassignments, and removes the rejected ones from `moves`.
 task<ExitCode> begin_moves(const Context& context, client::Cluster& cluster, std::vector<ReplicaMove>& moves) {
   std::vector<client::NewReplicas> wanted;
   for (const ReplicaMove& move : moves) wanted.push_back({move.partition, move.to});
@@ -138,8 +139,8 @@ void show_outcome(const Context& context, size_t partitions, bool is_finished) {
   else if (is_finished)
     print(fmt::format("Moved {}.\n", counted(partitions, "partition")));
   else
-    print(
-        fmt::format("Began to move {}. Progress: moldau cluster reassign --list\n", counted(partitions, "partition")));
+    print(fmt::format("Started reassigning {}. Progress: moldau cluster reassign --list\n",
+                      counted(partitions, "partition")));
 }
 
 }  // namespace
@@ -148,7 +149,7 @@ bool read_throttle(const Context& context, const std::string& text, MoveOptions&
   if (text.empty()) return true;
   options.bytes_per_second = parse_size(text);
   if (options.bytes_per_second && *options.bytes_per_second > 0) return true;
-  complain(context, fmt::format("'{}' is not a rate", text), "Write it in bytes per second, as 50MB or 800kB");
+  complain(context, fmt::format("invalid throttle rate '{}'", text), "Specify bytes per second, such as 50MB or 800kB");
   return false;
 }
 
@@ -165,7 +166,7 @@ task<client::client_result<Placement>> ask_for_placement(client::Cluster& cluste
   apply_reassignments(placement.topics, placement.reassignments);
   for (const auto& broker : placement.cluster.brokers) {
     if (broker.is_fenced) continue;
-    // If it does not say, the controller decides.
+    // If DescribeLogDirs fails, assume that the broker is eligible and leave the check to the controller.
     const auto directories = co_await client::log_directories_of(cluster, broker.id);
     if (!directories || directories->empty() ||
         !std::ranges::all_of(*directories, &client::LogDirectoryMetadata::is_cordoned))
@@ -182,7 +183,7 @@ client::client_result<> require_running(const client::ClusterDescription& cluste
     if (!one.is_fenced) running.push_back(one.id);
   return fail(client::Error{.message = fmt::format("broker {} {}; nothing was moved", broker,
                                                    found == nullptr ? "does not exist" : "is fenced"),
-                            .advice = fmt::format("These brokers run: {}", fmt::join(running, ", "))});
+                            .advice = fmt::format("Running brokers: {}", fmt::join(running, ", "))});
 }
 
 task<ExitCode> carry_out(const Context& context, MoveOptions options, client::Cluster& cluster, StopRequest& stop,
@@ -204,12 +205,13 @@ task<ExitCode> carry_out(const Context& context, MoveOptions options, client::Cl
     if (const ExitCode waited = co_await wait_for_moves(context, cluster, stop, moves); waited != ExitCode::ok)
       exit_code = waited;
   if (options.bytes_per_second && exit_code == ExitCode::interrupted) {
-    complain(context, "the throttle stays", "When the moves are complete, run: moldau cluster reassign --unthrottle");
+    complain(context, "the replication throttle is still in place",
+             "When the reassignments are complete, run: moldau cluster reassign --unthrottle");
   } else if (options.bytes_per_second) {
     const auto removed = co_await remove_throttle(cluster, placement.cluster, topics);
     if (!removed)
-      complain(context, "a throttle stays: " + removed.error().message,
-               "When that is mended, run: moldau cluster reassign --unthrottle");
+      complain(context, "failed to remove a replication throttle: " + removed.error().message,
+               "Once that is fixed, run: moldau cluster reassign --unthrottle");
   }
   if (exit_code == ExitCode::ok) show_outcome(context, moves.size(), waits);
   co_return exit_code;

@@ -1,4 +1,4 @@
-// Shows a plan of replica moves and carries it out: for `moldau cluster reassign` and `drain`.
+// Prints and executes a reassignment plan, for `moldau cluster reassign` and `drain`.
 #pragma once
 
 #include <optional>
@@ -11,33 +11,34 @@
 
 namespace moldau::cli {
 
-// Where replicas are, or will be once the reassignments under way are complete.
+// The replica assignments as they will be once the reassignments in progress complete.
 struct Placement {
   client::ClusterDescription cluster;
   std::vector<client::TopicMetadata> topics;
   std::vector<client::Reassignment> reassignments;  // sorted by partition
-  std::set<int32_t> receivers;                      // the brokers that run and have a directory that is not cordoned
+  std::set<int32_t> receivers;                      // live brokers with an uncordoned log directory
 };
 
 struct MoveOptions {
   bool is_dry_run = false;
   bool is_sure = false;  // do not ask for confirmation
   bool waits = false;
-  std::optional<int64_t> bytes_per_second;  // throttles the copying; it then waits, to remove the throttle
+  std::optional<int64_t> bytes_per_second;  // replication throttle; implies waiting, so it can be removed
 };
 
-// Reads --throttle into `options`; returns false after complaining. An empty text is no throttle.
+// Parses --throttle into `options`; an empty string means no throttle. Prints an error and returns false if it is
+// invalid.
 [[nodiscard]] bool read_throttle(const Context& context, const std::string& text, MoveOptions& options);
 
 [[nodiscard]] task<client::client_result<Placement>> ask_for_placement(client::Cluster& cluster);
 
-// The error names the running brokers, unless `broker` is one of them.
+// Fails unless `broker` is registered and unfenced. The error lists the running brokers.
 [[nodiscard]] client::client_result<> require_running(const client::ClusterDescription& cluster, int32_t broker);
 
-// For what the cluster's state forbids: unlike fail_with, it does not blame the command line.
+// Reports a reassignment that the cluster state does not allow. Unlike fail_with(), never returns ExitCode::usage.
 [[nodiscard]] ExitCode refuse_move(const Context& context, const client::Error& error);
 
-// Prints the plan, asks, and moves.
+// Prints the plan, asks for confirmation, and starts the reassignments.
 [[nodiscard]] task<ExitCode> carry_out(const Context& context, MoveOptions options, client::Cluster& cluster,
                                        StopRequest& stop, const Placement& placement, std::vector<ReplicaMove> moves);
 

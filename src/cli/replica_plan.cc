@@ -42,7 +42,7 @@ class ReplicaPlanner {
     }
   }
 
-  // The replicas that stay in their places, and vacant ones for those to be found.
+  // Returns the replica list with retained replicas in position and `vacant` in each slot to be filled.
   [[nodiscard]] Replicas vacate(Replicas replicas) const {
     const size_t factor = goal_.replication_factor.value_or(replicas.size());
     for (int32_t& replica : replicas)
@@ -55,7 +55,7 @@ class ReplicaPlanner {
     return replicas;
   }
 
-  // False if there are too few brokers.
+  // Fills the vacant slots. Returns false if there are too few brokers.
   [[nodiscard]] bool fill(const std::string& topic, Replicas& replicas) {
     Replicas added;
     while (std::ranges::count(replicas, vacant) > std::ssize(added)) {
@@ -64,7 +64,7 @@ class ReplicaPlanner {
       added.push_back(*chosen);
     }
     if (added.empty()) return true;
-    // The first replica is the preferred leader. Leaders are spread, too.
+    // The first replica is the preferred leader, so order the new replicas to balance leadership too.
     std::ranges::sort(added, {},
                       [&](int32_t broker) { return std::tuple(led_of_topic_[{topic, broker}], led_[broker], broker); });
     auto next = added.begin();
@@ -117,7 +117,7 @@ result<std::vector<ReplicaMove>, std::string> plan_moves(const client::ClusterDe
   }
   for (ReplicaMove& move : moves)
     if (!planner.fill(move.partition.topic, move.to))
-      return fail(fmt::format("{}-{} is to have {} replicas, and too few brokers may hold them", move.partition.topic,
+      return fail(fmt::format("{}-{} needs {} replicas, but there are too few eligible brokers", move.partition.topic,
                               move.partition.partition, move.to.size()));
   return moves;
 }

@@ -1,5 +1,5 @@
-// Plans which replicas move to which brokers: as few as possible, spread evenly and over racks. Asks and changes
-// nothing.
+// Plans partition reassignments that move as few replicas as possible and spread them evenly across brokers and racks.
+// Pure functions.
 #pragma once
 
 #include <optional>
@@ -22,16 +22,16 @@ struct ReplicaMove {
 struct PlacementGoal {
   std::optional<std::set<std::string>> topics;  // null: all
   std::set<int32_t> evicted;                    // brokers that lose their replicas of these topics
-  std::set<int32_t> receivers;                  // brokers that may get replicas; none of them is evicted
-  std::optional<size_t> replication_factor;     // null: each partition keeps its own
+  std::set<int32_t> receivers;                  // may receive replicas; disjoint from `evicted`
+  std::optional<size_t> replication_factor;     // null: unchanged
 };
 
-// Leaves out the replicas that reassignments under way are removing, so that a plan starts from where these lead.
+// Drops the replicas that in-progress reassignments are removing, so that planning starts from their target state.
 void apply_reassignments(std::vector<client::TopicMetadata>& topics,
                          const std::vector<client::Reassignment>& reassignments);
 
-// Returns the partitions that have to change, or why there is no plan. A replica that may stay keeps its place in the
-// partition's list, so leaders move only if their broker is evicted.
+// Returns the partitions that must change, or the reason why no plan exists. A retained replica keeps its position in
+// the replica list, so the preferred leader changes only if its broker is evicted.
 [[nodiscard]] result<std::vector<ReplicaMove>, std::string> plan_moves(const client::ClusterDescription& cluster,
                                                                        const std::vector<client::TopicMetadata>& topics,
                                                                        const PlacementGoal& goal);

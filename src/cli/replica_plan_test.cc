@@ -37,7 +37,7 @@ std::map<int32_t, int> load_after(const std::vector<ReplicaMove>& moves) {
   return load;
 }
 
-TEST(ReplicaPlan, moves_only_what_the_evicted_broker_holds_and_keeps_the_order_of_the_others) {
+TEST(ReplicaPlan, moves_only_evicted_replicas_and_preserves_replica_order) {
   const auto moves =
       plan_moves(brokers(4), {topic("t", {{1, 2, 3}, {3, 1, 2}, {1, 2, 4}})}, {.evicted = {3}, .receivers = {1, 2, 4}});
   ASSERT_TRUE(moves);
@@ -46,7 +46,7 @@ TEST(ReplicaPlan, moves_only_what_the_evicted_broker_holds_and_keeps_the_order_o
   EXPECT_THAT((*moves)[1].to, ElementsAre(4, 1, 2));
 }
 
-TEST(ReplicaPlan, leaves_partitions_alone_that_are_where_they_should_be) {
+TEST(ReplicaPlan, does_not_move_correctly_placed_partitions) {
   const auto moves = plan_moves(brokers(4), {topic("t", {{3, 2, 1}})}, {.evicted = {4}, .receivers = {1, 2, 3}});
   ASSERT_TRUE(moves);
   EXPECT_THAT(*moves, IsEmpty());
@@ -62,7 +62,7 @@ TEST(ReplicaPlan, spreads_replicas_and_leaders_evenly) {
   EXPECT_THAT(leaders, ElementsAre(std::pair(3, 3), std::pair(4, 3), std::pair(5, 3), std::pair(6, 3)));
 }
 
-TEST(ReplicaPlan, spreads_topics_of_one_partition_over_brokers) {
+TEST(ReplicaPlan, spreads_single_partition_topics_across_brokers) {
   std::vector<client::TopicMetadata> topics;
   for (char name = 'a'; name < 'g'; ++name) topics.push_back(topic(std::string(1, name), {{1}}));
   const auto moves = plan_moves(brokers(4), topics, {.evicted = {1}, .receivers = {2, 3, 4}});
@@ -70,7 +70,7 @@ TEST(ReplicaPlan, spreads_topics_of_one_partition_over_brokers) {
   EXPECT_THAT(load_after(*moves), ElementsAre(std::pair(2, 2), std::pair(3, 2), std::pair(4, 2)));
 }
 
-TEST(ReplicaPlan, puts_replicas_into_racks_that_have_none) {
+TEST(ReplicaPlan, prefers_racks_without_a_replica) {
   // Racks: 1 and 4 in "1", 2 and 5 in "2", 3 and 6 in "0".
   const auto moves =
       plan_moves(brokers(6, 3), {topic("t", {{1, 2, 3}, {1, 2, 6}})}, {.evicted = {3, 6}, .receivers = {4, 5}});
@@ -83,7 +83,7 @@ TEST(ReplicaPlan, puts_replicas_into_racks_that_have_none) {
   EXPECT_THAT((*racked)[1].to, ElementsAre(4, 5, 6));
 }
 
-TEST(ReplicaPlan, changes_the_replication_factor_of_the_topics_meant) {
+TEST(ReplicaPlan, changes_the_replication_factor_of_selected_topics) {
   const std::vector topics{topic("a", {{1}, {2}}), topic("b", {{1}})};
   const auto more =
       plan_moves(brokers(3), topics, {.topics = {{"a"}}, .receivers = {1, 2, 3}, .replication_factor = 3});
@@ -97,13 +97,13 @@ TEST(ReplicaPlan, changes_the_replication_factor_of_the_topics_meant) {
   EXPECT_THAT((*fewer)[0].to, ElementsAre(1, 3));
 }
 
-TEST(ReplicaPlan, refuses_more_replicas_than_brokers) {
+TEST(ReplicaPlan, rejects_more_replicas_than_brokers) {
   const auto moves = plan_moves(brokers(3), {topic("t", {{1, 2, 3}})}, {.evicted = {3}, .receivers = {1, 2}});
   ASSERT_FALSE(moves);
-  EXPECT_EQ(moves.error(), "t-0 is to have 3 replicas, and too few brokers may hold them");
+  EXPECT_EQ(moves.error(), "t-0 needs 3 replicas, but there are too few eligible brokers");
 }
 
-TEST(ReplicaPlan, starts_from_where_reassignments_lead) {
+TEST(ReplicaPlan, starts_from_the_target_of_ongoing_reassignments) {
   std::vector topics{topic("t", {{2, 3, 1}, {1, 2}})};
   apply_reassignments(topics, {{.partition = {"t", 0}, .replicas = {2, 3, 1}, .adding = {3}, .removing = {1}}});
   EXPECT_THAT(topics[0].partitions[0].replicas, ElementsAre(2, 3));

@@ -49,7 +49,7 @@ client::task<client::client_result<>> set_throttle(client::Cluster& cluster, cli
   co_return client::client_result<>{};
 }
 
-// Those of `entries` that are set on the topic or broker itself, to be reset.
+// Returns changes that delete the entries set directly on the topic or broker.
 static std::vector<client::ConfigChange> resets(const client::ConfigEntries& entries, ConfigEntry::Source source) {
   std::vector<client::ConfigChange> changes;
   for (const auto& [name, entry] : entries)
@@ -75,7 +75,7 @@ client::task<client::client_result<>> remove_throttle(client::Cluster& cluster, 
   for (const auto& broker : described.brokers) {
     if (broker.is_fenced) continue;
     const auto reset = co_await reset_rates(cluster, broker.id);
-    if (!reset) outcome = reset;  // it may have stopped since; the others are still waiting
+    if (!reset) outcome = reset;  // the broker may have stopped; continue with the others
   }
   co_return outcome;
 }

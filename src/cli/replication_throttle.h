@@ -1,5 +1,5 @@
-// Limits how fast replicas that move are copied, with Kafka's settings (KIP-73): the rate on brokers, and on topics the
-// replicas that it applies to.
+// Throttles replication during reassignments using Kafka's configs (KIP-73): the rate is set on brokers, and the
+// throttled replicas on topics.
 #pragma once
 
 #include <map>
@@ -13,19 +13,19 @@ namespace moldau::cli {
 
 // Values of leader. and follower.replication.throttled.replicas: PARTITION:BROKER,...
 struct ThrottledReplicas {
-  std::string leaders;    // those that may be copied from
-  std::string followers;  // those that are copied to
+  std::string leaders;    // existing replicas, any of which may be the source
+  std::string followers;  // replicas being added
 };
 
 [[nodiscard]] std::map<std::string, ThrottledReplicas> throttled_replicas(const std::vector<ReplicaMove>& moves);
 
-// Call it before the moves begin. Fenced brokers are left out: they copy nothing.
+// Call it before starting the reassignments. Skips fenced brokers, which do not replicate.
 [[nodiscard]] client::task<client::client_result<>> set_throttle(client::Cluster& cluster,
                                                                  client::ClusterDescription described,
                                                                  std::vector<ReplicaMove> moves,
                                                                  int64_t bytes_per_second);
-// Removes the settings from these topics and from all running brokers. If one does not answer, the others lose theirs
-// all the same.
+// Removes the throttle configs from these topics and from all running brokers. If one broker does not respond, the
+// others are still unthrottled.
 [[nodiscard]] client::task<client::client_result<>> remove_throttle(client::Cluster& cluster,
                                                                     client::ClusterDescription described,
                                                                     std::set<std::string> topics);

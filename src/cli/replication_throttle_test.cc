@@ -5,7 +5,7 @@
 namespace moldau::cli {
 namespace {
 
-TEST(ReplicationThrottle, limits_old_replicas_as_leaders_and_new_ones_as_followers) {
+TEST(ReplicationThrottle, throttles_existing_replicas_as_leaders_and_new_ones_as_followers) {
   const auto topics = throttled_replicas({{.partition = {"a", 0}, .from = {1, 2}, .to = {2, 3}},
                                           {.partition = {"a", 7}, .from = {2}, .to = {2, 1, 4}},
                                           {.partition = {"b", 0}, .from = {1, 2}, .to = {1}}});

@@ -1,5 +1,5 @@
-// Share groups read uncommitted data by default, so they also get the records of an aborted transaction, and then get
-// them again. Therefore transactions are small, and each record is checked before it is written.
+// Share groups default to read_uncommitted, so they receive the records of an aborted transaction and then their
+// duplicates. Transactions are therefore kept small, and each record is validated before it is produced.
 #include "cli/resend_dead_letters.h"
 
 #include <fmt/format.h>
@@ -30,11 +30,11 @@ client::FetchOptions for_whole_records(client::FetchOptions options, size_t fiel
   return options;
 }
 
-// Returns the record that a letter without a copy stands for; nothing if it has been deleted or has expired.
+// Fetches the source record of a dead letter that has no copy. Returns null if it has been deleted or has expired.
 task<client_result<std::optional<OutgoingRecord>>> find_record(client::Cluster& cluster, const DeadLetter& letter,
                                                                size_t field_max_bytes) {
   std::optional<OutgoingRecord> none;
-  // One whole batch comes anyway.
+  // The broker returns at least one full batch regardless of the limit (KIP-74).
   client::Fetcher fetcher(cluster,
                           for_whole_records({.partition_max_bytes = 1, .first_record_only = true}, field_max_bytes));
   fetcher.assign(letter.source, letter.source_offset);
@@ -70,10 +70,10 @@ int64_t batch_bytes_of(const OutgoingRecord& record) {
   return std::ssize(batch.finish());
 }
 
-// A topic to which letters return.
+// A source topic to which records are resent.
 struct ReturnTopic {
   client::TopicPtr metadata;              // null: it does not exist
-  int64_t max_message_bytes = INT64_MAX;  // unless the user may see the setting
+  int64_t max_message_bytes = INT64_MAX;  // unlimited if the config cannot be read
 };
 
 task<client_result<ReturnTopic>> look_up_topic(client::Cluster& cluster, std::string name) {
@@ -113,7 +113,7 @@ class Resender {
   task<client_result<>> send_all() {
     const int64_t began_ms = cluster_.environment().uptime_ms();
     const int64_t deadline_ms = began_ms + std::min(options_.time_limit_ms, INT64_MAX - began_ms);
-    // First, so that a resending that still runs elsewhere has come to its end.
+    // Initialize before reading the offsets: this fences any concurrent resend and completes its transaction.
     MOLDAU_CO_CHECK(co_await producer_.init());
     DeadLetterReader reader(cluster_, topic_, for_whole_records({}, options_.field_max_bytes));
     MOLDAU_CO_CHECK(co_await reader.begin(false));
@@ -136,7 +136,7 @@ class Resender {
 
   task<client_result<>> send_back(DeadLetter& letter) {
     if (!topics_.contains(letter.source.topic)) {
-      // The user may lack the right to write there, which must not abort what was written to other topics.
+      // Commit first, so that an authorization failure on this topic cannot abort the records sent to other topics.
       MOLDAU_CO_CHECK(co_await commit());
       MOLDAU_CO_TRY(topics_[letter.source.topic], co_await look_up_topic(cluster_, letter.source.topic));
     }
@@ -153,14 +153,14 @@ class Resender {
     }
     if (!record) {
       ++counted_.deleted;
-      skip(letter, "the letter has no copy, and the record has been deleted or has expired");
+      skip(letter, "the dead letter has no copy, and the source record has been deleted or has expired");
       co_return client_result<>{};
     }
     const int64_t bytes = batch_bytes_of(*record);
     if (bytes > topic.max_message_bytes)
       co_return co_await refuse(
-          letter, fmt::format("it has {} bytes, and max.message.bytes is {}", bytes, topic.max_message_bytes));
-    // Keeps the producer from joining records to a batch that is too large.
+          letter, fmt::format("its size is {} bytes, but max.message.bytes is {}", bytes, topic.max_message_bytes));
+    // Flush so that the producer cannot build a batch larger than max.message.bytes.
     if (unflushed_bytes_ + bytes > topic.max_message_bytes && producer_.is_open()) {
       MOLDAU_CO_CHECK(co_await producer_.flush());
       unflushed_bytes_ = 0;
@@ -172,7 +172,7 @@ class Resender {
   }
 
   static std::string failure_text(const DeadLetter& letter, std::string_view why) {
-    return fmt::format("cannot send letter {}@{} back to {}-{}: {}", letter.topic.partition, letter.offset,
+    return fmt::format("cannot resend dead letter {}@{} to {}-{}: {}", letter.topic.partition, letter.offset,
                        letter.source.topic, letter.source.partition, why);
   }
 
@@ -181,7 +181,7 @@ class Resender {
     note_as_sent(letter);
   }
 
-  // The letter stays in the list unless the user wants to skip it, because the cause can be fixed.
+  // The cause may be fixable, so the dead letter stays pending unless the user chose to skip it.
   task<client_result<>> refuse(const DeadLetter& letter, std::string why) {
     if (options_.skips_undeliverable) {
       ++counted_.undeliverable;
@@ -192,8 +192,7 @@ class Resender {
     co_return fail(Error{
         .kind = Error::Kind::invalid,
         .message = failure_text(letter, why),
-        .advice =
-            fmt::format("Fix that, or go on behind it: moldau dead-letter resend {} --skip-undeliverable", topic_)});
+        .advice = fmt::format("Fix the cause, or skip it: moldau dead-letter resend {} --skip-undeliverable", topic_)});
   }
 
   void note_as_sent(const DeadLetter& letter) {
@@ -220,8 +219,8 @@ class Resender {
   client::TransactionalProducer producer_;
   std::map<std::string, ReturnTopic> topics_;
   Resent committed_;
-  Resent counted_;  // with the open transaction
-  // Of the open transaction:
+  Resent counted_;  // includes the open transaction
+  // State of the open transaction:
   std::map<client::TopicPartition, int64_t> next_offsets_;
   int64_t open_letters_ = 0;
   int64_t unflushed_bytes_ = 0;

@@ -1,4 +1,4 @@
-// Writes the records of dead letters to their topics again, for the command and for the console.
+// Resends dead-lettered records to their source topics. Used by the CLI and the console.
 #pragma once
 
 #include <functional>
@@ -11,27 +11,28 @@
 namespace moldau::cli {
 
 struct ResendOptions {
-  // No further transaction begins after so long.
+  // No new transaction is started after this much time.
   int64_t time_limit_ms = std::numeric_limits<int64_t>::max();
-  // A letter or record with a larger key, value or headers is an error.
+  // A dead letter or source record with a larger key, value or headers is an error.
   size_t field_max_bytes = client::FetchOptions{}.field_max_bytes;
-  // Whether to go on behind a letter whose topic is gone or refuses the record. Otherwise that letter is the error.
+  // Whether to skip a dead letter whose source topic no longer exists or rejects the record, instead of failing.
   bool skips_undeliverable = false;
-  // Called for each letter that counts as sent back although its record was not written, with the reason.
+  // Called with the reason for each dead letter that is marked as resent although its record was not written.
   std::function<void(const std::string&)> on_skipped;
 };
 
 // Counts only committed transactions.
 struct Resent {
   int64_t records = 0;
-  int64_t deleted = 0;        // the letter has no copy, and the record is gone
-  int64_t undeliverable = 0;  // and skipped
+  int64_t deleted = 0;        // the dead letter has no copy, and the source record was deleted
+  int64_t undeliverable = 0;  // skipped because of `skip_undeliverable`
   bool has_more = false;      // the time limit was reached
   std::optional<client::Error> error;
 };
 
-// Sends back the letters that `topic` has now and that were not sent back before. Each record and the note that its
-// letter was sent back are one transaction, so readers of committed data get no record twice, whenever the caller ends.
+// Resends the dead letters currently in `topic` that have not been resent yet. Each record is produced in the same
+// transaction that commits the offset of its dead letter, so read_committed consumers see no duplicates even if the
+// caller crashes.
 [[nodiscard]] client::task<Resent> resend_dead_letters(client::Cluster& cluster, std::string topic,
                                                        ResendOptions options);
 

@@ -1,4 +1,4 @@
-// The users that `moldau storage format --add-scram` puts into a new cluster.
+// Parses the SCRAM credentials that `moldau storage format --add-scram` adds to a new cluster (KIP-900).
 #pragma once
 
 #include <string>
@@ -8,8 +8,8 @@
 
 namespace moldau::cli {
 
-// From SCRAM-SHA-512=[name=alice,password=secret] or, in place of the password, salt and saltedpassword in base 64;
-// iterations is optional. The error is a sentence that repeats no secret.
+// Parses SCRAM-SHA-512=[name=alice,password=secret]. Base64-encoded salt and saltedpassword may replace the password;
+// iterations is optional. Error messages never include secrets.
 [[nodiscard]] result<metadata::MetadataRecord, std::string> parse_scram_user(const std::string& text);
 
 }  // namespace moldau::cli

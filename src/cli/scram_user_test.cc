@@ -18,7 +18,7 @@ protocol::UserScramCredentialRecord user_of(const std::string& text) {
   return std::get<protocol::UserScramCredentialRecord>(record->message);
 }
 
-TEST(ParseScramUser, takes_a_password_or_what_follows_from_it) {
+TEST(ParseScramUser, accepts_a_password_or_a_salted_password) {
   const auto user = user_of("SCRAM-SHA-256=[name=alice,iterations=8192,salt=\"YWJj\",password=\"se=cret\"]");
   EXPECT_EQ(user.name, "alice");
   EXPECT_EQ(user.mechanism, 1);
@@ -30,7 +30,7 @@ TEST(ParseScramUser, takes_a_password_or_what_follows_from_it) {
   EXPECT_EQ(user_of("SCRAM-SHA-512=[name=bob,password=x]").iterations, 4096);
 }
 
-TEST(ParseScramUser, says_what_is_wrong_without_repeating_secrets) {
+TEST(ParseScramUser, errors_do_not_leak_secrets) {
   const auto error = [](const std::string& text) {
     const auto record = parse_scram_user(text);
     return record ? std::string() : record.error();

@@ -1,4 +1,4 @@
-// `moldau server --secure`: sets up a node that only those who have its password can use.
+// `moldau server --secure`: sets up a node with TLS, SASL/SCRAM authentication and ACLs.
 #pragma once
 
 #include <string>
@@ -11,13 +11,13 @@ namespace moldau::cli {
 struct SecureNode {
   std::string server_properties;
   std::string client_properties;
-  std::string authority;  // the certificate that clients trust
+  std::string authority;  // path of the CA certificate that clients must trust
   std::string user;
 };
 
-// Makes, in `folder`: an authority and a certificate for this machine, a user with a random password, and the
-// configurations of the node and of its clients. `overrides` are KEY=VALUE, as for the node. A folder that has a
-// configuration is left as it is. The error is a sentence that says what to do.
+// Creates in `directory` a CA, a certificate for this machine, a user with a random password, and the server and client
+// properties files. `overrides` are KEY=VALUE node settings. A directory that already has a server.properties is left
+// unchanged. The error is a user-facing message.
 [[nodiscard]] result<SecureNode, std::string> prepare_secure_node(const std::string& folder,
                                                                   const std::vector<std::string>& overrides);
 

@@ -29,8 +29,8 @@ task<client_result<std::vector<OffsetMove>>> partitions_to_move(client::Cluster&
     for (const auto& [partition, offset] : before) moves.push_back({partition, offset});
     if (moves.empty()) {
       co_return fail(Error{.kind = Error::Kind::invalid,
-                           .message = fmt::format("group {} has committed no offsets", group),
-                           .advice = "Name the partitions: --topic orders, or --topic orders:0,2"});
+                           .message = fmt::format("group {} has no committed offsets", group),
+                           .advice = "Specify the partitions: --topic orders, or --topic orders:0,2"});
     }
     co_return moves;
   }
@@ -101,16 +101,17 @@ task<client_result<std::vector<OffsetMove>>> plan_seek(client::Cluster& cluster,
 }
 
 task<client_result<>> seek_group(client::Cluster& cluster, std::string group, const std::vector<OffsetMove>& moves) {
-  // The coordinator refuses these commits while the group has members. Checking first gives a clearer error.
+  // The coordinator rejects these commits while the group has members. Checking first gives a clearer error.
   const auto described = co_await client::describe_group(cluster, group);
   if (described && !described->members.empty()) {
     const size_t members = described->members.size();
-    co_return fail(Error{.kind = Error::Kind::server,
-                         .code = protocol::ErrorCode::non_empty_group,
-                         .message = fmt::format("group {} has {} member{}; offsets can only change while it has none",
-                                                group, members, members == 1 ? "" : "s"),
-                         .advice = "Stop its consumers, which moldau group describe lists, and wait for the sessions "
-                                   "of killed ones to end. --dry-run works in the meantime"});
+    co_return fail(
+        Error{.kind = Error::Kind::server,
+              .code = protocol::ErrorCode::non_empty_group,
+              .message = fmt::format("group {} has {} member{}; offsets can be reset only while the group is empty",
+                                     group, members, members == 1 ? "" : "s"),
+              .advice = "Stop its consumers (see moldau group describe), and wait for the session timeout of any that "
+                        "crashed. --dry-run works in the meantime"});
   }
   std::vector<client::CommittedOffset> offsets;
   for (const OffsetMove& move : moves) offsets.push_back({.partition = move.partition, .offset = move.after});

@@ -1,4 +1,4 @@
-// Moves the committed offsets of a consumer group: finds where to, then commits.
+// Resets a group's committed offsets in two steps: compute the new offsets, then commit them.
 #pragma once
 
 #include <boost/json/array.hpp>
@@ -12,7 +12,7 @@ namespace moldau::cli {
 
 struct SeekTarget {
   enum class Kind : uint8_t { earliest, latest, offset, time, shift } kind = Kind::latest;
-  int64_t number = 0;  // an offset, a time in ms since 1970 (negative: relative to now), or a number of records
+  int64_t number = 0;  // an offset, a Unix time in ms (negative: relative to now), or a number of records
 };
 
 struct OffsetMove {
@@ -21,12 +21,13 @@ struct OffsetMove {
   int64_t after = -1;
 };
 
-// Of the partitions in `lists`, or without any list of all that have a committed offset. No move leaves the log.
+// Plans the reset for the partitions in `lists` or, if it is empty, for all partitions with a committed offset. New
+// offsets are clamped to each partition's earliest and latest offsets.
 [[nodiscard]] client::task<client::client_result<std::vector<OffsetMove>>> plan_seek(client::Cluster& cluster,
                                                                                      std::string group,
                                                                                      SeekTarget target,
                                                                                      std::vector<PartitionList> lists);
-// An error if the group has members.
+// Commits the new offsets. Fails with NON_EMPTY_GROUP if the group has members.
 [[nodiscard]] client::task<client::client_result<>> seek_group(client::Cluster& cluster, std::string group,
                                                                const std::vector<OffsetMove>& moves);
 

@@ -36,22 +36,24 @@ void raise_open_file_limit() {
   (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// Without a working directory the path stays, and opening it fails.
+// If the working directory is unavailable, the path stays relative and opening it fails later.
 void make_absolute(std::string& path) {
   std::error_code error;
   const std::filesystem::path absolute = std::filesystem::absolute(path, error);
   if (!error) path = absolute.string();
 }
 
-// What a client needs to know of a node that was set up by --secure.
+// Logs the client connection details for a node set up by --secure.
 void tell_clients(const SecureNode& node, const metadata::ListenerEndpoint& address) {
   log_info("clients connect to {}:{} (SASL_SSL, SCRAM-SHA-512)", address.host, address.port);
-  log_info("they trust the certificate {}", node.authority);
-  log_info("the first user is {}; the password and all other settings are in {}", node.user, node.client_properties);
+  log_info("clients must trust the CA certificate {}", node.authority);
+  log_info("the initial user is {}; the password and all other client settings are in {}", node.user,
+           node.client_properties);
   log_info("try it: moldau --command-config {} topic list", node.client_properties);
 }
 
-// Whoever starts a node without a configuration may not have thought of who can reach it.
+// Whether a PLAINTEXT listener is reachable from other machines, which is likely a mistake without a configuration
+// file.
 bool serves_strangers(const metadata::NetworkConfig& network) {
   return std::ranges::any_of(network.listeners, [](const metadata::ListenerEndpoint& listener) {
     return !is_local_host(listener.host) && listener.protocol == metadata::SecurityProtocol::plaintext;
@@ -74,10 +76,9 @@ int run(Arguments& arguments) {
   auto config = load_config(arguments.config);
   if (!config) return 2;
   if (arguments.config.file.empty() && serves_strangers(config->node.network)) {
-    fmt::print(
-        stderr,
-        "moldau: without a configuration file, a node serves only this machine: add --secure to serve others over "
-        "TLS and with a password, or write the listeners into a file\n");
+    fmt::print(stderr,
+               "moldau: without a configuration file, a node accepts only local connections: add --secure to accept "
+               "remote clients with TLS and SCRAM, or configure listeners in a file\n");
     return 2;
   }
   // DescribeLogDirs and AlterReplicaLogDirs name a directory by its absolute path, as in Kafka.
@@ -96,7 +97,7 @@ int run(Arguments& arguments) {
     log_info("cluster {}, node {}: ready", node.broker().cluster_id, node.broker().config.node_id);
     if (secure) tell_clients(*secure, node.broker().advertised_listeners.front());
     tell_service_manager("READY=1\nSTATUS=serving clients");
-    // For whoever waits for another broker's words, as packaging/container/launch explains.
+    // For tools that wait for another broker's startup log line; see packaging/container/launch.
     if (const char* message = std::getenv("MOLDAU_READY_MESSAGE")) log_info("{}", message);
   };
   const auto outcome = server::run_server(std::move(*config), std::move(options));
@@ -113,10 +114,10 @@ void add_server(Command app) {
       app.add_command("server", "Run a node; without a file, on 127.0.0.1:9092 with data in ./moldau-data");
   command.add_option("file", arguments->config.file, "Configuration file in the format of Kafka's server.properties");
   command.add_flag("--secure", arguments->is_secure,
-                   "Serve other machines, over TLS and only with a password; sets everything up in ./moldau-secure, or "
-                   "in the folder given in place of a file");
+                   "Accept remote clients, with TLS and SCRAM authentication; sets everything up in ./moldau-secure, "
+                   "or in the directory given instead of a file");
   command.add_option("--override", arguments->config.overrides,
-                     "Set KEY=VALUE instead of the file's value; may be repeated");
+                     "Override a setting from the file, KEY=VALUE; may be repeated");
   command.add_flag("--strict", arguments->config.strict, "Refuse to start if the configuration has unknown keys");
   command.add_option("--shards", arguments->shards, "Number of threads that serve clients (default: one per core)")
       .between(1, 256);

@@ -21,7 +21,7 @@ void tell_service_manager(std::string_view state) {
   const std::string_view path = given == nullptr ? "" : given;
   if (path.empty() || path.size() >= sizeof address.sun_path) return;
   std::memcpy(address.sun_path, path.data(), path.size());
-  if (path.front() == '@') address.sun_path[0] = '\0';  // a name that is no file
+  if (path.front() == '@') address.sun_path[0] = '\0';  // abstract socket namespace
   const int sender = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (sender < 0) return;
   const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
@@ -39,7 +39,7 @@ std::shared_ptr<void> feed_watchdog(server::Node& node) {
     std::condition_variable_any never;
     std::unique_lock lock(mutex);
     while (!stop.stop_requested()) {
-      // A node that starts or stops has its own limits in the unit.
+      // The unit has separate timeouts for startup and shutdown.
       if (node.is_ready())
         node.visit_shards([] { tell_service_manager("WATCHDOG=1"); });
       else

@@ -1,5 +1,5 @@
-// What a node tells systemd when it runs as a service of Type=notify: that it serves clients, and that its shards are
-// alive. Without a service manager, nothing happens.
+// Readiness and watchdog notifications to systemd, for a node that runs as a Type=notify service. They are no-ops
+// without a service manager.
 #pragma once
 
 #include <memory>
@@ -9,13 +9,13 @@
 
 namespace moldau::cli {
 
-// `state` is an assignment of sd_notify(3), such as "READY=1".
+// `state` is an sd_notify(3) assignment, such as "READY=1".
 void tell_service_manager(std::string_view state);
 
-// Tells the service manager that the node is alive, as often as WatchdogSec= asks, each time after every shard has
-// answered; and while the node cannot serve, for what it waits. Stops when the returned pointer is released, which must
-// happen before the node is destroyed. Call it once the environment runs: the thread must not take the signals that the
-// node waits for.
+// Sends watchdog keep-alives three times per WatchdogSec=, each only after every shard has responded. While the node is
+// not ready, also reports the reason as its status. Stops when the returned pointer is released, which must happen
+// before the node is destroyed. Call it only once the environment is running, so that the thread does not receive the
+// signals that the node waits for.
 [[nodiscard]] std::shared_ptr<void> feed_watchdog(server::Node& node);
 
 }  // namespace moldau::cli

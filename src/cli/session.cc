@@ -29,22 +29,22 @@ client::client_result<ClusterOptions> cluster_options(const Context& context) {
       return fail(
           Error{.kind = Error::Kind::invalid,
                 .message = fmt::format("invalid broker address '{}': remove {}", one, one.substr(0, scheme + 3)),
-                .advice = fmt::format("Write --bootstrap-server {}", one.substr(scheme + 3))});
+                .advice = fmt::format("Use --bootstrap-server {}", one.substr(scheme + 3))});
     }
     if (!parsed) {
       return fail(Error{.kind = Error::Kind::invalid,
                         .message = fmt::format("invalid broker address '{}'", one),
-                        .advice = "Write --bootstrap-server host:port; separate several brokers by commas"});
+                        .advice = "Use --bootstrap-server host:port; separate multiple brokers with commas"});
     }
     options.bootstrap.push_back({parsed->host, parsed->port});
   }
   const auto timeout_ms = parse_duration_ms(context.timeout);
   if (options.bootstrap.empty() || !timeout_ms || *timeout_ms <= 0) {
-    return fail(Error{.kind = Error::Kind::invalid,
-                      .message = options.bootstrap.empty() ? "--bootstrap-server names no broker"
-                                                           : fmt::format("invalid timeout '{}'", context.timeout),
-                      .advice = options.bootstrap.empty() ? "Write --bootstrap-server host:port"
-                                                          : "Write --timeout 30s, 500ms or 2m"});
+    return fail(Error{
+        .kind = Error::Kind::invalid,
+        .message = options.bootstrap.empty() ? "--bootstrap-server is empty"
+                                             : fmt::format("invalid timeout '{}'", context.timeout),
+        .advice = options.bootstrap.empty() ? "Use --bootstrap-server host:port" : "Use --timeout 30s, 500ms or 2m"});
   }
   options.connection.client_id = context.client_id;
   options.connection.request_timeout_ms = *timeout_ms;
@@ -60,7 +60,7 @@ client::client_result<ClientProperties> client_properties(const Context& context
 }
 
 void take_bootstrap_of_file(Context& context) {
-  const auto properties = client_properties(context);  // the command itself reports what is wrong with the file
+  const auto properties = client_properties(context);  // errors are reported when the command runs
   if (!properties) return;
   if (const std::string* servers = properties->find("bootstrap.servers")) context.bootstrap = *servers;
 }
@@ -87,7 +87,7 @@ ExitCode run(const Context& context, const StoppableWork& work, bool takes_signa
   const auto properties = client_properties(context);
   if (!properties) return fail_with(context, properties.error());
   for (const std::string& fault : properties->faults()) warn(context, fault);
-  set_log_level(LogLevel::error);  // the runtime's other messages concern only operators of a node
+  set_log_level(LogLevel::error);  // lower levels are of interest only when running a node
   StopRequest stop;
   runtime::RealOptions real;
   if (takes_signals) {

@@ -13,7 +13,7 @@ namespace moldau::cli {
 
 using runtime::task;
 
-// Set by SIGINT or SIGTERM; a second signal ends the process at once.
+// Set by SIGINT or SIGTERM; a second signal terminates the process immediately.
 struct StopRequest {
   bool is_requested = false;
   runtime::Signal changed;
@@ -22,9 +22,9 @@ struct StopRequest {
 // Converts the options in `context`, or returns an error if one is invalid.
 [[nodiscard]] client::client_result<client::ClusterOptions> cluster_options(const Context& context);
 
-// Reads the file of --command-config.
+// Reads the --command-config file.
 [[nodiscard]] client::client_result<ClientProperties> client_properties(const Context& context);
-// Connects to the bootstrap.servers of that file, if it has any.
+// Sets `context.bootstrap` from bootstrap.servers in that file, if present.
 void take_bootstrap_of_file(Context& context);
 
 using ClusterWork = std::function<task<ExitCode>(client::Cluster&)>;
@@ -32,7 +32,7 @@ using ClusterWork = std::function<task<ExitCode>(client::Cluster&)>;
 [[nodiscard]] ExitCode run_with_cluster(const Context& context, ClusterWork work);
 
 using StoppableWork = std::function<task<ExitCode>(client::Cluster&, StopRequest&)>;
-// Does the same for work that watches its StopRequest and ends in an orderly way.
+// Like run_with_cluster(), for work that watches its StopRequest and shuts down gracefully.
 [[nodiscard]] ExitCode run_until_stopped(const Context& context, StoppableWork work);
 
 }  // namespace moldau::cli

@@ -14,7 +14,7 @@ std::optional<std::vector<client::ConfigChange>> config_changes(const Context& c
     auto parsed = parse_key_value(setting);
     if (!parsed) {
       complain(context, fmt::format("invalid setting '{}'", setting),
-               "Write --set key=value, such as --set retention.ms=60000");
+               "Use --set key=value, such as --set retention.ms=60000");
       return std::nullopt;
     }
     changes.push_back({std::move(parsed->first), std::move(parsed->second)});

@@ -1,5 +1,4 @@
-// Settings of topics, groups and brokers on the command line: changes that the user asks for, and how settings are
-// shown.
+// Parses and displays topic, group and broker configs on the command line.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -13,12 +12,12 @@
 
 namespace moldau::cli {
 
-// Converts the arguments of --set (key=value) and --unset (key). Complains about an invalid one and returns null.
+// Parses the arguments of --set (key=value) and --unset (key). Prints an error and returns null if one is invalid.
 [[nodiscard]] std::optional<std::vector<client::ConfigChange>> config_changes(const Context& context,
                                                                               const std::vector<std::string>& set,
                                                                               const std::vector<std::string>& unset);
 
-// Who has set the value: "topic", "group", "broker", "cluster", "server.properties" or "default".
+// The config source: "topic", "group", "broker", "cluster", "server.properties" or "default".
 [[nodiscard]] std::string_view source_name(client::ConfigEntry::Source source);
 [[nodiscard]] std::string value_of(const client::ConfigEntry& entry);
 

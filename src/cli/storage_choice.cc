@@ -24,7 +24,7 @@ result<Levels, std::string> parse_features(const std::vector<std::string>& texts
     const char* const end = text.data() + text.size();
     int16_t level = -1;
     if (equals == text.size() || std::from_chars(text.data() + equals + 1, end, level).ptr != end || level < 0)
-      return fail(fmt::format("--feature {}: write NAME=LEVEL, such as group.version=1", text));
+      return fail(fmt::format("--feature {}: expected NAME=LEVEL, such as group.version=1", text));
     levels[text.substr(0, equals)] = level;
   }
   return levels;
@@ -38,8 +38,8 @@ result<Voters, std::string> parse_voters(const std::string& list, const std::str
     const auto directory_id = Uuid::parse(text.substr(std::min(colon + 1, text.size())));
     if (!voter || !directory_id || directory_id->is_reserved_directory())
       return fail(
-          fmt::format("--initial-controllers {}: write ID@HOST:PORT:DIRECTORY_ID for each controller. 'moldau storage "
-                      "random-uuid' makes directory ids",
+          fmt::format("--initial-controllers {}: expected ID@HOST:PORT:DIRECTORY_ID for each controller. 'moldau "
+                      "storage random-uuid' generates directory ids",
                       text));
     voters.push_back({voter->id, *directory_id, {{listener, voter->address.host, voter->address.port}}});
   }
@@ -50,28 +50,29 @@ bool has_static_quorum(const metadata::LoadedConfig& config) {
   return !metadata::node_list(config.given, "controller.quorum.voters").empty();
 }
 
-// Kafka's rules. Null: this node alone.
+// The initial voter set, following Kafka's rules (KIP-853). Null means that this node is the only voter.
 result<std::optional<Voters>, std::string> first_voters(const StorageOptions& options,
                                                         const metadata::LoadedConfig& config) {
   const bool lists_controllers = !options.initial_controllers.empty();
   if (options.is_standalone + options.has_no_initial_controllers + lists_controllers > 1)
-    return fail(std::string("give only one of --standalone, --initial-controllers and --no-initial-controllers"));
+    return fail(std::string("specify only one of --standalone, --initial-controllers and --no-initial-controllers"));
   if (has_static_quorum(config)) {
     if (!options.is_standalone && !lists_controllers) return Voters{};
     return fail(
-        std::string("controller.quorum.voters names the controllers already: leave out --standalone and "
-                    "--initial-controllers, or replace the key by controller.quorum.bootstrap.servers"));
+        std::string("controller.quorum.voters already defines a static quorum: omit --standalone and "
+                    "--initial-controllers, or replace that key with controller.quorum.bootstrap.servers"));
   }
   if (options.is_standalone && !config.node.is_controller)
-    return fail(std::string("--standalone makes a node the only controller, but this one is a broker: leave it out"));
+    return fail(
+        std::string("--standalone requires the controller role, but this node is only a broker: omit the option"));
   if (options.is_standalone) return std::nullopt;
   if (config.node.is_controller && !lists_controllers && !options.has_no_initial_controllers)
-    return fail(
-        std::string("this node is a controller: add --standalone if it is the only one of a new cluster, "
-                    "--initial-controllers if there are several, or --no-initial-controllers if it joins a cluster"));
+    return fail(std::string(
+        "this node is a controller: add --standalone if it is the only controller of a new cluster, "
+        "--initial-controllers if there are several, or --no-initial-controllers if it joins an existing cluster"));
   if (!lists_controllers) return Voters{};
   if (config.node.quorum.controller_listener_names.empty())
-    return fail(std::string("--initial-controllers needs the name of their listener: set controller.listener.names"));
+    return fail(std::string("--initial-controllers requires a controller listener: set controller.listener.names"));
   return parse_voters(options.initial_controllers, config.node.quorum.controller_listener_names.front());
 }
 
@@ -80,9 +81,8 @@ result<std::optional<Voters>, std::string> first_voters(const StorageOptions& op
 result<replicas::StorageFormat, std::string> storage_format_of(const StorageOptions& options,
                                                                const metadata::LoadedConfig& config) {
   if (options.cluster_id.empty())
-    return fail(
-        std::string("--cluster-id is empty: give the id of the cluster, or a new one from 'moldau storage "
-                    "random-uuid'"));
+    return fail(std::string(
+        "--cluster-id is empty: specify the cluster id, or generate one with 'moldau storage random-uuid'"));
   metadata::NewClusterFeatures features;
   if (!options.release.empty()) features.release = options.release;
   MOLDAU_TRY(features.chosen, parse_features(options.features));

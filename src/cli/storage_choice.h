@@ -1,4 +1,4 @@
-// Turns the options of `moldau storage format`, which are those of Kafka's kafka-storage, into what is to be written.
+// Converts the options of `moldau storage format`, which match those of kafka-storage, into a StorageFormat.
 #pragma once
 
 #include <string>
@@ -20,7 +20,7 @@ struct StorageOptions {
   std::vector<std::string> scram_users;
 };
 
-// The error says which option is wrong or missing, and what to write instead.
+// The error names the invalid or missing option and how to fix it.
 [[nodiscard]] result<replicas::StorageFormat, std::string> storage_format_of(const StorageOptions& options,
                                                                              const metadata::LoadedConfig& config);
 

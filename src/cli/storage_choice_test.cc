@@ -30,7 +30,7 @@ std::string error_of(const StorageOptions& options, const metadata::LoadedConfig
   return format ? "" : format.error();
 }
 
-TEST(StorageChoice, a_standalone_controller_is_the_only_voter) {
+TEST(StorageOptions, a_standalone_controller_is_the_only_voter) {
   const auto format = storage_format_of({.cluster_id = "c", .is_standalone = true}, combined_node);
   ASSERT_TRUE(format) << format.error();
   EXPECT_EQ(format->cluster_id, "c");
@@ -38,7 +38,7 @@ TEST(StorageChoice, a_standalone_controller_is_the_only_voter) {
   EXPECT_EQ(metadata::finalized_by(format->bootstrap).size(), 6U);
 }
 
-TEST(StorageChoice, initial_controllers_become_voters_on_the_controllers_listener) {
+TEST(StorageOptions, initial_controllers_become_voters_on_the_controller_listener) {
   const std::string list = fmt::format("1@a:9093:{},2@[::1]:9094:{}", directory_one, directory_two);
   const auto format = storage_format_of({.cluster_id = "c", .initial_controllers = list}, combined_node);
   ASSERT_TRUE(format) << format.error();
@@ -47,14 +47,14 @@ TEST(StorageChoice, initial_controllers_become_voters_on_the_controllers_listene
                                       {2, Uuid::parse(directory_two).value(), {{"CONTROLLER", "::1", 9094}}}}));
 }
 
-TEST(StorageChoice, a_node_that_joins_a_cluster_names_no_voters) {
+TEST(StorageOptions, joining_node_has_no_initial_voters) {
   const std::vector<raft::Voter> none;
   EXPECT_EQ(storage_format_of({.cluster_id = "c"}, only_broker)->voters, none);
   EXPECT_EQ(storage_format_of({.cluster_id = "c", .has_no_initial_controllers = true}, combined_node)->voters, none);
   EXPECT_EQ(storage_format_of({.cluster_id = "c"}, static_quorum)->voters, none);
 }
 
-TEST(StorageChoice, the_release_and_single_features_determine_the_bootstrap_records) {
+TEST(StorageOptions, release_and_feature_overrides_determine_the_bootstrap_records) {
   const auto format = storage_format_of(
       {.cluster_id = "c", .release = "4.4", .features = {"share.version=1", "group.version=0"}, .is_standalone = true},
       combined_node);
@@ -65,7 +65,7 @@ TEST(StorageChoice, the_release_and_single_features_determine_the_bootstrap_reco
   EXPECT_FALSE(levels.contains("group.version"));
 }
 
-TEST(StorageChoice, a_separate_controller_starts_with_the_features_of_the_release) {
+TEST(StorageOptions, dedicated_controller_starts_with_the_release_features) {
   metadata::LoadedConfig separate = config_of(true);
   separate.node.is_broker = false;
   separate.node.network.controller_listeners = {{"CONTROLLER", "", 9093}};
@@ -73,12 +73,12 @@ TEST(StorageChoice, a_separate_controller_starts_with_the_features_of_the_releas
   EXPECT_TRUE(metadata::finalized_by(format->bootstrap).contains("streams.version"));
 }
 
-TEST(StorageChoice, a_wrong_option_gets_an_error_that_says_what_to_do) {
+TEST(StorageOptions, invalid_options_get_actionable_errors) {
   EXPECT_THAT(error_of({}), HasSubstr("storage random-uuid"));
   EXPECT_THAT(error_of({.cluster_id = "c"}), HasSubstr("add --standalone"));
   EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true, .has_no_initial_controllers = true}),
               HasSubstr("only one of"));
-  EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true}, only_broker), HasSubstr("leave it out"));
+  EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true}, only_broker), HasSubstr("omit the option"));
   EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true}, static_quorum),
               HasSubstr("controller.quorum.voters"));
   EXPECT_THAT(error_of({.cluster_id = "c", .is_standalone = true, .scram_users = {"SCRAM-SHA-256=[name=a]"}}),

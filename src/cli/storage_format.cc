@@ -28,7 +28,7 @@ struct FormatArguments {
 
 using Formatted = result<std::vector<std::string>, std::string>;  // the directories
 
-// The first directory that needs no formatting; empty if there is none.
+// The first already formatted directory; empty if there is none.
 std::string formatted_before(const replicas::DirectorySet& directories) {
   const std::vector<std::string>& to_format = directories.new_directories();
   const auto is_old = [&](const replicas::LogDir& directory) {
@@ -44,7 +44,7 @@ task<Formatted> format_new(runtime::Environment& environment, const metadata::No
   MOLDAU_CO_TRY(const auto directories, co_await replicas::DirectorySet::open(environment, config, format));
   if (const std::string old = formatted_before(*directories); !old.empty() && !ignores_formatted) {
     co_await directories->take_back();
-    co_return fail(fmt::format("{} is formatted already: add --ignore-formatted to format only the others", old));
+    co_return fail(fmt::format("{} is already formatted: add --ignore-formatted to format only the others", old));
   }
   std::vector<std::string> formatted = directories->new_directories();
   MOLDAU_CO_CHECK(co_await directories->format());
@@ -62,7 +62,7 @@ void report_formatted(const Context& context, const std::string& cluster_id,
     print_json(boost::json::object{{"cluster_id", cluster_id},
                                    {"formatted", boost::json::array(formatted.begin(), formatted.end())}});
   else if (formatted.empty())
-    print("All log directories are formatted already.\n");
+    print("All log directories are already formatted.\n");
   else
     print(fmt::format("Formatted {} for cluster {}.\n", fmt::join(formatted, ", "), cluster_id));
 }
@@ -75,7 +75,7 @@ ExitCode run_format(const Context& context, const FormatArguments& arguments) {
     complain(context, how.error(), "");
     return ExitCode::usage;
   }
-  set_log_level(LogLevel::error);  // the result says what was formatted
+  set_log_level(LogLevel::error);  // the command prints what was formatted
   const Formatted formatted = format_storage(config->node, *how, arguments.ignores_formatted);
   if (!formatted) {
     complain(context, formatted.error(), "");
@@ -98,22 +98,23 @@ Formatted format_storage(const metadata::NodeConfig& config, const replicas::Sto
 void add_storage_format(Command storage, Context& context) {
   auto arguments = std::make_shared<FormatArguments>();
   StorageOptions& options = arguments->storage;
-  Command command = storage.add_command("format", "Format log directories; has the options of Kafka's kafka-storage");
-  command.add_option("-t,--cluster-id", options.cluster_id, "Id of the cluster, the same for all of its nodes")
-      .required();
-  command.add_option("-c,--config", arguments->config.file, "Configuration file of the node").required();
-  command.add_option(
-      "-r,--release-version", options.release,
-      "Release of Kafka whose features a new cluster starts with, from 3.3 to 4.4 (default: 4.4, but only "
-      "what Moldau serves if the cluster has several nodes)");
-  command.add_option("-f,--feature", options.features, "NAME=LEVEL of a feature of the new cluster; may be repeated");
+  Command command =
+      storage.add_command("format", "Format log directories; takes the same options as kafka-storage format");
+  command.add_option("-t,--cluster-id", options.cluster_id, "Cluster id; must be the same on all nodes").required();
+  command.add_option("-c,--config", arguments->config.file, "Node configuration file").required();
+  command.add_option("-r,--release-version", options.release,
+                     "Kafka release that determines the initial feature levels, from 3.3 to 4.4 (default: 4.4, limited "
+                     "to what Moldau supports in multi-node clusters)");
+  command.add_option("-f,--feature", options.features, "Initial feature level, NAME=LEVEL; may be repeated");
   command.add_flag("-s,--standalone", options.is_standalone, "This node is the only controller of a new cluster");
-  command.add_flag("-N,--no-initial-controllers", options.has_no_initial_controllers, "The node joins a cluster");
+  command.add_flag("-N,--no-initial-controllers", options.has_no_initial_controllers,
+                   "The node joins an existing cluster");
   command.add_option("-I,--initial-controllers", options.initial_controllers,
                      "The controllers of a new cluster, as ID@HOST:PORT:DIRECTORY_ID[,...]");
-  command.add_flag("-g,--ignore-formatted", arguments->ignores_formatted, "Leave formatted directories as they are");
+  command.add_flag("-g,--ignore-formatted", arguments->ignores_formatted,
+                   "Skip directories that are already formatted");
   command.add_option("-S,--add-scram", options.scram_users,
-                     "A user of the new cluster, as 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'; may be repeated");
+                     "Initial SCRAM credential, as 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'; may be repeated");
   command.runs([arguments, &context] { return run_format(context, *arguments); });
 }
 

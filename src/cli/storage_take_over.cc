@@ -24,7 +24,8 @@ struct TakeOverOptions {
   bool cancels = false;
 };
 
-// Whether the metadata names the voters (kraft.version=1). Otherwise the configuration does, and new disks are enough.
+// Whether the voter set is stored in the metadata log (kraft.version=1, KIP-853). With a static quorum, restarting the
+// lost controllers on new disks is enough.
 bool names_voters(const std::filesystem::path& log) {
   std::ifstream file(log / raft::quorum_state_file_name, std::ios::binary);
   const auto state = raft::read_quorum_state(std::string(std::istreambuf_iterator<char>(file), {}));
@@ -41,32 +42,33 @@ ExitCode take_over(const Context& context, const TakeOverOptions& options) {
   const std::filesystem::path directory = config->node.logs.metadata_log_dir;
   const std::filesystem::path log = directory / raft::metadata_partition_directory;
   if (!config->node.is_controller || !std::filesystem::is_directory(log))
-    return refuse(fmt::format("there is no metadata log of a controller in {}", directory.string()),
-                  "Name the configuration of a controller that still has its disk");
+    return refuse(fmt::format("no controller metadata log found in {}", directory.string()),
+                  "Specify the configuration file of a controller whose disk is intact");
   const auto lock = runtime::real::lock_file((directory / ".lock").string());
   if (!lock) return refuse(fmt::format("a node is using {}", directory.string()), "Stop it first");
   const std::filesystem::path request = log / raft::sole_voter_file_name;
   const int32_t node = config->node.node_id.value();
   if (options.cancels) {
     std::filesystem::remove(request);
-    print(fmt::format("Controller {} starts as usual.\n", node));
+    print(fmt::format("Controller {} will start normally.\n", node));
     return ExitCode::ok;
   }
   if (!names_voters(log))
-    return refuse("the voters of this cluster stand in controller.quorum.voters",
+    return refuse("this cluster uses a static quorum (controller.quorum.voters)",
                   "Start the lost controllers with empty disks: nothing else is needed");
-  if (!confirm(options.is_sure, fmt::format("From its next start, controller {} decides without the others. Changes of "
-                                            "the metadata that only they had are lost. Take over?",
+  if (!confirm(options.is_sure, fmt::format("At its next startup, controller {} will become the only voter. Metadata "
+                                            "changes that only the other controllers had will be lost. Take over?",
                                             node)))
     return ExitCode::failed;
   if (!std::ofstream(request))
     return refuse(fmt::format("cannot write {}: {}", request.string(), std::strerror(errno)),
-                  "Run this as the user of the node");
-  print(fmt::format(
-      "Controller {} takes over at its next start. Do this on one node only. Then restart the brokers that are left,\n"
-      "start the lost controllers with empty disks, and let each of them vote:\n"
-      "  moldau cluster add-voter ID\n",
-      node));
+                  "Run this as the user that runs the node");
+  print(
+      fmt::format("Controller {} will take over at its next startup. Do this on one node only. Then restart the "
+                  "remaining brokers,\n"
+                  "start the lost controllers with empty disks, and add each of them as a voter:\n"
+                  "  moldau cluster add-voter ID\n",
+                  node));
   return ExitCode::ok;
 }
 
@@ -74,11 +76,12 @@ ExitCode take_over(const Context& context, const TakeOverOptions& options) {
 
 void add_storage_take_over(Command storage, Context& context) {
   auto options = std::make_shared<TakeOverOptions>();
-  Command command = storage.add_command(
-      "take-over", "When most controllers are lost for good: let this one go on alone, from its next start");
-  command.add_option("-c,--config", options->source.file, "Configuration file of the node").required();
-  command.add_flag("--yes", options->is_sure, "Do not ask");
-  command.add_flag("--cancel", options->cancels, "Take it back, if the node has not been started since");
+  Command command = storage.add_command("take-over",
+                                        "Recover from the permanent loss of a controller majority: make this "
+                                        "controller the only voter at its next startup");
+  command.add_option("-c,--config", options->source.file, "Node configuration file").required();
+  command.add_flag("--yes", options->is_sure, "Do not ask for confirmation");
+  command.add_flag("--cancel", options->cancels, "Cancel the takeover, if the node has not been started since");
   command.runs([options, &context] { return take_over(context, *options); });
 }
 

@@ -3,7 +3,8 @@
 namespace moldau::cli {
 
 void add_topic(Command app, Context& context) {
-  Command topic = app.add_command("topic", "Create, list, describe, alter and delete topics; cancel waiting records");
+  Command topic =
+      app.add_command("topic", "Create, list, describe, alter and delete topics; cancel pending scheduled records");
   add_topic_create(topic, context);
   add_topic_list(topic, context);
   add_topic_describe(topic, context);

@@ -45,7 +45,7 @@ task<ExitCode> alter(const Context& context, const TopicAlterOptions& options,
   std::string what;
   if (change_count > 0) what = fmt::format("{} setting{}", change_count, change_count == 1 ? "" : "s");
   if (options.partitions > 0)
-    what += fmt::format("{}the number of partitions to {}", what.empty() ? "" : " and ", options.partitions);
+    what += fmt::format("{}the partition count (to {})", what.empty() ? "" : " and ", options.partitions);
   print(fmt::format("{} {} of topic {}.\n", options.is_dry_run ? "Would change" : "Changed", what, options.name));
   co_return ExitCode::ok;
 }
@@ -59,16 +59,17 @@ void add_topic_alter(Command topic, Context& context) {
   command.add_option("-p,--partitions", options->partitions, "New number of partitions, higher than the current one")
       .between(1, 1'000'000);
   command.add_option("--deliver-to", options->target,
-                     "Deliver each record to this topic when it is due, also those written earlier");
+                     "Deliver each record to this topic when it is due, including existing records");
   command.add_option("--set", options->set, "Change a setting, key=value; may be repeated");
   command.add_option("--unset", options->unset, "Reset a setting to its default; may be repeated");
-  command.add_flag("--dry-run", options->is_dry_run, "Check the changes without making them");
+  command.add_flag("--dry-run", options->is_dry_run, "Validate the changes without applying them");
   command.runs([options, &context] {
     auto changes = config_changes(context, options->set, options->unset);
     if (!changes) return ExitCode::usage;
     if (!options->target.empty()) changes->push_back({doctor::schedule_target_config, options->target});
     if (changes->empty() && options->partitions == 0) {
-      complain(context, "nothing to change", "Give --set key=value, --unset key, --deliver-to TOPIC or --partitions N");
+      complain(context, "nothing to change",
+               "Specify --set key=value, --unset key, --deliver-to TOPIC or --partitions N");
       return ExitCode::usage;
     }
     return run_with_cluster(context,

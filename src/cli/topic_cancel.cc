@@ -43,8 +43,8 @@ task<ExitCode> cancel_records(const Context& context, const TopicCancelOptions& 
   if (context.is_json)
     print_json(boost::json::object{{"topic", options.name}, {"cancelled", cancelled}});
   else
-    print(fmt::format("Cancelled {} of {}{}.\n", counted(static_cast<size_t>(cancelled), "waiting record"),
-                      options.subject(), exit_code == ExitCode::ok ? "" : " in the partitions before that one"));
+    print(fmt::format("Canceled {} in {}{}.\n", counted(static_cast<size_t>(cancelled), "pending record"),
+                      options.subject(), exit_code == ExitCode::ok ? "" : " before the error"));
   co_return exit_code;
 }
 
@@ -52,20 +52,21 @@ task<ExitCode> cancel_records(const Context& context, const TopicCancelOptions& 
 
 void add_topic_cancel(Command topic, Context& context) {
   auto options = std::make_shared<TopicCancelOptions>();
-  Command command = topic.add_command("cancel", "Cancel records that wait in a schedule topic");
+  Command command = topic.add_command("cancel", "Cancel pending records in a schedule topic");
   command.add_option("name", options->name, "The schedule topic").required();
-  command.add_flag("--all", options->is_all, "Cancel all waiting records of the topic, or of --partition");
+  command.add_flag("--all", options->is_all, "Cancel all pending records in the topic, or in --partition");
   command.add_option("-p,--partition", options->partition, "The partition").not_negative();
   command.add_option("-o,--offset", options->offset, "Cancel the record at this offset of --partition").not_negative();
   command.add_flag("-y,--yes", options->is_sure, "Do not ask for confirmation");
   command.runs([options, &context] {
     if (options->is_all ? options->offset >= 0 : options->offset < 0 || options->partition < 0) {
-      complain(context, "it is not clear which records to cancel", "Give either --all, or --partition P --offset N");
+      complain(context, "missing or conflicting options for the records to cancel",
+               "Specify either --all, or --partition P --offset N");
       return ExitCode::usage;
     }
     const std::string records =
-        options->is_all ? "all waiting records" : fmt::format("the record at offset {}", options->offset);
-    if (!confirm(options->is_sure, fmt::format("Cancel {} of {} for good?", records, options->subject())))
+        options->is_all ? "all pending records" : fmt::format("the record at offset {}", options->offset);
+    if (!confirm(options->is_sure, fmt::format("Permanently cancel {} in {}?", records, options->subject())))
       return ExitCode::failed;
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return cancel_records(context, *options, cluster); });

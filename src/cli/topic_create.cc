@@ -23,13 +23,13 @@ struct TopicCreateOptions {
   bool is_dry_run = false;
 };
 
-// With as many partitions as the target has, keys keep their partitions.
+// Uses the target's partition count, so that each key maps to the same partition in both topics.
 task<client::client_result<client::CreatedTopic>> create_like_target(client::Cluster& cluster, client::NewTopic topic,
                                                                      std::string target_name) {
   const int64_t deadline_us = cluster.retry_deadline_us();
   auto target = co_await cluster.topic(target_name, false, false);
   while (!target && target.error().code == protocol::ErrorCode::unknown_topic_or_partition) {
-    // Only the controller knows whether the target is missing, or too new for this broker.
+    // Only the controller knows whether the target is missing or this broker's metadata is stale.
     client::NewTopic trial = topic;
     trial.partitions = 1;
     trial.validate_only = true;
@@ -85,13 +85,13 @@ void add_topic_create(Command topic, Context& context) {
       .between(1, 1'000'000);
   command
       .add_option("-r,--replication-factor", options->replication_factor,
-                  "Copies of each partition (default: the controller's default.replication.factor)")
+                  "Number of replicas per partition (default: the controller's default.replication.factor)")
       .between(1, 32767);
   command.add_option("--deliver-to", options->target,
                      "Create a schedule topic, which delivers each record to this topic when it is due");
-  command.add_option("--set", options->settings, "Setting of the topic, key=value; may be repeated");
+  command.add_option("--set", options->settings, "Topic config, key=value; may be repeated");
   command.add_flag("--if-not-exists", options->if_not_exists, "Succeed if the topic already exists");
-  command.add_flag("--dry-run", options->is_dry_run, "Check the request without creating the topic");
+  command.add_flag("--dry-run", options->is_dry_run, "Validate the request without creating the topic");
   command.runs([options, &context] {
     client::NewTopic wanted{.name = options->name,
                             .partitions = options->partitions,
@@ -101,7 +101,7 @@ void add_topic_create(Command topic, Context& context) {
       auto parsed = parse_key_value(setting);
       if (!parsed) {
         complain(context, fmt::format("invalid setting '{}'", setting),
-                 "Write --set key=value, such as --set retention.ms=60000");
+                 "Use --set key=value, such as --set retention.ms=60000");
         return ExitCode::usage;
       }
       wanted.configs.push_back(std::move(*parsed));

@@ -29,7 +29,7 @@ struct PartitionOffsets {
   int64_t end = -1;
 };
 
-// Null if the user may not see them.
+// Null if the user is not authorized to describe them.
 using Settings = std::optional<std::vector<client::ConfigEntry>>;
 
 void show_json(const client::TopicMetadata& topic, const Settings& configs,
@@ -60,7 +60,7 @@ void show(const client::TopicMetadata& topic, const Settings& configs, const std
   print(fmt::format("Topic {}\n  id        {}\n", topic.name, topic.id.to_string()));
   if (schedule) print(fmt::format("  target    {}\n", schedule->target.empty() ? "?" : printable(schedule->target)));
   if (!configs) {
-    print("  settings  refused: they need the right to DESCRIBE_CONFIGS\n");
+    print("  settings  not authorized: requires DESCRIBE_CONFIGS permission\n");
   } else if (!with_all_settings) {
     std::string own;
     for (const auto& entry : *configs) {

@@ -18,7 +18,7 @@ task<ExitCode> list(const Context& context, bool with_internal, client::Cluster&
   auto metadata = co_await cluster.metadata(std::nullopt);
   if (!metadata) co_return fail_with(context, metadata.error());
   auto& topics = metadata->topics;
-  // Apache Kafka does not know all internal topics of Moldau.
+  // Apache Kafka does not mark Moldau-specific topics as internal.
   for (auto& topic : topics) topic.is_internal |= protocol::is_internal_topic(topic.name.value_or(""));
   std::erase_if(topics,
                 [with_internal](const auto& topic) { return !topic.name || (topic.is_internal && !with_internal); });
@@ -37,7 +37,7 @@ task<ExitCode> list(const Context& context, bool with_internal, client::Cluster&
     co_return ExitCode::ok;
   }
   if (topics.empty()) {
-    print("This user sees no topics: there are none, or it may not describe them.\n");
+    print("No topics found: there are none, or this user is not authorized to describe them.\n");
     co_return ExitCode::ok;
   }
   Table table({{"TOPIC"}, {"PARTITIONS", Table::Align::right}, {"REPLICAS", Table::Align::right}, {"STATE"}});
@@ -47,7 +47,7 @@ task<ExitCode> list(const Context& context, bool with_internal, client::Cluster&
         topic.partitions, [](const auto& p) { return p.isr_nodes.size() < p.replica_nodes.size(); });
     std::string state = "ok";
     if (without_leader > 0)
-      state = fmt::format("{} without leader", without_leader);
+      state = fmt::format("{} without a leader", without_leader);
     else if (short_of_replicas > 0)
       state = fmt::format("{} under-replicated", short_of_replicas);
     table.add({*topic.name, std::to_string(topic.partitions.size()),

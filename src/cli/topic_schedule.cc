@@ -56,7 +56,8 @@ std::string schedule_text(const TopicSchedule& schedule) {
     if (!status.stall.empty()) reasons += fmt::format("Partition {} is stalled: {}\n", i, printable(status.stall));
     if (!status.first_undeliverable.empty())
       reasons += fmt::format("Partition {} has undeliverable records: {}\n", i, printable(status.first_undeliverable));
-    if (status.awaits_group) reasons += fmt::format("Partition {} waits for commits of moldau.schedule.group.\n", i);
+    if (status.awaits_group)
+      reasons += fmt::format("Partition {} is waiting for offset commits from moldau.schedule.group.\n", i);
   }
   return table.to_string() + (reasons.empty() ? "" : "\n" + reasons);
 }

@@ -1,4 +1,4 @@
-// What `topic describe` and the console show of a schedule topic: its target, and what waits in each partition.
+// The status of a schedule topic for `topic describe` and the console: its target and each partition's pending records.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -16,12 +16,13 @@ struct TopicSchedule {
   std::vector<client::ScheduleStatus> partitions;  // by index
 };
 
-// Null for an ordinary topic. `configs` is null if the user may not see them; then the leaders tell.
+// Returns null for a regular topic. `configs` is null if the user is not authorized to describe them; the partition
+// leaders' responses then determine whether it is a schedule topic.
 client::task<std::optional<TopicSchedule>> describe_schedule(client::Cluster& cluster,
                                                              const client::TopicMetadata& topic,
                                                              const std::vector<client::ConfigEntry>* configs);
 
-// A table of the partitions, and why records are not delivered.
+// A per-partition table, followed by the reasons for any blocked deliveries.
 [[nodiscard]] std::string schedule_text(const TopicSchedule& schedule);
 [[nodiscard]] boost::json::object schedule_json(const TopicSchedule& schedule);
 

@@ -27,12 +27,17 @@ static void show_transaction(const Context& context, const client::TransactionDe
                                    {"partitions", std::move(partitions)}});
     return;
   }
-  print(fmt::format(
-      "Transactional id {}\n  state        {}\n  begun        {}\n  timeout      {}\n  producer     id {}, epoch {}\n"
-      "  coordinator  node {}\n  partitions   {}\n",
-      printable(transaction.id), transaction.state, instant_text(transaction.start_ms),
-      duration_text(transaction.timeout_ms), transaction.producer_id, transaction.producer_epoch,
-      transaction.coordinator, transaction.partitions.size()));
+  print(
+      fmt::format("Transactional id {}\n"
+                  "  state        {}\n"
+                  "  started      {}\n"
+                  "  timeout      {}\n"
+                  "  producer     id {}, epoch {}\n"
+                  "  coordinator  node {}\n"
+                  "  partitions   {}\n",
+                  printable(transaction.id), transaction.state, instant_text(transaction.start_ms),
+                  duration_text(transaction.timeout_ms), transaction.producer_id, transaction.producer_epoch,
+                  transaction.coordinator, transaction.partitions.size()));
   for (const client::TopicPartition& one : transaction.partitions)
     print(fmt::format("    {}-{}\n", printable(one.topic), one.partition));
 }

@@ -20,7 +20,7 @@ namespace {
 
 using client::OpenTransaction;
 
-// Whether the coordinator still has this transaction and will end it.
+// Whether the coordinator still tracks this transaction and will complete it.
 task<client::client_result<bool>> is_coordinated(client::Cluster& cluster,
                                                  const std::vector<client::ListedTransaction>& listed,
                                                  const OpenTransaction& open) {
@@ -56,7 +56,7 @@ task<ExitCode> find_hanging(const Context& context, int64_t older_than_ms, clien
     co_return ExitCode::ok;
   }
   if (hanging.empty()) {
-    print("No transaction hangs.\n");
+    print("No hanging transactions.\n");
     co_return ExitCode::ok;
   }
   using enum Table::Align;
@@ -65,7 +65,7 @@ task<ExitCode> find_hanging(const Context& context, int64_t older_than_ms, clien
     table.add({one.partition.topic, std::to_string(one.partition.partition), std::to_string(one.start_offset),
                instant_text(one.last_timestamp_ms), std::to_string(one.producer_id)});
   print(table.to_string());
-  print("End one with: moldau transaction abort TOPIC PARTITION START_OFFSET\n");
+  print("Abort one with: moldau transaction abort TOPIC PARTITION START_OFFSET\n");
   co_return ExitCode::ok;
 }
 
@@ -87,9 +87,9 @@ task<ExitCode> abort_hanging(const Context& context, const AbortOptions& options
   });
   if (found == open->end()) {
     complain(context,
-             fmt::format("no transaction that began at offset {} is open in {}-{}", options.start_offset, options.topic,
+             fmt::format("no open transaction starts at offset {} of {}-{}", options.start_offset, options.topic,
                          options.partition),
-             "moldau transaction find-hanging lists those that hang");
+             "moldau transaction find-hanging lists hanging transactions");
     co_return ExitCode::failed;
   }
   if (!options.is_forced) {
@@ -98,10 +98,9 @@ task<ExitCode> abort_hanging(const Context& context, const AbortOptions& options
     const auto coordinated = co_await is_coordinated(cluster, *listed, *found);
     if (!coordinated) co_return fail_with(context, coordinated.error());
     if (*coordinated) {
-      complain(
-          context, "this transaction does not hang: its coordinator will end it",
-          "Stop its producer, or wait for its timeout. With --force its records in this partition are lost, even if "
-          "the producer commits");
+      complain(context, "this transaction is not hanging: its coordinator will complete it",
+               "Stop its producer, or wait for transaction.timeout.ms to expire. With --force, its records in this "
+               "partition are lost even if the producer commits");
       co_return ExitCode::failed;
     }
   }
@@ -119,12 +118,13 @@ task<ExitCode> abort_hanging(const Context& context, const AbortOptions& options
 void add_transaction_find_hanging(Command transaction, Context& context) {
   auto older_than = std::make_shared<std::string>("20m");
   Command command = transaction.add_command(
-      "find-hanging", "Find transactions that are open in a partition, but that no coordinator will end");
-  command.add_option("--older-than", *older_than, "Only those without a new record for this long").shows_default();
+      "find-hanging", "Find transactions that are open in a partition but unknown to their coordinator");
+  command.add_option("--older-than", *older_than, "Only transactions that have been idle for this long")
+      .shows_default();
   command.runs([older_than, &context] {
     const auto older_than_ms = parse_duration_ms(*older_than);
     if (!older_than_ms || *older_than_ms < 0) {
-      complain(context, fmt::format("'{}' is not a duration", *older_than), "Write it as 90s, 20m or 1h30m");
+      complain(context, fmt::format("invalid duration '{}'", *older_than), "Use a duration such as 90s, 20m or 1h30m");
       return ExitCode::usage;
     }
     return run_with_cluster(context,
@@ -134,19 +134,18 @@ void add_transaction_find_hanging(Command transaction, Context& context) {
 
 void add_transaction_abort(Command transaction, Context& context) {
   auto options = std::make_shared<AbortOptions>();
-  Command command = transaction.add_command("abort", "End a transaction that hangs in one partition");
+  Command command = transaction.add_command("abort", "Abort a hanging transaction in one partition");
   command.add_option("topic", options->topic, "Topic").required();
   command.add_option("partition", options->partition, "Partition").required().not_negative();
   command.add_option("start-offset", options->start_offset, "Offset of the transaction's first record")
       .required()
       .not_negative();
-  command.add_flag("--force", options->is_forced, "Also if the coordinator still has the transaction");
+  command.add_flag("--force", options->is_forced, "Abort even if the coordinator still tracks the transaction");
   command.add_flag("-y,--yes", options->is_sure, "Do not ask for confirmation");
   command.runs([options, &context] {
-    if (!confirm(options->is_sure,
-                 fmt::format("Abort the transaction that began at offset {} of {}-{}? Its records will never be read "
-                             "by consumers of committed records.",
-                             options->start_offset, options->topic, options->partition)))
+    if (!confirm(options->is_sure, fmt::format("Abort the transaction that starts at offset {} of {}-{}? Its records "
+                                               "will never be visible to read_committed consumers.",
+                                               options->start_offset, options->topic, options->partition)))
       return ExitCode::failed;
     return run_with_cluster(context,
                             [&](client::Cluster& cluster) { return abort_hanging(context, *options, cluster); });

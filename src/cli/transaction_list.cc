@@ -12,7 +12,7 @@ namespace moldau::cli {
 static task<ExitCode> list_transactions(const Context& context, bool only_open, client::Cluster& cluster) {
   auto transactions = co_await client::list_transactions(cluster);
   if (!transactions) co_return fail_with(context, transactions.error());
-  // One that is decided stays open in its partitions until they have their markers.
+  // A transaction in PrepareCommit or PrepareAbort stays open in its partitions until the markers are written.
   if (only_open)
     std::erase_if(*transactions,
                   [](const auto& one) { return one.state != "Ongoing" && !one.state.starts_with("Prepare"); });
@@ -27,7 +27,7 @@ static task<ExitCode> list_transactions(const Context& context, bool only_open, 
     co_return ExitCode::ok;
   }
   if (transactions->empty()) {
-    print(only_open ? "No transaction is open.\n" : "No producer has used a transactional.id.\n");
+    print(only_open ? "No open transactions.\n" : "No producer has used a transactional.id.\n");
     co_return ExitCode::ok;
   }
   using enum Table::Align;

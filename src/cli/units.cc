@@ -12,7 +12,7 @@ constexpr int64_t minute_ms = 60 * second_ms;
 constexpr int64_t hour_ms = 60 * minute_ms;
 constexpr int64_t day_ms = 24 * hour_ms;
 
-// Removes a whole number from the front of `text` and returns it.
+// Consumes and returns a non-negative integer from the front of `text`.
 std::optional<int64_t> take_number(std::string_view& text) {
   int64_t number = 0;
   if (text.empty() || text.front() < '0' || text.front() > '9') return std::nullopt;
@@ -61,7 +61,7 @@ std::optional<int64_t> unit_ms(std::string_view& text, bool is_iso, bool is_time
   return std::nullopt;
 }
 
-// Removes the digits after a decimal point, and returns them as thousandths, rounded down.
+// Consumes the digits after a decimal point and returns them as thousandths, rounded down.
 std::optional<int64_t> take_fraction(std::string_view& text) {
   int64_t fraction = 0;
   int64_t scale = 100;

@@ -28,7 +28,8 @@ std::vector<sasl::ScramMechanism> mechanisms_of(const UserOptions& options) {
   return {sasl::ScramMechanism::sha256, sasl::ScramMechanism::sha512};
 }
 
-// One line of standard input, which a terminal does not show. Options would be visible to everybody on this machine.
+// Reads one line from standard input, with terminal echo disabled. A command-line option would expose the password to
+// other users of this machine.
 std::string read_password() {
   const bool is_terminal = isatty(STDIN_FILENO) != 0;
   termios shown{};
@@ -63,7 +64,7 @@ task<ExitCode> list_users(const Context& context, client::Cluster& cluster) {
     if (context.is_json) print_json(boost::json::object{{"user", user}, {"mechanisms", std::move(names)}});
     table.add({printable(user), text});
   }
-  if (!context.is_json) print(users->empty() ? "There are no users with a password.\n" : table.to_string());
+  if (!context.is_json) print(users->empty() ? "No users have SCRAM credentials.\n" : table.to_string());
   co_return ExitCode::ok;
 }
 
@@ -98,8 +99,8 @@ task<ExitCode> remove_one(const Context& context, const UserOptions& options, cl
     is_removed = true;
   }
   if (!is_removed) {
-    complain(context, fmt::format("there is no such password of user {}", printable(options.name)),
-             "See who has one with: moldau user list");
+    complain(context, fmt::format("no matching SCRAM credential for user {}", printable(options.name)),
+             "List the existing credentials with: moldau user list");
     co_return ExitCode::failed;
   }
   report_user(context, options.name, "can no longer log in with this password");
@@ -109,7 +110,7 @@ task<ExitCode> remove_one(const Context& context, const UserOptions& options, cl
 }  // namespace
 
 void add_user(Command app, Context& context) {
-  Command user = app.add_command("user", "List, add and remove users that log in with a password (SCRAM)");
+  Command user = app.add_command("user", "List, add and remove SCRAM users");
   user.add_command("list", "List the users").runs([&context] {
     return run_with_cluster(context, [&context](client::Cluster& cluster) { return list_users(context, cluster); });
   });
@@ -131,7 +132,7 @@ void add_user(Command app, Context& context) {
         return run_with_cluster(
             context, [&](client::Cluster& cluster) { return add_one(context, *options, password, cluster); });
       });
-  declare(user.add_command("remove", "Remove a user's password")).runs([options, &context] {
+  declare(user.add_command("remove", "Remove a user's SCRAM credentials")).runs([options, &context] {
     return run_with_cluster(context, [&](client::Cluster& cluster) { return remove_one(context, *options, cluster); });
   });
 }

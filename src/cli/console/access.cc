@@ -13,7 +13,7 @@ namespace moldau::cli::console {
 
 namespace {
 
-// A listener on all addresses is reached at the loopback one.
+// Maps a wildcard bind address to the loopback address.
 runtime::Address reachable(runtime::Address address) {
   if (address.host.empty() || address.host == "0.0.0.0") address.host = "127.0.0.1";
   if (address.host == "::") address.host = "::1";
@@ -29,7 +29,7 @@ bool needs_certificate(const metadata::ListenerEndpoint& listener, const metadat
   return client_auth != nullptr && *client_auth == "required";
 }
 
-// Those with a name and a password, the safest first.
+// Returns the enabled password-based SASL mechanisms, strongest first.
 std::vector<std::string> mechanisms_of(const metadata::ListenerEndpoint& listener, const metadata::ConfigMap& given) {
   std::vector<std::string> mechanisms;
   for (const char* mechanism : {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}) {
@@ -45,7 +45,7 @@ struct Listener {
   runtime::Address bound;
 };
 
-// Those that a page can use: they need neither a certificate nor a login other than a password.
+// Returns the listeners that the console can use: those that require no client certificate and at most a password.
 std::vector<Listener> usable_listeners(const metadata::NodeConfig& node, const metadata::ConfigMap& given,
                                        const std::vector<runtime::Address>& bound) {
   std::vector<Listener> usable;
@@ -70,11 +70,12 @@ bool listens_at(const Listener& listener, const IpAddress& address) {
 
 result<Access, Denial> for_this_machine(const metadata::NodeConfig& node, const std::vector<Listener>& usable) {
   if (node.network.listeners.empty())
-    return fail(Denial{"this node is only a controller", "Open the console of a broker"});
+    return fail(Denial{"this node is a dedicated controller", "Open the console on a broker"});
   if (usable.empty())
-    return fail(Denial{"no listener of this node takes a name and a password",
-                       "Each one needs a certificate or a ticket. Add a listener with SCRAM, on 127.0.0.1 perhaps"});
-  // With ACLs, somebody without a name may do little.
+    return fail(Denial{
+        "no listener on this node accepts a username and password",
+        "All listeners require a client certificate or a ticket. Add a SASL/SCRAM listener, for example on 127.0.0.1"});
+  // With ACLs, the anonymous principal has few permissions, so prefer a listener with authentication.
   const auto preferred = std::ranges::find(usable, node.authorizer.has_value(), needs_login);
   return (preferred == usable.end() ? usable.front() : *preferred).access;
 }
@@ -82,18 +83,18 @@ result<Access, Denial> for_this_machine(const metadata::NodeConfig& node, const 
 result<Access, Denial> for_other_machines(const server::ListenerStatus& listeners, const std::vector<Listener>& usable,
                                           const admin::HttpRequest& request) {
   constexpr const char* tunnel =
-      "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or a proxy on the node's machine that "
-      "encrypts, and a listener with passwords";
-  // A firewall may hide a plain listener beside a secure one, and ACLs may tell apart the machines for which the
-  // console would stand.
+      "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or a TLS proxy on the node's host together with a listener that uses "
+      "password authentication";
+  // A PLAINTEXT listener next to a secure one may be firewalled, and ACLs may restrict client hosts. The console must
+  // not bypass either.
   if (listeners.node.authorizer || listeners.has_secure_listener) {
     const auto with_login = std::ranges::find_if(usable, needs_login);
     if (request.is_loopback && with_login != usable.end()) return with_login->access;
-    return fail(Denial{"this node has TLS, logins or ACLs, and its HTTP port is not encrypted", tunnel});
+    return fail(Denial{"this node uses TLS, SASL or ACLs, and its HTTP port is not encrypted", tunnel});
   }
   for (const Listener& listener : usable)
     if (request.is_loopback || listens_at(listener, request.local_address)) return listener.access;
-  return fail(Denial{"no listener of this node serves clients at this address", tunnel});
+  return fail(Denial{"no listener on this node is bound to this address", tunnel});
 }
 
 }  // namespace
@@ -102,11 +103,11 @@ result<Access, Denial> decide_access(const server::ListenerStatus& listeners, co
   const metadata::ConfigMap& given = listeners.config;
   const std::string general = metadata::node_text(given, "moldau.console.access");
   const std::string own = request.is_local() ? general : metadata::node_text(given, "moldau.console.remote.access");
-  if (general == "none") return fail(Denial{"the console is turned off", "See moldau.console.access"});
+  if (general == "none") return fail(Denial{"the console is disabled", "See moldau.console.access"});
   if (own == "none")
-    return fail(Denial{"the console serves only the node's own machine",
+    return fail(Denial{"remote access to the console is disabled",
                        "Use a tunnel (ssh -L 9644:127.0.0.1:9644), or set moldau.console.remote.access to read-only or "
-                       "read-write. For a container, that is -e KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS=read-write"});
+                       "read-write. For a container, pass -e KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS=read-write"});
   const std::vector<Listener> usable = usable_listeners(listeners.node, given, listeners.addresses);
   auto access =
       request.is_local() ? for_this_machine(listeners.node, usable) : for_other_machines(listeners, usable, request);

@@ -1,7 +1,8 @@
-// Who may use the console, for what, and through which listener it reaches its own node for them. No I/O.
+// Console access control: decides who may use the console, in which mode, and which listener it connects to on their
+// behalf. No I/O.
 //
-// The console gives nobody more than a listener that they could reach themselves. If that asks for a password, so does
-// the console.
+// The console never grants more access than a listener that the user could reach directly. If that listener requires a
+// password, so does the console.
 #pragma once
 
 #include <string>
@@ -16,10 +17,10 @@
 namespace moldau::cli::console {
 
 struct Access {
-  size_t listener = 0;  // its index
+  size_t listener = 0;  // listener index
   runtime::Address address;
-  std::shared_ptr<tls::Context> tls;    // for the caller to set
-  std::vector<std::string> mechanisms;  // with which one logs in; empty: without a login
+  std::shared_ptr<tls::Context> tls;    // set by the caller
+  std::vector<std::string> mechanisms;  // SASL mechanisms; empty if no login is required
   bool is_read_only = false;
 };
 
@@ -28,8 +29,7 @@ struct Denial {
   std::string advice;
 };
 
-// Decides by the listeners, moldau.console.access and moldau.console.remote.access, and by where the request comes
-// from.
+// Decides based on the listeners, moldau.console.access, moldau.console.remote.access and the request's source address.
 [[nodiscard]] result<Access, Denial> decide_access(const server::ListenerStatus& listeners,
                                                    const admin::HttpRequest& request);
 

@@ -32,7 +32,7 @@ result<Access, Denial> access_of(const admin::HttpRequest& request, const std::v
   return decide_access(status, request);
 }
 
-TEST(ConsoleAccess, other_machines_need_a_setting_and_get_no_more_than_this_one) {
+TEST(ConsoleAccess, remote_access_is_opt_in_and_capped_by_local_access) {
   const auto mode = [](const admin::HttpRequest& request, const metadata::ConfigMap& config) -> std::string {
     const auto access = access_of(request, {{plaintext, ""}}, config);
     return !access ? "none" : access->is_read_only ? "read-only" : "read-write";
@@ -48,25 +48,25 @@ TEST(ConsoleAccess, other_machines_need_a_setting_and_get_no_more_than_this_one)
   }
 }
 
-TEST(ConsoleAccess, other_machines_get_only_a_listener_that_they_could_use_themselves) {
+TEST(ConsoleAccess, remote_clients_get_only_directly_reachable_listeners) {
   EXPECT_EQ(access_of(from_afar, {{plaintext, ""}})->address.host, "127.0.0.1");
   EXPECT_EQ(access_of(from_afar, {{plaintext, "10.0.0.1"}, {plaintext, "192.0.2.1"}})->address.host, "192.0.2.1");
   EXPECT_FALSE(access_of(from_afar, {{plaintext, "10.0.0.1"}, {plaintext, "127.0.0.1"}}));
   EXPECT_FALSE(access_of(from_afar, {{sasl_plaintext, ""}, {plaintext, ""}}));
   EXPECT_FALSE(access_of(from_afar, {{ssl, ""}}));
-  EXPECT_FALSE(access_of(from_afar, {{plaintext, ""}}, opened, true)) << "ACLs may name hosts";
+  EXPECT_FALSE(access_of(from_afar, {{plaintext, ""}}, opened, true)) << "ACLs can restrict hosts";
   EXPECT_FALSE(access_of(from_proxy, {{plaintext, ""}}, opened, true));
   EXPECT_FALSE(access_of(from_proxy, {{plaintext, "127.0.0.1"}, {sasl_ssl, ""}})->mechanisms.empty());
 }
 
-TEST(ConsoleAccess, asks_for_a_login_where_the_node_does) {
+TEST(ConsoleAccess, requires_login_if_listener_does) {
   const std::vector<std::string> both{"SCRAM-SHA-512", "PLAIN"};
   EXPECT_EQ(access_of(from_here, {{sasl_ssl, ""}})->mechanisms, both);
   EXPECT_TRUE(access_of(from_here, {{sasl_ssl, ""}, {plaintext, "127.0.0.1"}})->mechanisms.empty());
   EXPECT_EQ(access_of(from_here, {{plaintext, "127.0.0.1"}, {sasl_ssl, ""}}, opened, true)->mechanisms, both);
 }
 
-TEST(ConsoleAccess, needs_a_listener_without_certificates_of_clients) {
+TEST(ConsoleAccess, requires_listener_without_mutual_tls) {
   EXPECT_FALSE(access_of(from_here, {{ssl, ""}}, {{"ssl.client.auth", "required"}}));
   EXPECT_TRUE(access_of(from_here, {{ssl, ""}}));
 }

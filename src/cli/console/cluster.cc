@@ -14,7 +14,7 @@ namespace moldau::cli::console {
 
 namespace {
 
-// The doctor looks twice at everything, so this is how long the page waits at least.
+// The doctor collects state twice, so the observation interval is the minimum response time.
 constexpr doctor::ExaminationOptions examination{
     .observation_ms = 2'000, .sample_max_bytes = 8 << 20, .sample_max_ms = 4'000};
 
@@ -48,7 +48,7 @@ std::string_view cause_name(doctor::RebalanceCause cause) {
     case unchanged:
       return "unchanged";
   }
-  MOLDAU_UNREACHABLE("every cause has a name");
+  MOLDAU_UNREACHABLE("unknown rebalance cause");
 }
 
 boost::json::object rebalances_json(const doctor::Facts& facts) {
@@ -69,7 +69,7 @@ boost::json::object rebalances_json(const doctor::Facts& facts) {
 
 task<Reply> show_cluster(client::Cluster& cluster, const Question&) {
   MOLDAU_CO_TRY(const auto described, co_await client::describe_cluster(cluster));
-  const auto quorum = co_await client::describe_quorum(cluster);  // needs a right on the cluster
+  const auto quorum = co_await client::describe_quorum(cluster);  // requires a cluster ACL
   boost::json::array brokers;
   for (const client::BrokerDescription& broker : described.brokers)
     brokers.push_back(boost::json::object{
@@ -88,7 +88,7 @@ task<Reply> show_broker_settings(client::Cluster& cluster, const Question& quest
   int32_t id = -1;
   const std::string& text = question.path[1];
   if (std::from_chars(text.data(), text.data() + text.size(), id).ec != std::errc())
-    co_return fail(invalid_question("a broker's id is a number"));
+    co_return fail(invalid_question("the broker id must be a number"));
   MOLDAU_CO_TRY(const auto entries, co_await client::configs_of_broker(cluster, id, std::nullopt));
   co_return boost::json::value(
       boost::json::object{{"broker", id}, {"settings", settings_json(std::views::values(entries))}});

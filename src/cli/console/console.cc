@@ -28,7 +28,7 @@ namespace {
 constexpr int64_t patience_ms = 8'000;
 constexpr size_t login_max_bytes = 16 << 10;
 constexpr size_t json_expansion =
-    32;  // parsed, the two bytes of `0,` take 24 on the parser's stack and 24 in their array
+    32;  // once parsed, the two bytes `0,` take 24 bytes on the parser stack and 24 in the array
 
 HttpAnswer json_answer(int status, const boost::json::value& body) {
   return {.status = status, .content_type = "application/json", .body = to_utf8(boost::json::serialize(body))};
@@ -52,7 +52,7 @@ HttpAnswer error_answer(const Error& error) {
 
 HttpAnswer page_answer(std::string_view path) {
   const PageFile* file = find_page_file(path);
-  if (file == nullptr) return {.status = 404, .body = "There is no such page.\n"};
+  if (file == nullptr) return {.status = 404, .body = "Page not found.\n"};
   return {.content_type = std::string(file->content_type),
           .body = std::string(file->gzipped),
           .headers = {{"Content-Encoding", "gzip"}}};
@@ -67,7 +67,7 @@ client_result<> parse_body(std::string_view text, Question& question) {
   return {};
 }
 
-// Where commands reach the node from the machine that shows the page.
+// Returns the bootstrap address that CLI commands should use from the browser's host.
 std::string bootstrap_for(const HttpRequest& request, const Access& access) {
   return (request.is_local() ? access.address : runtime::Address{request.host, access.address.port}).to_string();
 }
@@ -89,7 +89,7 @@ class Console final : public admin::Pages {
   void answer(HttpRequest request, Tell tell) override {
     if (!request.is_for_api())
       return tell(request.only_reads() ? page_answer(request.path())
-                                       : HttpAnswer{.status = 405, .body = "Pages can only be read.\n"});
+                                       : HttpAnswer{.status = 405, .body = "Method not allowed.\n"});
     if (!node_.is_ready()) return tell(error_answer(503, "the node is not ready: " + node_.obstacle()));
     const auto listeners = node_.listeners();
     auto access = decide_access(*listeners, request);
@@ -127,7 +127,7 @@ class Console final : public admin::Pages {
     const std::string what = question.path.empty() ? "" : question.path.front();
     const int64_t now_ms = environment_->uptime_ms();
     if (what == "login" && question.method == "POST") {
-      if (request.body.size() > login_max_bytes) co_return error_answer(413, "the name or the password is too long");
+      if (request.body.size() > login_max_bytes) co_return error_answer(413, "the username or password is too long");
       if (const auto parsed = parse_body(request.body, question); !parsed) co_return error_answer(parsed.error());
       co_return co_await log_in(access, question, now_ms);
     }
@@ -143,7 +143,7 @@ class Console final : public admin::Pages {
                                                      {"bootstrap", bootstrap_for(request, access)},
                                                      {"user", session == nullptr ? boost::json::value(nullptr)
                                                                                  : boost::json::value(session->user)}});
-    if (needs_login && session == nullptr) co_return error_answer(401, "log in first");
+    if (needs_login && session == nullptr) co_return error_answer(401, "login required");
     if (access.is_read_only && !request.only_reads())
       co_return error_answer(403, "the console is read-only",
                              "Use the command line, or see moldau.console.access and moldau.console.remote.access");
@@ -178,13 +178,13 @@ class Console final : public admin::Pages {
 
   task<client_result<HttpAnswer>> run_handler(client::Cluster& cluster, Question question, std::string_view body) {
     const Route* route = find_route(question);
-    if (route == nullptr) co_return fail(invalid_question("the API has no such path"));
+    if (route == nullptr) co_return fail(invalid_question("unknown API endpoint"));
     if (route->wait != nullptr) co_await route->wait(cluster, question);
     const size_t extra_bytes =
         cluster.options().connection.response_max_bytes - usual_response_max_bytes + json_expansion * body.size();
     const auto reservation =
         co_await budget_.reserve(std::min(route->memory_bytes + extra_bytes, RequestBudget::total_bytes));
-    // A change is made even so: its sender may only have closed its own half of the connection.
+    // Writes are applied regardless, because the client may only have half-closed the connection.
     if (question.method == "GET" && question.cancelled.stop_requested())
       co_return fail(invalid_question("the client has closed the connection"));
     MOLDAU_CO_CHECK(parse_body(body, question));
@@ -192,12 +192,12 @@ class Console final : public admin::Pages {
     co_return json_answer(200, reply);
   }
 
-  // A user may have a password for some mechanisms only.
+  // Tries each mechanism, because a user may have credentials for only some of them.
   task<HttpAnswer> log_in(const Access& access, const Question& question, int64_t now_ms) {
     const std::string user = question.text("user").value_or("");
     const std::string password = question.text("password").value_or("");
-    Error refused = invalid_question("this node asks for no password");
-    const Question first{.method = "GET", .path = {"cluster"}};  // everybody may ask it
+    Error refused = invalid_question("this node does not require a login");
+    const Question first{.method = "GET", .path = {"cluster"}};  // requires no ACL
     for (const std::string& mechanism : access.mechanisms) {
       const std::string module = mechanism == "PLAIN" ? "PlainLoginModule" : "ScramLoginModule";
       auto credentials = client::make_credentials(
@@ -217,7 +217,7 @@ class Console final : public admin::Pages {
       refused = reply.error();
     }
     if (refused.code == protocol::ErrorCode::sasl_authentication_failed)
-      co_return error_answer(401, "wrong user or password");
+      co_return error_answer(401, "invalid username or password");
     co_return error_answer(401, refused.message, refused.advice);
   }
 
@@ -225,7 +225,7 @@ class Console final : public admin::Pages {
   metadata::LoadedConfig config_;
   std::unique_ptr<runtime::RealEnvironment> environment_;
   std::thread thread_;
-  // On its thread:
+  // Accessed only on the console thread:
   bool is_stopping_ = false;
   runtime::Signal stopping_;
   runtime::Scope questions_;

@@ -1,7 +1,7 @@
-// Console: the web page of a node, and its API. It is a Kafka client of the node, on a thread of its own, and sees and
-// changes only what the listener lets its user.
+// The console is a node's web UI and its API. It runs on its own thread as a Kafka client of the node, so users can see
+// and change only what the listener authorizes.
 //
-// access.h says who may use it, and request_budget.h bounds its memory. The HTTP server keeps foreign pages out.
+// access.h decides who may use it, and request_budget.h bounds its memory. The HTTP server rejects cross-site requests.
 #pragma once
 
 #include <memory>
@@ -11,7 +11,7 @@
 
 namespace moldau::cli::console {
 
-// `node` must outlive it. The thread starts with the first question.
+// `node` must outlive the console. The thread starts on the first API request.
 [[nodiscard]] std::unique_ptr<admin::Pages> make_console(server::Node& node, const metadata::LoadedConfig& config);
 
 }  // namespace moldau::cli::console

@@ -1,4 +1,4 @@
-// Lists the dead letters of a topic, and sends them back. Each answer is bounded in size and time.
+// Lists and resends a topic's dead letters. Each request is bounded in size and time.
 #include "cli/dead_letters.h"
 
 #include <fmt/format.h>
@@ -44,7 +44,7 @@ task<Reply> send_back_dead_letters(client::Cluster& cluster, const Question& que
       cluster, question.path[1], {.time_limit_ms = time_limit_ms, .field_max_bytes = client::preview_field_max_bytes});
   if (resent.error) {
     client::Error error = *resent.error;
-    if (resent.records > 0) error.message += fmt::format(". Records sent back before: {}", resent.records);
+    if (resent.records > 0) error.message += fmt::format(". Records resent before the error: {}", resent.records);
     co_return fail(std::move(error));
   }
   co_return boost::json::value(

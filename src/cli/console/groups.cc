@@ -65,10 +65,11 @@ client_result<SeekTarget> target_in(const Question& question) {
   static const std::map<std::string, SeekTarget::Kind> kinds{
       {"earliest", earliest}, {"latest", latest}, {"offset", offset}, {"time", time}, {"by", shift}};
   const auto kind = kinds.find(question.text("to").value_or(""));
-  if (kind == kinds.end()) return fail(invalid_question("to is none of earliest, latest, offset, time and by"));
+  if (kind == kinds.end()) return fail(invalid_question("'to' must be one of earliest, latest, offset, time or by"));
   const auto* value = question.body.if_contains("value");
   const bool needs_value = kind->second != earliest && kind->second != latest;
-  if (needs_value && (value == nullptr || !value->is_int64())) return fail(invalid_question("value is not a number"));
+  if (needs_value && (value == nullptr || !value->is_int64()))
+    return fail(invalid_question("'value' must be an integer"));
   return SeekTarget{kind->second, needs_value ? value->get_int64() : 0};
 }
 
@@ -104,7 +105,7 @@ task<Reply> show_group(client::Cluster& cluster, const Question& question) {
     if (topic == settings->end() || lags[i].age_ms <= 0) continue;
     const auto retention_ms = client::number_in(topic->second, "retention.ms");
     if (!retention_ms || *retention_ms < 0) continue;
-    // Until retention may delete the first record that the group has not read.
+    // Time until retention can delete the group's oldest unconsumed record.
     json["partitions"].get_array()[i].get_object()["seconds_to_loss"] =
         std::max<int64_t>(0, *retention_ms - lags[i].age_ms) / 1000;
   }
@@ -117,7 +118,7 @@ task<Reply> move_group(client::Cluster& cluster, const Question& question) {
   std::vector<PartitionList> lists;
   if (const auto topic = question.text("topic"); topic && !topic->empty()) {
     auto list = parse_partition_list(*topic);
-    if (!list) co_return fail(invalid_question("topic is not written as orders or orders:0,2"));
+    if (!list) co_return fail(invalid_question("'topic' must have the form orders or orders:0,2"));
     lists.push_back(std::move(*list));
   }
   MOLDAU_CO_TRY(const auto moves, co_await plan_seek(cluster, group, target, std::move(lists)));
@@ -135,7 +136,7 @@ task<Reply> show_group_settings(client::Cluster& cluster, const Question& questi
 
 task<Reply> change_group(client::Cluster& cluster, const Question& question) {
   MOLDAU_CO_TRY(auto changes, changes_in(question));
-  if (changes.empty()) co_return fail(invalid_question("the body has no settings"));
+  if (changes.empty()) co_return fail(invalid_question("the request body contains no settings"));
   MOLDAU_CO_CHECK(co_await client::alter_group_configs(cluster, question.path[1], std::move(changes)));
   co_return boost::json::value(boost::json::object{{"group", question.path[1]}});
 }

@@ -1,26 +1,26 @@
-// The handlers of the console's API, a function for each path. Each call gets a cluster of its own, with the login of
-// whoever sits at the page.
+// Console API handlers, one per route. Each call gets its own cluster client, with the credentials of the logged-in
+// user.
 #pragma once
 
 #include "cli/console/question.h"
 
 namespace moldau::cli::console {
 
-// Of one response of a broker, within a route's memory. It has room for a batch of 10 MiB, a common max.message.bytes.
+// Limit on one broker response, included in a route's reservation. Fits a 10 MiB batch, a common max.message.bytes.
 inline constexpr size_t usual_response_max_bytes = 12 << 20;
-// One poll's records (client::for_preview), and those of the reply.
+// Memory for one poll's records (client::for_preview) and for the records in the API response.
 inline constexpr size_t decoded_records_bytes = 8 << 20;
 
 struct Route {
   std::string_view method;
-  std::vector<std::string_view> path;  // "*" stands for a name
+  std::vector<std::string_view> path;  // "*" matches any one segment
   task<Reply> (*handler)(client::Cluster&, const Question&);
-  size_t memory_bytes;  // to reserve for the handler and its response
-  // Runs first, without a reservation, because it may take long.
+  size_t memory_bytes;  // reserved for the handler and its response
+  // Optional long-poll step. Runs before memory is reserved because it can take a long time.
   task<void> (*wait)(client::Cluster&, const Question&) = nullptr;
 };
 
-// Null if the API has no such path and method.
+// Returns null if no route matches the path and method.
 [[nodiscard]] const Route* find_route(const Question& question);
 
 [[nodiscard]] task<Reply> show_cluster(client::Cluster& cluster, const Question& question);

@@ -1,4 +1,4 @@
-// The files of the console's page (console/ in the repository), which every build puts into the program.
+// The console's static files (console/ in the repository), which are embedded in the binary at build time.
 #pragma once
 
 #include <string_view>
@@ -11,7 +11,7 @@ struct PageFile {
   std::string_view gzipped;
 };
 
-// "/" is the page itself. Null if there is no such file.
+// "/" maps to the index page. Returns null if there is no such file.
 [[nodiscard]] const PageFile* find_page_file(std::string_view path);
 
 }  // namespace moldau::cli::console

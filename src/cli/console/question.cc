@@ -65,10 +65,10 @@ client_result<std::vector<client::ConfigChange>> changes_in(const Question& ques
   std::vector<client::ConfigChange> changes;
   const auto* settings = question.body.if_contains("settings");
   if (settings == nullptr) return changes;
-  if (!settings->is_object()) return fail(invalid_question("settings is not an object"));
+  if (!settings->is_object()) return fail(invalid_question("'settings' must be an object"));
   for (const auto& [name, value] : settings->get_object()) {
     if (!value.is_string() && !value.is_null())
-      return fail(invalid_question(fmt::format("the value of {} is not a text", std::string_view(name))));
+      return fail(invalid_question(fmt::format("the value of {} must be a string or null", std::string_view(name))));
     changes.push_back({.name = std::string(name),
                        .value = value.is_null() ? std::nullopt : std::optional(std::string(value.get_string()))});
   }

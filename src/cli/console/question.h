@@ -1,5 +1,5 @@
-// What the console's page asks of the API, and how handlers answer: with JSON, as `moldau … --json` prints it where a
-// command shows the same.
+// Request and result types of the console API. Handlers return JSON, in the same format as `moldau … --json` where an
+// equivalent command exists.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -20,30 +20,30 @@ using client::task;
 
 struct Question {
   std::string method;             // GET, POST, ...
-  std::vector<std::string> path;  // below /api/, decoded
+  std::vector<std::string> path;  // decoded segments after /api/
   std::map<std::string, std::string, std::less<>> query;
-  boost::json::object body;   // empty: none
-  std::stop_token cancelled;  // once nobody waits for the response
+  boost::json::object body;   // empty if there is no body
+  std::stop_token cancelled;  // signaled when the client disconnects
 
-  // An argument of the query; empty if it is missing.
+  // Returns a query parameter, or an empty string if it is missing.
   [[nodiscard]] std::string_view argument(std::string_view name) const;
-  // Falls back to `otherwise` if it is missing or no number, and stays within the bounds.
+  // Returns a numeric query parameter clamped to the bounds, or `fallback` if it is missing or malformed.
   [[nodiscard]] int64_t number(std::string_view name, int64_t otherwise, int64_t least, int64_t most) const;
-  // A text of the body; null if it is missing or something else.
+  // Returns a string field of the body, or null if it is missing or has another type.
   [[nodiscard]] std::optional<std::string> text(std::string_view name) const;
 };
 
 using Reply = client_result<boost::json::value>;
 
-// Takes the part before `?` and the query apart. Null if it is not below /api/.
+// Parses the path and query string. Returns null if the path is not under /api/.
 [[nodiscard]] std::optional<Question> read_question(std::string_view method, std::string_view target);
 
 [[nodiscard]] client::Error invalid_question(std::string message);
 
-// Reads the body's "settings": {"retention.ms": "1000"}; null goes back to the default.
+// Parses the body's "settings": {"retention.ms": "1000"}. A null value restores the default.
 [[nodiscard]] client_result<std::vector<client::ConfigChange>> changes_in(const Question& question);
 
-// Null for numbers below zero, which stand for what is unknown.
+// Maps negative numbers, which mean unknown, to JSON null.
 [[nodiscard]] boost::json::value known(int64_t number);
 
 }  // namespace moldau::cli::console

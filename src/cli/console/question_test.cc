@@ -5,7 +5,7 @@
 namespace moldau::cli::console {
 namespace {
 
-TEST(Question, names_are_decoded) {
+TEST(ApiRequest, decodes_path_and_query) {
   const auto question = read_question("GET", "/api/topics/a%2Fb%c3%a9/records?key=x+y%3D1&limit=7&flag");
   ASSERT_TRUE(question);
   EXPECT_EQ(question->path, (std::vector<std::string>{"topics", "a/b\xc3\xa9", "records"}));

@@ -1,6 +1,6 @@
-// Reads and writes records. A question reads forward, from given offsets on, or back from the end; answers say where
-// the next one goes on, so that the page can follow a topic or search all of it. Each answer is bounded in bytes and
-// time.
+// Reads and produces records. A request reads forward from given offsets, or backward from the end. The response
+// includes the offsets for the next request, so that the UI can tail a topic or search all of it. Each request is
+// bounded in bytes and time.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -27,14 +27,14 @@ using client::FetchedRecord;
 using client::TopicPartition;
 
 constexpr int64_t longest_reading_us = 3'000'000;
-constexpr int64_t max_searched_bytes = 32 << 20;  // of keys and values that are searched at once
-constexpr size_t reply_max_bytes = 2 << 20;       // of the records' memory; one record is always returned
-constexpr size_t preview_headers = 100;           // ten times as many if the page asks for all of the record
+constexpr int64_t max_searched_bytes = 32 << 20;  // key and value bytes searched per read
+constexpr size_t reply_max_bytes = 2 << 20;       // memory for records; at least one is always returned
+constexpr size_t preview_headers = 100;           // ten times as many for a full record
 constexpr int64_t follow_interval_ms = 200;
-constexpr size_t preview_bytes = 8 * 1024;  // of a key or value, unless the page asks for all of it
-constexpr int64_t longest_step = 20'000;    // records of a partition that are read at once when going back
+constexpr size_t preview_bytes = 8 * 1024;  // per key or value, unless the full record is requested
+constexpr int64_t longest_step = 20'000;    // records per partition in one backward step
 
-// Offsets by partition: "0:120,2:7" in questions and answers.
+// Offsets by partition, encoded as "0:120,2:7" in requests and responses.
 using Positions = std::map<int32_t, int64_t>;
 
 std::optional<Positions> parse_positions(std::string_view text) {
@@ -63,7 +63,7 @@ std::string positions_text(const Positions& positions) {
   return text;
 }
 
-// Which records the page wants: each part that is not empty must be in them.
+// A record filter. A record must contain every non-empty field.
 struct Filter {
   std::string_view key;
   std::string_view value;
@@ -83,14 +83,14 @@ struct Filter {
   }
 };
 
-// The beginning of a long text, without half a character at its end.
+// Returns up to `size` leading bytes without splitting a UTF-8 character.
 Bytes beginning_of(ByteView bytes, size_t size) {
   for (size_t less = 0; less <= std::min<size_t>(3, size); ++less)
     if (is_utf8(as_text(bytes.first(size - less)))) return to_bytes(bytes.first(size - less));
   return to_bytes(bytes.first(size));
 }
 
-// Returns the bytes that it has put in.
+// Returns the number of bytes added.
 size_t put_part(boost::json::object& json, std::string_view name, const std::optional<Bytes>& bytes,
                 size_t omitted_bytes, bool is_whole) {
   const size_t max_bytes = is_whole ? SIZE_MAX : preview_bytes;
@@ -103,7 +103,7 @@ size_t put_part(boost::json::object& json, std::string_view name, const std::opt
   return shown;
 }
 
-// Adds the memory that it takes to `memory_bytes`.
+// Adds the result's estimated size to `memory_bytes`.
 boost::json::object record_json(int32_t partition, const FetchedRecord& record, bool is_whole, size_t& memory_bytes) {
   constexpr size_t object_bytes = 512;
   boost::json::object json{
@@ -125,11 +125,11 @@ boost::json::object record_json(int32_t partition, const FetchedRecord& record, 
 
 struct Range {
   int64_t next = 0;
-  int64_t end = 0;       // behind the last record
-  int64_t scanned = 0;   // records
-  size_t found = 0;      // of them, those that the filter admits
-  int64_t time_ms = -1;  // of the latest of them
-  // Set once records were dropped from the reply: where the next request must go on for their sake.
+  int64_t end = 0;       // exclusive
+  int64_t scanned = 0;   // records scanned
+  size_t found = 0;      // records that matched the filter
+  int64_t time_ms = -1;  // largest timestamp among the matches
+  // If matches were dropped from the response, the offset at which the next request must resume.
   std::optional<int64_t> resume;
 };
 using Ranges = std::map<int32_t, Range>;
@@ -137,8 +137,8 @@ using Ranges = std::map<int32_t, Range>;
 struct Found {
   int32_t partition = -1;
   int64_t offset = -1;
-  int64_t time_ms = -1;        // never less than that of the record before it in its partition
-  int64_t scanned_before = 0;  // records of its partition
+  int64_t time_ms = -1;        // adjusted to be monotonic within the partition
+  int64_t scanned_before = 0;  // records scanned earlier in this partition
   size_t memory_bytes = 0;
   boost::json::object json;
 
@@ -165,14 +165,14 @@ class Reading {
   task<client_result<Positions>> find(int64_t timestamp, const std::string& partitions);
 
  private:
-  // Reads into `found_` until each range has nothing more for the reply, or until much was
-  // searched or time is up. Returns whether it has read all that.
+  // Reads into `matches_` until no range can contribute more, or the byte or time limit is reached. Returns false if a
+  // limit was reached.
   task<client_result<bool>> read(Ranges& ranges);
-  // Returns whether the range may have more for the reply.
+  // Returns whether the range may contribute more records.
   bool visit(Ranges& ranges, int32_t partition, const FetchedRecord& record);
-  // Sorts `found_` in the direction of reading, and gives what the reply has no room for back to its ranges.
+  // Sorts `matches_` in read order, drops those that do not fit in the response, and sets their ranges' resume offsets.
   void trim(Ranges& ranges);
-  // Moves `found_` to the reply.
+  // Moves `matches_` into the response.
   void accept(Ranges& ranges);
   [[nodiscard]] bool is_out_of_time() const { return runtime::Shard::current().read_clock_us() >= deadline_us_; }
   [[nodiscard]] boost::json::object take_json();
@@ -186,10 +186,10 @@ class Reading {
   size_t limit_;
   int64_t deadline_us_;
   bool is_forward_ = true;
-  std::vector<Found> found_;  // by the current read()
+  std::vector<Found> found_;  // from the current read()
   size_t found_bytes_ = 0;
-  std::optional<Found> first_dropped_;  // without its JSON; nothing behind it belongs into the reply
-  boost::json::array records_;          // of the reply
+  std::optional<Found> first_dropped_;  // sort key only; no later match may be returned
+  boost::json::array records_;          // response records
   size_t reply_bytes_ = 0;
   int64_t scanned_ = 0;
   int64_t bytes_ = 0;
@@ -208,14 +208,14 @@ task<client_result<bool>> Reading::read(Ranges& ranges) {
   for (const auto& [partition, range] : ranges)
     if (range.next < range.end) fetcher.assign({topic_, partition}, range.next);
   bytes_ = 0;
-  // The first poll is made in any case, so that each request gets on.
+  // Always poll at least once, so that every request makes progress.
   for (bool is_first = true; !fetcher.positions().empty(); is_first = false) {
     if (cancelled_.stop_requested()) co_return fail(invalid_question("the client has closed the connection"));
     if (!is_first && (bytes_ >= max_searched_bytes || is_out_of_time())) co_return false;
     MOLDAU_CO_TRY(const auto fetched, co_await fetcher.poll(100));
     for (const client::FetchedPartition& one : fetched) {
       Range& range = ranges.at(one.partition.partition);
-      // Deleted since the range was chosen.
+      // The records may have been deleted since the range was chosen.
       const bool is_gone = one.error && one.error->code == protocol::ErrorCode::offset_out_of_range;
       if (one.error && !is_gone) co_return fail(client::Error(*one.error));
       const auto unread = std::ranges::find_if(
@@ -320,7 +320,8 @@ task<Reply> Reading::back(Positions before) {
     if (is_at_start) break;
     MOLDAU_CO_TRY(const bool is_done, co_await read(ranges));
     if (!is_done && step > 1) {
-      // Large records: what was read is the older part of the step, and the newer one must come first.
+      // The records are large, so only the older part of the step was read. Newer records must come first, so retry
+      // with a smaller step.
       found_.clear();
       found_bytes_ = 0;
       first_dropped_.reset();
@@ -330,7 +331,7 @@ task<Reply> Reading::back(Positions before) {
     accept(ranges);
     for (const auto& [partition, range] : ranges)
       if (range.next < range.end)
-        reached[partition] = range.end;  // its one record is left for the next page
+        reached[partition] = range.end;  // leave the single record for the next page
       else if (range.resume)
         reached[partition] = *range.resume;
     before = std::move(reached);
@@ -344,11 +345,11 @@ task<Reply> Reading::back(Positions before) {
   co_return boost::json::value(std::move(answer));
 }
 
-// Of all partitions, or of those in the list "0,2".
+// Looks up offsets for all partitions, or for those in a list such as "0,2".
 task<client_result<Positions>> Reading::find(int64_t timestamp, const std::string& partitions) {
   MOLDAU_CO_TRY(const auto topic, co_await cluster_.topic(topic_, false, false));
   const auto chosen = parse_partition_list(partitions.empty() ? "x" : "x:" + partitions);
-  if (!chosen) co_return fail(invalid_question("partitions are written as 0,2,5-7"));
+  if (!chosen) co_return fail(invalid_question("'partitions' must have the form 0,2,5-7"));
   std::vector<client::OffsetQuery> queries;
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const auto index = static_cast<int32_t>(i);
@@ -374,8 +375,8 @@ std::optional<Bytes> bytes_in(const boost::json::object& json, const std::string
 
 }  // namespace
 
-// Waits up to `wait_ms` for a record at the positions `next`. It asks for offsets, because the response to a waiting
-// fetch would need memory.
+// Waits up to `wait_ms` for a record at the `next` positions. Polls ListOffsets, because a long-polling Fetch would
+// need a memory reservation.
 task<void> wait_for_records(client::Cluster& cluster, const Question& question) {
   const auto positions = parse_positions(question.argument("next"));
   if (!positions || positions->empty()) co_return;
@@ -384,15 +385,15 @@ task<void> wait_for_records(client::Cluster& cluster, const Question& question) 
   const int64_t deadline_ms = shard.now_ms() + question.number("wait_ms", 0, 0, 20'000);
   while (shard.now_ms() < deadline_ms && !question.cancelled.stop_requested()) {
     const auto ends = co_await reading.find(client::latest_offset, "");
-    if (!ends) co_return;  // read_records() meets the error too
+    if (!ends) co_return;  // read_records() will report the error
     for (const auto& [partition, offset] : *positions)
       if (const auto end = ends->find(partition); end != ends->end() && offset < end->second) co_return;
     co_await runtime::sleep_ms(follow_interval_ms);
   }
 }
 
-// `next`: on from these positions; `before`: back from them; `from`: on from "start", or from the first record of that
-// time (ms since 1970) or offset ("@17"). Otherwise back from the end.
+// Reads forward from the `next` positions, backward from the `before` positions, or forward from `from`, which is
+// "start", a timestamp in epoch milliseconds, or an offset ("@17"). By default, reads backward from the end.
 task<Reply> read_records(client::Cluster& cluster, const Question& question) {
   Reading reading(cluster, question);
   const std::string partitions(question.argument("partitions"));
@@ -400,7 +401,7 @@ task<Reply> read_records(client::Cluster& cluster, const Question& question) {
     const std::string_view text = question.argument(way);
     if (text.empty()) continue;
     const auto positions = parse_positions(text);
-    if (!positions) co_return fail(invalid_question(fmt::format("{} is not written as 0:120,1:7", way)));
+    if (!positions) co_return fail(invalid_question(fmt::format("'{}' must have the form 0:120,1:7", way)));
     co_return co_await (way == "next" ? reading.forward(*positions) : reading.back(*positions));
   }
   const std::string_view from = question.argument("from");
@@ -417,7 +418,7 @@ task<Reply> read_records(client::Cluster& cluster, const Question& question) {
     const std::string_view digits = from.substr(from.starts_with('@') ? 1 : 0);
     if (std::from_chars(digits.data(), digits.data() + digits.size(), number).ptr != digits.data() + digits.size() ||
         number < 0)
-      co_return fail(invalid_question("from is neither start, a time in milliseconds, nor an offset such as @17"));
+      co_return fail(invalid_question("'from' must be start, a timestamp in milliseconds, or an offset such as @17"));
     MOLDAU_CO_TRY(const Positions ends, co_await reading.find(client::latest_offset, partitions));
     Positions by_time;
     if (!from.starts_with('@')) {
@@ -451,7 +452,7 @@ task<Reply> write_record(client::Cluster& cluster, const Question& question) {
       co_await producer.send(std::move(record), [&outcome](const auto& delivered) { outcome = delivered; });
   co_await producer.close();
   if (!queued) co_return fail(client::Error(queued.error()));
-  MOLDAU_ASSERT_MSG(outcome.has_value(), "a producer was closed before it had told the fate of a record");
+  MOLDAU_ASSERT_MSG(outcome.has_value(), "the producer closed without invoking the delivery callback");
   if (!*outcome) co_return fail(client::Error(outcome->error()));
   co_return boost::json::value(
       boost::json::object{{"partition", (*outcome)->partition}, {"offset", known((*outcome)->offset)}});

@@ -1,5 +1,5 @@
-// RequestBudget: the memory of all the console's requests together. A request reserves the most that its kind needs
-// before it begins, and waits while that is not free. On the console's shard.
+// RequestBudget bounds the total memory of console requests. Each request reserves the maximum for its route before it
+// starts, and waits until that much is available. Used on the console's shard.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +24,7 @@ class RequestBudget {
   static constexpr size_t total_bytes = 64 << 20;
   using Reservation = std::unique_ptr<RequestBudget, Release>;
 
-  // A small request may overtake a large one, so that slow searches do not stop the whole page.
+  // Small requests can overtake large ones, so that slow searches do not block the whole UI.
   [[nodiscard]] runtime::task<Reservation> reserve(size_t bytes) {
     MOLDAU_ASSERT(bytes <= total_bytes);
     while (bytes > free_bytes_) co_await released_.wait();

@@ -8,8 +8,8 @@ namespace moldau::cli::console {
 namespace {
 
 constexpr size_t small_bytes = 4 << 20;                                             // for one topic, broker or change
-constexpr size_t reading_bytes = usual_response_max_bytes + decoded_records_bytes;  // also for lists of all
-// Besides that, the doctor's facts, or a second response and the producer's buffer.
+constexpr size_t reading_bytes = usual_response_max_bytes + decoded_records_bytes;  // also for full listings
+// Adds room for the doctor's snapshot, or for a second response and the producer buffer.
 constexpr size_t large_bytes = reading_bytes + (16 << 20);
 
 const Route routes[] = {

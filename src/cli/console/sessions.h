@@ -1,4 +1,4 @@
-// Sessions: who has logged in at the console, by the secret in their cookie.
+// Console login sessions, keyed by the secret in the session cookie.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +19,9 @@ struct Session {
 
 class Sessions {
  public:
-  // Returns the cookie's value. Beyond a thousand sessions, the one that was not used for longest ends.
+  // Returns the cookie value. At 1,000 sessions, the least recently used one is evicted.
   [[nodiscard]] std::string begin(Session session);
-  // Null if there is none, or it was not used for eight hours. `cookie` is the header.
+  // `cookie` is the Cookie header. Returns null if there is no such session or it has been idle for eight hours.
   [[nodiscard]] const Session* find(std::string_view cookie, int64_t now_ms);
   void end(std::string_view cookie);
 

@@ -5,14 +5,14 @@
 namespace moldau::cli::console {
 namespace {
 
-TEST(Sessions, are_found_by_their_cookie_until_they_end) {
+TEST(Sessions, found_by_cookie_until_logout_or_expiration) {
   Sessions sessions;
   const std::string cookie =
       "theme=dark; moldau=" + sessions.begin({.user = "alice", .credentials = nullptr, .used_ms = 0});
   const std::string other = "moldau=" + sessions.begin({.user = "bob", .credentials = nullptr, .used_ms = 0});
   constexpr int64_t hour = 3'600'000;
   ASSERT_NE(sessions.find(cookie, 7 * hour), nullptr);
-  EXPECT_EQ(sessions.find(cookie, 14 * hour)->user, "alice") << "each use prolongs it";
+  EXPECT_EQ(sessions.find(cookie, 14 * hour)->user, "alice") << "each use extends the session";
   EXPECT_EQ(sessions.find(other, 9 * hour), nullptr);
   EXPECT_EQ(sessions.find("moldau=guess", 0), nullptr);
   EXPECT_EQ(sessions.find("", 0), nullptr);

@@ -29,7 +29,7 @@ struct PartitionSize {
 using Sizes = std::map<TopicPartition, PartitionSize>;
 
 task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
-  cluster.remember(topics);  // partitions without a leader are not waited for
+  cluster.remember(topics);  // do not wait for leaderless partitions
   std::vector<client::OffsetQuery> queries;
   for (const TopicMetadata& topic : topics)
     for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -47,7 +47,7 @@ task<client_result<>> add_offsets(client::Cluster& cluster, const std::vector<To
   co_return client_result<>{};
 }
 
-// Needs a right on the cluster, and every broker: what is missing stays unknown.
+// Requires a cluster ACL and a response from each leader. Sizes that cannot be fetched stay unknown.
 task<void> add_bytes(client::Cluster& cluster, const std::vector<TopicMetadata>& topics, Sizes& sizes) {
   std::map<int32_t, std::vector<TopicPartition>> led;
   for (const TopicMetadata& topic : topics)
@@ -88,7 +88,7 @@ boost::json::object topic_json(const TopicMetadata& topic, const Sizes& sizes) {
           {"partitions", std::move(partitions)}};
 }
 
-// -1 if the body has none. A number beyond the type's range must not wrap around to one that a broker accepts.
+// Returns -1 if the field is missing. Clamps so that an out-of-range value cannot wrap around to a valid one.
 template <class Number>
 Number whole_number(const Question& question, std::string_view name) {
   const auto* found = question.body.if_contains(name);
@@ -121,7 +121,7 @@ task<Reply> show_topic(client::Cluster& cluster, const Question& question) {
   const auto schedule = co_await describe_schedule(cluster, *topic, configs ? &*configs : nullptr);
   if (schedule) json["schedule"] = schedule_json(*schedule);
   if (!configs) {
-    // Who may read a topic may not always see its settings.
+    // A user with READ on a topic may still lack DESCRIBE_CONFIGS.
     if (configs.error().code != protocol::ErrorCode::topic_authorization_failed)
       co_return fail(client::Error(configs.error()));
     json["settings"] = nullptr;
@@ -133,7 +133,7 @@ task<Reply> show_topic(client::Cluster& cluster, const Question& question) {
 
 task<Reply> create_topic(client::Cluster& cluster, const Question& question) {
   const auto name = question.text("topic");
-  if (!name || name->empty()) co_return fail(invalid_question("the topic has no name"));
+  if (!name || name->empty()) co_return fail(invalid_question("the topic name is missing"));
   client::NewTopic topic{.name = *name,
                          .partitions = whole_number<int32_t>(question, "partitions"),
                          .replication_factor = whole_number<int16_t>(question, "replication_factor")};
