@@ -1,4 +1,5 @@
-// Lists, creates and deletes the ACLs of a cluster (KIP-140). The numbers are Kafka's. The calling shard's cluster.
+// Lists, creates and deletes a cluster's ACLs (KIP-140). Enum fields use Kafka's wire values. Call on the shard that
+// owns the Cluster.
 #pragma once
 
 #include <vector>
@@ -16,9 +17,9 @@ using AclFilter = protocol::DeleteAclsRequest::DeleteAclsFilter;
 [[nodiscard]] AclFilter every_acl();
 
 task<client_result<std::vector<Acl>>> find_acls(Cluster& cluster, const AclFilter& filter);
-// The error names the first ACL that was refused; the others are created nevertheless. One that exists is no error.
+// Returns the error for the first rejected ACL; the others are still created. Creating an existing ACL is not an error.
 task<client_result<>> create_acls(Cluster& cluster, const std::vector<Acl>& acls);
-// Returns those that were deleted.
+// Returns the deleted ACLs.
 task<client_result<std::vector<Acl>>> delete_acls(Cluster& cluster, const std::vector<AclFilter>& filters);
 
 }  // namespace moldau::client

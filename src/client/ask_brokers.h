@@ -1,4 +1,5 @@
-// Queries that need a response from several brokers, such as the list of all groups. The calling shard's cluster.
+// Queries that need a response from several brokers, such as listing all groups. Call on the shard that owns the
+// Cluster.
 #pragma once
 
 #include <optional>
@@ -10,8 +11,8 @@
 
 namespace moldau::client {
 
-// Calls `query` with the cluster's metadata on `topics` (null: all), and again with newer metadata while it fails with
-// a retriable error, up to the retry timeout: a broker that has died is listed until the controller fences it.
+// Calls `query` with the metadata for `topics` (all topics if null). On a retriable error, retries with fresh metadata
+// until the retry timeout, because a dead broker stays in the metadata until the controller fences it.
 template <class Query>
 std::invoke_result_t<Query, Cluster&, const protocol::MetadataResponse&> ask_brokers(
     Cluster& cluster, std::optional<std::vector<std::string>> topics, Query query) {

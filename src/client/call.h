@@ -1,7 +1,7 @@
-// What a call to a broker is made of: a request of any API and the answer to it, both without their C++ types.
+// Type-erased requests and responses for calls to a broker.
 //
-// So that one coroutine carries the calls of every API. A coroutine for each would be a third of this library's code
-// and of the time to compile it.
+// Type erasure lets one coroutine serve every API. A coroutine per API would make up a third of this library's code
+// size and compile time.
 #pragma once
 
 #include <coroutine>
@@ -23,11 +23,11 @@ using runtime::task;
 
 class BrokerConnection;
 
-// A request that can be encoded in whichever version the broker takes. Copies share the message.
+// A request that can be encoded in any version that the broker supports. Copies share the message.
 struct AnyRequest {
   template <class Request>
     requires requires { Request::api_key; }
-  AnyRequest(Request request)  // NOLINT: every request is one
+  AnyRequest(Request request)  // NOLINT: implicit by design
       : key(Request::api_key),
         versions(Request::valid_versions),
         message(std::make_shared<const Request>(std::move(request))),
@@ -41,22 +41,22 @@ struct AnyRequest {
   void (*write_message)(protocol::Writer& writer, const void* message, int16_t version);
 };
 
-// The frame that answered a request, and who sent it.
+// An undecoded response frame and the connection it arrived on.
 struct Answer {
   protocol::ApiKey key{};
   int16_t version = 0;
   Bytes frame;
   std::shared_ptr<BrokerConnection> from;
 
-  // What follows the response header; empty (which no body can be) if the header is cut off.
+  // The bytes after the response header. Empty, which is never a valid body, if the header is truncated.
   [[nodiscard]] ByteView body() const;
-  // Ends the connection, because its answers cannot be trusted any more, and says why.
+  // Closes the connection, because its responses can no longer be trusted, and returns the error.
   [[nodiscard]] Error not_understood(const protocol::DecodeError& error) const;
-  // The broker wants no further request on this connection for so long (KIP-219).
+  // Delays further requests on this connection by the broker's throttle time (KIP-219).
   void pause(int32_t duration_ms) const;
 };
 
-// A decoded answer. Records inside `message` are views into `frame`.
+// A decoded response. Records inside `message` are views into `frame`.
 template <class Response>
 struct Reply {
   Response message;
@@ -76,11 +76,12 @@ client_result<Reply<Response>> decode_answer(client_result<Answer> answer) {
     if (reply->message.throttle_time_ms > 0) answer->pause(reply->message.throttle_time_ms);
   }
   reply->version = answer->version;
-  reply->frame = std::move(answer->frame);  // its bytes stay where they are
+  reply->frame = std::move(answer->frame);  // moving the buffer keeps the views valid
   return reply;
 }
 
-// A call under way; `co_await` gives the client_result<Reply<Response>>. Lazy, and awaited once, as a task.
+// A pending call; `co_await` yields a client_result<DecodedResponse<Response>>. Like a task, it is lazy and can be
+// awaited only once.
 template <class Response>
 class [[nodiscard]] Call {
  public:

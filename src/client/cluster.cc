@@ -44,9 +44,10 @@ task<client_result<Answer>> Cluster::exchange_with_any(AnyRequest request, int64
   while (true) {
     MOLDAU_CO_TRY(const BrokerPtr broker, co_await any_broker());
     auto answer = co_await broker->exchange(request, extra_timeout_ms, INT16_MAX);
-    // A connection that had died while idle; anything else may have been carried out already.
+    // Retry only disconnects, typically of a connection that died while idle. After other errors the request may
+    // already have been executed.
     if (answer || answer.error().kind != Error::Kind::disconnected) co_return answer;
-    if (!broker->has_served()) {  // perhaps because it asks for a login
+    if (!broker->has_served()) {  // the listener may require authentication
       const Error refused = co_await explain_refusal(environment_, broker->peer(), options_.connection, answer.error());
       if (refused.kind != Error::Kind::disconnected) co_return fail(refused);
     }
@@ -86,7 +87,7 @@ task<client_result<BrokerPtr>> Cluster::any_broker() {
   }
   Error last{.kind = Error::Kind::cannot_connect,
              .message = "no broker to connect to",
-             .advice = "Name one with --bootstrap-server host:port"};
+             .advice = "Specify one with --bootstrap-server host:port"};
   for (const runtime::Address& address : candidates) {
     auto opened = co_await connect(address);
     if (opened) {
@@ -106,8 +107,8 @@ task<client_result<BrokerPtr>> Cluster::broker(int32_t node_id) {
   const auto address = addresses_.find(node_id);
   if (address == addresses_.end()) {
     co_return fail(Error{.kind = Error::Kind::cannot_connect,
-                         .message = fmt::format("broker {} is not among the running ones", node_id),
-                         .advice = "Start it, or wait until another has taken over its partitions"});
+                         .message = fmt::format("broker {} is not a live broker", node_id),
+                         .advice = "Start it, or wait until another broker has taken over its partitions"});
   }
   if (bootstrap_ && bootstrap_->is_open() && bootstrap_->address() == address->second.to_string()) {
     brokers_[node_id] = bootstrap_;
@@ -144,7 +145,7 @@ task<client_result<BrokerPtr>> Cluster::coordinator(CoordinatorKey key) {
     }
     if (at.error_code == ErrorCode::none) {
       addresses_[at.node_id] = {at.host, static_cast<uint16_t>(at.port)};
-      // One that has just been killed is still named until the controller fences it.
+      // A coordinator that has just crashed is still returned until the controller fences it.
       auto connected = co_await broker(at.node_id);
       if (connected) coordinators_[key] = at.node_id;
       if (connected || !co_await back_off(deadline_us)) co_return connected;
@@ -152,7 +153,7 @@ task<client_result<BrokerPtr>> Cluster::coordinator(CoordinatorKey key) {
     }
     if (!is_worth_retrying(at.error_code) || !co_await back_off(deadline_us)) {
       const std::string_view served = key.kind == CoordinatorKey::Kind::group ? "group" : "transactional id";
-      co_return fail(server_error(at.error_code, fmt::format("looking for the coordinator of {} {}", served, key.id)));
+      co_return fail(server_error(at.error_code, fmt::format("cannot find the coordinator for {} {}", served, key.id)));
     }
   }
 }
@@ -185,15 +186,16 @@ void Cluster::learn(const MetadataResponse& response) {
 }
 
 static client_result<TopicMetadata> topic_of(std::string name, MetadataResponse::MetadataResponseTopic answer) {
-  // Apache Kafka does not know all internal topics of Moldau.
+  // Apache Kafka does not flag Moldau's own internal topics as internal.
   const bool is_internal = answer.is_internal || protocol::is_internal_topic(name);
   TopicMetadata topic{.name = std::move(name), .id = answer.topic_id, .is_internal = is_internal};
   topic.partitions.resize(answer.partitions.size());
   for (auto& partition : answer.partitions) {
     if (partition.partition_index < 0 || std::cmp_greater_equal(partition.partition_index, topic.partitions.size())) {
-      return fail(Error{.kind = Error::Kind::malformed,
-                        .message = fmt::format("topic {} has a partition {} among {}", topic.name,
-                                               partition.partition_index, topic.partitions.size())});
+      return fail(
+          Error{.kind = Error::Kind::malformed,
+                .message = fmt::format("metadata for topic {} has partition index {}, but a partition count of {}",
+                                       topic.name, partition.partition_index, topic.partitions.size())});
     }
     topic.partitions[static_cast<size_t>(partition.partition_index)] = {
         .leader_id = partition.leader_id,
@@ -222,8 +224,8 @@ void Cluster::remember(const std::vector<TopicMetadata>& topics) {
   for (const TopicMetadata& topic : topics) topics_[topic.name] = std::make_shared<const TopicMetadata>(topic);
 }
 
-// A broker that is cut off from the controller still names a deposed leader, which lacks the producer's newer batches
-// and would refuse the next one for good. So leader epochs never go back (KIP-320).
+// KIP-320: never go back to an older leader epoch. A broker that is isolated from the controller still reports a
+// deposed leader, which lacks the producer's latest batches and would reject the next one with a fatal error.
 TopicPtr Cluster::with_newest_leaders(TopicMetadata topic) {
   TopicPtr& seen = last_seen_[topic.name];
   if (seen && seen->id == topic.id && !topic.id.is_zero() && !MOLDAU_MUTANT("client-returns-to-deposed-leader"))
@@ -244,7 +246,7 @@ task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_c
     learn(reply.message);
     if (reply.message.topics.empty()) {
       co_return fail(Error{.kind = Error::Kind::malformed,
-                           .message = fmt::format("the broker did not answer for topic {}", name)});
+                           .message = fmt::format("the Metadata response has no entry for topic {}", name)});
     }
     auto& answer = reply.message.topics.front();
     const ErrorCode code = answer.error_code;
@@ -255,7 +257,7 @@ task<client_result<TopicPtr>> Cluster::topic(std::string name, bool allow_auto_c
     const bool may_appear = code == ErrorCode::unknown_topic_or_partition && allow_auto_create;
     const bool may_pass = code == ErrorCode::none || is_worth_retrying(code) || may_appear;
     if (may_pass && co_await back_off(deadline_us)) continue;
-    // Some partition has no leader; the caller sees which.
+    // Some partition is still leaderless; the caller can see which.
     if (topic) co_return topic;
     co_return fail(server_error(code, fmt::format("topic {}", name)));
   }

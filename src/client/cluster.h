@@ -1,8 +1,8 @@
-// Cluster: the brokers of one cluster, the connections to them, and what is known of topics.
+// Cluster: a client's view of one cluster: its brokers, the connections to them, and cached topic metadata.
 //
-// Connections are opened when first asked for and replaced when they have ended. Topic metadata is fetched
-// when missing and dropped when a caller says that it proved wrong; nothing is refreshed in the background.
-// One shard; close() before it is destroyed.
+// Connections are opened on first use and reopened after they close. Topic metadata is fetched on a cache miss and
+// dropped when a caller invalidates it; nothing is refreshed in the background. Use it from one shard only, and call
+// close() before destroying it.
 #pragma once
 
 #include <compare>
@@ -20,13 +20,13 @@ namespace moldau::client {
 struct ClusterOptions {
   std::vector<runtime::Address> bootstrap{{"127.0.0.1", 9092}};
   ConnectionOptions connection;
-  int64_t retry_timeout_ms = 30'000;  // how long retriable errors are tried again
+  int64_t retry_timeout_ms = 30'000;  // how long to keep retrying retriable errors
   int64_t retry_backoff_ms = 100;
   size_t groups_max_bytes = size_t{4} << 30;  // see GroupBudget
 };
 
 struct PartitionMetadata {
-  int32_t leader_id = -1;  // -1: none
+  int32_t leader_id = -1;  // -1 if there is no leader
   int32_t leader_epoch = -1;
   std::vector<int32_t> replicas;
   std::vector<int32_t> isr;
@@ -40,7 +40,7 @@ struct TopicMetadata {
   std::vector<PartitionMetadata> partitions;  // by index
 };
 
-// Whom a coordinator serves: a group, unless it says otherwise, or the producers of a transactional id.
+// A FindCoordinator key: a group id (the default) or a transactional id.
 struct CoordinatorKey {
   enum class Kind : int8_t { group = 0, transaction = 1 };  // as in FindCoordinator
 
@@ -63,34 +63,35 @@ class Cluster {
 
   // A connection to any broker that can be reached.
   task<client_result<BrokerPtr>> any_broker();
-  // A connection to this one.
+  // A connection to the given broker.
   task<client_result<BrokerPtr>> broker(int32_t node_id);
   // A connection to the coordinator.
   task<client_result<BrokerPtr>> coordinator(CoordinatorKey key);
   task<client_result<BrokerPtr>> group_coordinator(std::string group_id) { return coordinator(std::move(group_id)); }
 
-  // What is known of a topic, fetched if need be. A topic without a partition's leader is waited for up to
-  // the retry timeout. `allow_auto_create` asks the broker to create it (if it does that at all), and waits
-  // for it. Without `waits`, the topic is taken as it is now, also by later calls.
+  // Returns a topic's metadata, fetching it if it is not cached. Waits up to the retry timeout for every partition to
+  // have a leader. `allow_auto_create` asks the broker to create the topic, if auto.create.topics.enable allows it, and
+  // waits for it. Without `wait_for_leaders`, the current metadata is returned and cached even if leaders are missing.
   task<client_result<TopicPtr>> topic(std::string name, bool allow_auto_create = false, bool waits = true);
-  // All topics, or those named, as the broker lists them now.
+  // Fetches current metadata for the given topics, or for all topics if null.
   task<client_result<protocol::MetadataResponse>> metadata(std::optional<std::vector<std::string>> topics);
-  // All topics as they are now, sorted by name; partitions may lack a leader.
+  // Current metadata for all topics, sorted by name. Partitions may be leaderless.
   task<client_result<std::vector<TopicMetadata>>> all_topics();
-  // Has topic() return these as they are, even those that lack a leader, until they are forgotten.
+  // Caches these topics, even with leaderless partitions, so that topic() returns them until they are invalidated.
   void remember(const std::vector<TopicMetadata>& topics);
   void forget_topic(const std::string& name) { topics_.erase(name); }
   void forget_coordinator(const CoordinatorKey& key) { coordinators_.erase(key); }
 
-  // Calls any broker, and tries again while the connection fails or `retriable_code` finds a retriable error
-  // in the answer.
+  // Sends a request to any broker, and retries until the retry timeout if the connection is lost. Error codes in the
+  // response are left to the caller.
   template <class Response>
   Call<Response> call_any(AnyRequest request, int64_t extra_timeout_ms = 0) {
     return Call<Response>(exchange_with_any(std::move(request), extra_timeout_ms));
   }
 
-  // Calls a coordinator, looks for it anew when it has moved (by the error code that `code_of` finds in a
-  // Response), and tries again while that is retriable. `extra_timeout_ms`: see BrokerConnection::call.
+  // Sends a request to a coordinator. Rediscovers the coordinator and retries if the connection is lost, or if the
+  // error code that `code_of` extracts from the Response shows that it has moved, is unavailable or is loading. For
+  // `extra_timeout_ms`, see BrokerConnection::call.
   template <class Response, class CodeOf>
   Call<Response> call_coordinator(CoordinatorKey key, AnyRequest request, CodeOf code_of,
                                   int16_t max_version = INT16_MAX, int64_t extra_timeout_ms = 0) {
@@ -106,15 +107,14 @@ class Cluster {
 
   [[nodiscard]] runtime::Environment& environment() { return environment_; }
   [[nodiscard]] const ClusterOptions& options() const { return options_; }
-  // The instant on the shard's clock until which an operation that starts now is tried again.
+  // The retry deadline, on the shard's clock, for an operation that starts now.
   [[nodiscard]] int64_t retry_deadline_us() const;
-  // Waits before another try; false when that would be beyond the deadline.
+  // Sleeps for the retry backoff. Returns false if that would exceed the deadline, or after cancel().
   task<bool> back_off(int64_t deadline_us);
 
-  // For a caller that was told to stop: ends the connections, opens no more, and tries nothing again, so that every
-  // call ends soon.
+  // Closes all connections and disables reconnects and retries, so that every pending call completes promptly.
   void give_up();
-  // Ends every connection and waits for their readers.
+  // Closes every connection and waits for the reader tasks.
   task<void> close();
 
  private:
@@ -134,7 +134,7 @@ class Cluster {
   std::map<int32_t, runtime::Address> addresses_;
   std::map<int32_t, BrokerPtr> brokers_;
   std::map<std::string, TopicPtr> topics_;
-  std::map<std::string, TopicPtr> last_seen_;  // also of those that were forgotten
+  std::map<std::string, TopicPtr> last_seen_;  // includes invalidated topics
   std::map<CoordinatorKey, int32_t> coordinators_;
   runtime::Mutex connecting_;
   bool has_given_up_ = false;

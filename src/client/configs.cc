@@ -32,7 +32,7 @@ ConfigEntries entries_of(DescribeConfigsResponse::DescribeConfigsResult& describ
 }
 
 std::string name_of(std::optional<int32_t> broker_id) { return broker_id ? std::to_string(*broker_id) : ""; }
-std::string described(std::optional<int32_t> broker_id) {
+std::string broker_label(std::optional<int32_t> broker_id) {
   return broker_id ? fmt::format("broker {}", *broker_id) : "all brokers";
 }
 protocol::IncrementalAlterConfigsRequest request_for(int8_t type, std::string name, std::vector<ConfigChange> changes,
@@ -45,7 +45,7 @@ protocol::IncrementalAlterConfigsRequest request_for(int8_t type, std::string na
   for (ConfigChange& change : changes) {
     auto& config = wanted.configs.emplace_back();
     config.name = std::move(change.name);
-    config.config_operation = change.value ? 0 : 1;  // set, or back to the default
+    config.config_operation = change.value ? 0 : 1;  // SET or DELETE
     config.value = std::move(change.value);
   }
   return request;
@@ -127,11 +127,12 @@ task<client_result<ConfigEntries>> configs_of_broker(Cluster& cluster, std::opti
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await broker_to_ask(cluster, broker_id));
   MOLDAU_CO_TRY(auto reply, co_await broker->call<DescribeConfigsResponse>(std::move(request)));
   if (reply.message.results.empty())
-    co_return fail(Error{.kind = Error::Kind::malformed, .message = described(broker_id) + " names no settings"});
+    co_return fail(
+        Error{.kind = Error::Kind::malformed, .message = broker_label(broker_id) + ": empty DescribeConfigs response"});
   auto& result = reply.message.results.front();
   if (result.error_code != ErrorCode::none)
     co_return fail(
-        server_error(result.error_code, "settings of " + described(broker_id), result.error_message.value_or("")));
+        server_error(result.error_code, "settings of " + broker_label(broker_id), result.error_message.value_or("")));
   co_return entries_of(result);
 }
 
@@ -140,7 +141,7 @@ task<client_result<>> alter_broker_configs(Cluster& cluster, std::optional<int32
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await broker_to_ask(cluster, broker_id));
   MOLDAU_CO_TRY(const auto reply, co_await broker->call<protocol::IncrementalAlterConfigsResponse>(
                                       request_for(broker_type, name_of(broker_id), std::move(changes), is_dry_run)));
-  co_return outcome_of(reply.message, described(broker_id));
+  co_return outcome_of(reply.message, broker_label(broker_id));
 }
 
 task<client_result<>> alter_group_configs(Cluster& cluster, std::string group, std::vector<ConfigChange> changes,
@@ -149,7 +150,7 @@ task<client_result<>> alter_group_configs(Cluster& cluster, std::string group, s
                                       request_for(group_type, group, std::move(changes), is_dry_run)));
   auto outcome = outcome_of(reply.message, "group " + group);
   if (!outcome && outcome.error().code == ErrorCode::invalid_config)
-    outcome.error().advice = "The manual's page on configuration lists the settings of groups";
+    outcome.error().advice = "Group configs are listed on the configuration page of the manual";
   co_return outcome;
 }
 

@@ -25,14 +25,14 @@ struct BrokerConnection::Pending {
 namespace {
 
 constexpr size_t size_prefix = 4;
-constexpr size_t read_step_bytes = 1U << 20;  // memory follows what came, not what a size promises
+constexpr size_t read_step_bytes = 1U << 20;  // allocate as data arrives; do not trust the size prefix
 
 Error connect_error(const std::string& address, const runtime::IoError& error) {
   if (error.operation == "resolve") {
     return {.kind = Error::Kind::cannot_connect,
-            .message = fmt::format("cannot connect to {}: the name {} is not known", address, error.subject),
+            .message = fmt::format("cannot connect to {}: cannot resolve host name {}", address, error.subject),
             .advice =
-                "Is it spelled right, and can this machine look names up? An address does as well: --bootstrap-server "
+                "Check the spelling and this machine's DNS configuration, or use an IP address: --bootstrap-server "
                 "127.0.0.1:9092"};
   }
   return {.kind = Error::Kind::cannot_connect,
@@ -40,35 +40,35 @@ Error connect_error(const std::string& address, const runtime::IoError& error) {
                          ? error.message()
                          : fmt::format("cannot connect to {}: {}", address, error.message()),
           .advice =
-              "Is a broker running there? If it is one of a cluster, name the others: --bootstrap-server "
+              "Is a broker running there? If it is part of a cluster, list the other brokers too: --bootstrap-server "
               "HOST:PORT,HOST:PORT"};
 }
 
-// What stands at a port that is no listener of a broker in plain text, by the first bytes that it says.
+// Identifies a service other than a plaintext broker listener from the first bytes it sends. Empty if unknown.
 std::string_view stranger(std::string_view said) {
   if (said.starts_with("HTTP") || said.starts_with("<!") || said.starts_with("<h")) return "an HTTP server";
   if (said.starts_with("SSH-")) return "an SSH server";
-  if (said.starts_with("\x15\x03")) return "a port with TLS";  // an alert
+  if (said.starts_with("\x15\x03")) return "a TLS port";  // a TLS alert record
   return {};
 }
 
-// The first exchange has failed: what that says of the port.
+// Adds a diagnosis of the port to an error from the first request.
 Error not_a_broker(const std::string& address, Error error) {
   switch (error.kind) {
     case Error::Kind::disconnected:
       error.kind = Error::Kind::cannot_connect;
-      error.message = fmt::format("{} ended the connection in place of an answer", address);
+      error.message = fmt::format("{} closed the connection without a response", address);
       error.advice =
-          "Something listens there, but no broker in plain text. If it is one with TLS, name a file with "
-          "security.protocol=SSL: --command-config FILE. If the node is still starting, its log says what it waits for";
+          "The port is open, but it is not a PLAINTEXT broker listener. If it uses TLS, pass a file containing "
+          "security.protocol=SSL: --command-config FILE. If the node is still starting, its log shows what it is "
+          "waiting for";
       break;
     case Error::Kind::malformed:
       error.kind = Error::Kind::cannot_connect;
-      error.advice =
-          "Something listens there, but it does not speak Kafka's protocol in plain text; check host and port";
+      error.advice = "The port is open, but it does not speak the Kafka protocol in plaintext; check host and port";
       break;
     case Error::Kind::timed_out:
-      error.advice = "Something listens there, but it does not answer as a broker does; check host and port";
+      error.advice = "The port is open, but it does not respond like a broker; check host and port";
       break;
     default:
       break;
@@ -93,7 +93,7 @@ task<client_result<std::unique_ptr<tls::Connection>>> start_tls(const tls::Conte
   const std::string& problem = encrypted->problem();
   co_return fail(Error{.kind = Error::Kind::cannot_connect,
                        .message = fmt::format("cannot connect to {} with TLS: {}", address.to_string(),
-                                              is_too_slow        ? "it did not answer in time"
+                                              is_too_slow        ? "the handshake timed out"
                                               : !problem.empty() ? problem
                                                                  : done.error().message())});
 }
@@ -102,11 +102,11 @@ Error refused_after_tls(const std::string& address, const tls::Connection& conne
   if (!connection.problem().empty())
     error.message = fmt::format("cannot connect to {} with TLS: {}", address, connection.problem());
   else if (error.kind == Error::Kind::disconnected)
-    error.message = fmt::format("{} ended the connection after the TLS handshake", address);
+    error.message = fmt::format("{} closed the connection after the TLS handshake", address);
   else
     return error;
   error.kind = Error::Kind::cannot_connect;
-  error.advice = "Does it ask for a certificate (ssl.client.auth)? Then set ssl.keystore.location to yours";
+  error.advice = "If the broker requires a client certificate (ssl.client.auth), set ssl.keystore.location";
   return error;
 }
 
@@ -131,7 +131,7 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
   scope.spawn(self->read_answers());
   if (auto agreed = co_await self->negotiate(); !agreed) {
     self->close();
-    // With TLS 1.3, a server looks at the client's certificate when the client has already begun to talk.
+    // With TLS 1.3, the server verifies the client certificate after the client has already started sending data.
     Error refused = encrypted != nullptr ? refused_after_tls(self->address_, *encrypted, std::move(agreed).error())
                                          : not_a_broker(self->address_, std::move(agreed).error());
     co_return fail(co_await explain_refusal(environment, std::move(address), self->options_, std::move(refused)));
@@ -148,12 +148,12 @@ task<client_result<std::shared_ptr<BrokerConnection>>> BrokerConnection::open(ru
   co_return self;
 }
 
-// Owners replace a connection that has ended, and the new one logs in again. That is simpler than another login on this
-// one (KIP-368), and costs a handshake for each lifetime.
+// Closes the connection before its SASL session expires; the owner then opens and authenticates a new one. This is
+// simpler than reauthentication (KIP-368), at the cost of one handshake per session.
 void BrokerConnection::limit_login(int64_t lifetime_ms) {
   runtime::Shard& shard = runtime::Shard::current();
   const int64_t now_us = shard.now_us();
-  const int64_t end_us = now_us + lifetime_ms * 950;  // the last call must be answered before the real end
+  const int64_t end_us = now_us + lifetime_ms * 950;  // leaves a margin before the session really expires
   login_timer_ = shard.call_at(now_us + lifetime_ms * 800, [this, end_us] {
     is_login_ending_ = true;
     login_timer_ = runtime::Shard::current().call_at(end_us, [this] {
@@ -174,18 +174,18 @@ client_result<int16_t> BrokerConnection::choose_version(ApiKey key, VersionRange
   if (offered == offered_.end()) {
     return fail(Error{.kind = Error::Kind::unsupported,
                       .code = ErrorCode::unsupported_version,
-                      .message = fmt::format("the broker at {} does not offer {}", address_, name),
-                      .advice = "See what it offers with: moldau api-versions"});
+                      .message = fmt::format("the broker at {} does not support {}", address_, name),
+                      .advice = "List the supported APIs with: moldau api-versions"});
   }
   const int16_t low = std::max(ours.min, offered->second.min);
   const int16_t high = std::min({ours.max, offered->second.max, max_version});
   if (low > high) {
-    return fail(Error{
-        .kind = Error::Kind::unsupported,
-        .code = ErrorCode::unsupported_version,
-        .message = fmt::format("the broker at {} offers {} {} to {}, this program has {} to {}", address_, name,
-                               offered->second.min, offered->second.max, ours.min, std::min(ours.max, max_version)),
-        .advice = "Use a release of this program that fits the broker's"});
+    return fail(Error{.kind = Error::Kind::unsupported,
+                      .code = ErrorCode::unsupported_version,
+                      .message = fmt::format(
+                          "the broker at {} supports {} versions {} to {}, but this client supports {} to {}", address_,
+                          name, offered->second.min, offered->second.max, ours.min, std::min(ours.max, max_version)),
+                      .advice = "Use a version of this program that is compatible with the broker"});
   }
   return high;
 }
@@ -203,7 +203,7 @@ client_result<Bytes> BrokerConnection::request_frame(const AnyRequest& request, 
     return fail(Error{.kind = Error::Kind::invalid,
                       .message = fmt::format("cannot send {}: a name or value is longer than {} bytes",
                                              protocol::api_info(request.key).name, protocol::Writer::max_string_bytes),
-                      .advice = "Shorten it: Kafka's protocol has no longer strings"});
+                      .advice = "Shorten it: the Kafka protocol does not support longer strings"});
   writer.patch_int32(0, static_cast<int32_t>(writer.size() - size_prefix));
   return writer.take();
 }
@@ -242,15 +242,15 @@ task<client_result<>> BrokerConnection::send_only(AnyRequest request, int16_t ma
 
 Error BrokerConnection::not_understood(ApiKey key, const protocol::DecodeError& error) {
   Error malformed{.kind = Error::Kind::malformed,
-                  .message = fmt::format("cannot read the answer to {} from {}: {}", protocol::api_info(key).name,
+                  .message = fmt::format("cannot decode the {} response from {}: {}", protocol::api_info(key).name,
                                          address_, error.to_string()),
-                  .advice = "Please report this with the broker's release"};
+                  .advice = "Please report this, and include the broker version"};
   break_off(malformed);
   return malformed;
 }
 
-// ApiVersions in our highest version; a broker that lacks it answers in version 0 what it has (KIP-511). Within the
-// time for connecting, since whatever listens there may not be a broker.
+// Sends ApiVersions in our highest version. A broker that does not support it returns its supported range in a version
+// 0 response (KIP-511). Uses the connect timeout, since the peer may not be a broker at all.
 task<client_result<>> BrokerConnection::negotiate() {
   using Request = protocol::ApiVersionsRequest;
   using Response = protocol::ApiVersionsResponse;
@@ -278,7 +278,7 @@ task<client_result<>> BrokerConnection::negotiate() {
       continue;
     }
     if (response->error_code != ErrorCode::none)
-      co_return fail(server_error(response->error_code, fmt::format("ApiVersions at {}", address_)));
+      co_return fail(server_error(response->error_code, fmt::format("ApiVersions request to {}", address_)));
     api_versions_ = std::move(*response);
     for (const auto& api : api_versions_.api_keys) offered_[api.api_key] = {api.min_version, api.max_version};
     co_return client_result<>{};
@@ -292,12 +292,12 @@ task<client_result<Bytes>> BrokerConnection::exchange_frame(Bytes frame, int64_t
   const int64_t begin_us = std::max(shard.now_us(), paused_until_us_);
   const runtime::TimerId timer = shard.call_at(begin_us + timeout_ms * 1000, [this, timeout_ms] {
     break_off({.kind = Error::Kind::timed_out,
-               .message = fmt::format("no answer from {} within {} ms", address_, timeout_ms),
-               .advice = "Look at the broker's log, or give it more time with --timeout"});
+               .message = fmt::format("no response from {} within {} ms", address_, timeout_ms),
+               .advice = "Check the broker's log, or increase --timeout"});
   });
   Pending pending;
   {
-    const auto held = co_await writing_.lock();  // before the wait for a slot, so that calls keep their order
+    const auto held = co_await writing_.lock();  // lock before waiting for a slot, to preserve call order
     while (!broken_ && std::cmp_greater_equal(in_flight_.size(), options_.max_in_flight)) co_await slot_free_.wait();
     while (!broken_ && shard.now_us() < paused_until_us_) co_await slot_free_.wait_until(paused_until_us_);
     if (!broken_) {
@@ -346,10 +346,10 @@ task<void> BrokerConnection::read_answers() {
     }
     const auto correlation_id = load_be<int32_t>(frame->data());
     if (in_flight_.empty() || in_flight_.front()->correlation_id != correlation_id) {
-      break_off({.kind = Error::Kind::malformed,
-                 .message = fmt::format("{} answered a request that was not sent (correlation id {})", address_,
-                                        correlation_id),
-                 .advice = "Is this a Kafka broker? Check host and port"});
+      break_off(
+          {.kind = Error::Kind::malformed,
+           .message = fmt::format("{} sent a response with unexpected correlation id {}", address_, correlation_id),
+           .advice = "Is this a Kafka broker? Check host and port"});
       break;
     }
     Pending& pending = *in_flight_.front();
@@ -359,7 +359,7 @@ task<void> BrokerConnection::read_answers() {
   }
 }
 
-// Small reads go through a buffer, so that a small response takes one system call together with its size.
+// Small reads are buffered, so that a small response and its size prefix take a single system call.
 task<runtime::io_result<size_t>> BrokerConnection::read_some(MutableByteView into) {
   if (unread_.empty()) {
     if (into.size() >= input_.size()) co_return co_await connection_->read(into);
@@ -382,10 +382,11 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
       if (frame.size() == filled) frame.resize(std::min(wanted, filled + read_step_bytes));
       auto got = co_await read_some(MutableByteView(frame).subspan(filled));
       if (!got || *got == 0) {
-        co_return fail(Error{.kind = Error::Kind::disconnected,
-                             .message = fmt::format("the connection to {} was lost: {}", address_,
-                                                    got ? "the broker closed it" : got.error().message()),
-                             .advice = "Is the broker still running? Its log says why it closed; try again"});
+        co_return fail(
+            Error{.kind = Error::Kind::disconnected,
+                  .message = fmt::format("the connection to {} was lost: {}", address_,
+                                         got ? "the broker closed it" : got.error().message()),
+                  .advice = "Check that the broker is still running and see its log for the reason, then try again"});
       }
       filled += *got;
     }
@@ -394,7 +395,7 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
     if (size < 4 || static_cast<uint32_t>(size) > options_.response_max_bytes) {
       if (const std::string_view other = stranger(as_text(frame)); !other.empty())
         co_return fail(
-            Error{.kind = Error::Kind::malformed, .message = fmt::format("{} is {}, no broker", address_, other)});
+            Error{.kind = Error::Kind::malformed, .message = fmt::format("{} is {}, not a broker", address_, other)});
       if (has_served_ && size > 0)
         co_return fail(Error{.kind = Error::Kind::malformed,
                              .code = ErrorCode::message_too_large,
@@ -402,14 +403,14 @@ task<client_result<Bytes>> BrokerConnection::read_frame() {
                                                     address_, size, options_.response_max_bytes),
                              .advice = "If this is the console, use the command line, whose limit is higher"});
       co_return fail(Error{.kind = Error::Kind::malformed,
-                           .message = fmt::format("{} sent a frame of {} bytes, allowed are 4 to {}", address_, size,
-                                                  options_.response_max_bytes),
-                           .advice = "Is this a Kafka broker, and its port one without TLS? Check host and port"});
+                           .message = fmt::format("{} sent a frame of {} bytes; the valid range is 4 to {}", address_,
+                                                  size, options_.response_max_bytes),
+                           .advice = "Is this a Kafka broker's plaintext port? Check host and port"});
     }
     is_size_known = true;
     wanted = static_cast<size_t>(size);
     filled = 0;
-    if (has_served_) frame.reserve(wanted);  // growing would need it twice; pages are only taken as they are filled
+    if (has_served_) frame.reserve(wanted);  // avoids reallocation; pages are committed only when written
     frame.resize(std::min(wanted, read_step_bytes));
   }
 }

@@ -23,7 +23,7 @@ HeartbeatRequest heartbeat(std::string group = "g") {
   return request;
 }
 
-// Answers ApiVersions itself and hands everything else on.
+// Responds to ApiVersions and forwards all other requests to `next`.
 ScriptedConnection::Handler after_handshake(ScriptedConnection::Handler next) {
   return [next = std::move(next)](ScriptedConnection& connection, const ScriptedRequest& request) {
     if (request.key == ApiKey::api_versions)
@@ -33,7 +33,7 @@ ScriptedConnection::Handler after_handshake(ScriptedConnection::Handler next) {
   };
 }
 
-// Opens a connection to the script, gives it to `use`, and closes it.
+// Opens a connection to the scripted broker, passes it to `use`, and closes it.
 using Use = std::function<task<void>(std::shared_ptr<BrokerConnection>)>;
 task<void> with_connection(ScriptedEnvironment& environment, ConnectionOptions options, const Use& use) {
   runtime::Scope scope;
@@ -70,12 +70,12 @@ Error refusal(ScriptedConnection::Handler handler, ConnectionOptions options = {
   return error;
 }
 
-TEST(BrokerConnection, says_what_listens_there_if_it_is_no_broker) {
+TEST(BrokerConnection, identifies_services_that_are_not_brokers) {
   for (const auto& [said, expected] :
-       {std::pair("HTTP/1.1 400 Bad Request\r\n\r\n", "script:9092 is an HTTP server, no broker"),
-        std::pair("<!DOCTYPE html>", "script:9092 is an HTTP server, no broker"),
-        std::pair("SSH-2.0-OpenSSH_9.2p1\r\n", "script:9092 is an SSH server, no broker"),
-        std::pair("\x15\x03\x03\x02", "script:9092 is a port with TLS, no broker"),
+       {std::pair("HTTP/1.1 400 Bad Request\r\n\r\n", "script:9092 is an HTTP server, not a broker"),
+        std::pair("<!DOCTYPE html>", "script:9092 is an HTTP server, not a broker"),
+        std::pair("SSH-2.0-OpenSSH_9.2p1\r\n", "script:9092 is an SSH server, not a broker"),
+        std::pair("\x15\x03\x03\x02", "script:9092 is a TLS port, not a broker"),
         std::pair("220 mail ESMTP\r\n", "script:9092 sent a frame of")}) {
     const Error error =
         refusal([said](ScriptedConnection& connection, const ScriptedRequest&) { connection.say(as_bytes(said)); });
@@ -85,22 +85,22 @@ TEST(BrokerConnection, says_what_listens_there_if_it_is_no_broker) {
   }
 }
 
-TEST(BrokerConnection, says_that_a_port_which_hangs_up_on_kafkas_protocol_may_have_tls) {
+TEST(BrokerConnection, suggests_tls_when_peer_closes_without_responding) {
   const Error error = refusal([](ScriptedConnection& connection, const ScriptedRequest&) { connection.end(); });
   EXPECT_EQ(error.kind, Error::Kind::cannot_connect);
-  EXPECT_THAT(error.message, HasSubstr("script:9092 ended the connection"));
+  EXPECT_THAT(error.message, HasSubstr("script:9092 closed the connection"));
   EXPECT_THAT(error.advice, HasSubstr("TLS"));
 }
 
-TEST(BrokerConnection, waits_for_a_port_that_says_nothing_no_longer_than_for_connecting) {
+TEST(BrokerConnection, applies_connect_timeout_to_silent_port) {
   const Error error = refusal([](ScriptedConnection&, const ScriptedRequest&) {},
                               {.connect_timeout_ms = 20, .request_timeout_ms = 600'000});
   EXPECT_EQ(error.kind, Error::Kind::timed_out);
-  EXPECT_THAT(error.message, HasSubstr("no answer from script:9092 within 20 ms"));
-  EXPECT_THAT(error.advice, HasSubstr("does not answer as a broker does"));
+  EXPECT_THAT(error.message, HasSubstr("no response from script:9092 within 20 ms"));
+  EXPECT_THAT(error.advice, HasSubstr("does not respond like a broker"));
 }
 
-TEST(BrokerConnection, steps_down_to_the_api_versions_that_an_old_broker_has) {
+TEST(BrokerConnection, downgrades_api_versions_request_for_old_broker) {
   std::vector<int16_t> tried;
   run(
       [&tried](ScriptedConnection& connection, const ScriptedRequest& request) {
@@ -120,7 +120,7 @@ TEST(BrokerConnection, steps_down_to_the_api_versions_that_an_old_broker_has) {
   EXPECT_EQ(tried, (std::vector<int16_t>{5, 2}));
 }
 
-TEST(BrokerConnection, refuses_a_string_that_is_too_long_and_goes_on) {
+TEST(BrokerConnection, rejects_oversized_string_and_stays_usable) {
   run(after_handshake([](ScriptedConnection& connection, const ScriptedRequest& request) {
         connection.answer(request, HeartbeatResponse{});
       }),
@@ -134,14 +134,15 @@ TEST(BrokerConnection, refuses_a_string_that_is_too_long_and_goes_on) {
 task<void> expect_unsupported(std::shared_ptr<BrokerConnection> connection) {
   const auto version = connection->choose_version(ApiKey::fetch, {4, 18});
   EXPECT_FALSE(version);
-  if (!version) EXPECT_THAT(version.error().to_string(), HasSubstr("Fetch 0 to 3, this program has 4 to 18"));
+  if (!version)
+    EXPECT_THAT(version.error().to_string(), HasSubstr("Fetch versions 0 to 3, but this client supports 4 to 18"));
   const auto missing = connection->choose_version(ApiKey::produce, {3, 13});
   EXPECT_FALSE(missing);
-  if (!missing) EXPECT_THAT(missing.error().to_string(), HasSubstr("does not offer Produce"));
+  if (!missing) EXPECT_THAT(missing.error().to_string(), HasSubstr("does not support Produce"));
   co_return;
 }
 
-TEST(BrokerConnection, says_which_versions_do_not_meet) {
+TEST(BrokerConnection, reports_incompatible_version_ranges) {
   run(
       [](ScriptedConnection& connection, const ScriptedRequest& request) {
         protocol::ApiVersionsResponse response;
@@ -165,7 +166,7 @@ task<void> call_many(std::shared_ptr<BrokerConnection> connection, std::vector<s
   co_await calls.join();
 }
 
-TEST(BrokerConnection, sends_calls_in_order_and_no_more_than_its_limit_at_once) {
+TEST(BrokerConnection, sends_requests_in_order_up_to_max_in_flight) {
   std::vector<std::string> log;
   std::vector<ScriptedRequest> waiting;
   size_t most = 0;
@@ -194,8 +195,8 @@ TEST(BrokerConnection, sends_calls_in_order_and_no_more_than_its_limit_at_once) 
   EXPECT_EQ(log, (std::vector<std::string>{"a:1", "b:2", "c:3", "d:4", "e:5", "f:6", "g:7"}));
 }
 
-// KIP-219: the broker has told it to be silent, and may not even read before that.
-TEST(BrokerConnection, waits_after_an_answer_with_a_throttle_time) {
+// KIP-219: the broker may mute the connection until the throttle time has elapsed.
+TEST(BrokerConnection, delays_next_request_by_throttle_time) {
   constexpr int32_t throttle_ms = 50;
   std::vector<int64_t> came_us;
   run(after_handshake([&came_us](ScriptedConnection& connection, const ScriptedRequest& request) {
@@ -222,7 +223,7 @@ TEST(BrokerConnection, fails_every_call_when_the_peer_closes) {
   for (const std::string& line : log) EXPECT_THAT(line, HasSubstr("the broker closed it"));
 }
 
-TEST(BrokerConnection, refuses_an_answer_to_something_else) {
+TEST(BrokerConnection, rejects_response_with_wrong_correlation_id) {
   std::vector<std::string> log;
   run(after_handshake([&](ScriptedConnection& connection, const ScriptedRequest& request) {
         ScriptedRequest other = request;
@@ -230,10 +231,10 @@ TEST(BrokerConnection, refuses_an_answer_to_something_else) {
         connection.answer(other, HeartbeatResponse{});
       }),
       {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, log); });
-  EXPECT_THAT(log.at(0), HasSubstr("answered a request that was not sent"));
+  EXPECT_THAT(log.at(0), HasSubstr("unexpected correlation id"));
 }
 
-TEST(BrokerConnection, refuses_absurd_frames_without_making_room_for_them) {
+TEST(BrokerConnection, rejects_invalid_frame_sizes_without_allocating) {
   for (const char* frame : {"7fffffff", "ffffffff", "00000003000000"}) {
     std::vector<std::string> log;
     run(after_handshake(
@@ -243,7 +244,7 @@ TEST(BrokerConnection, refuses_absurd_frames_without_making_room_for_them) {
   }
 }
 
-TEST(BrokerConnection, says_what_it_could_not_read) {
+TEST(BrokerConnection, reports_undecodable_response) {
   std::vector<std::string> log;
   run(after_handshake([&](ScriptedConnection& connection, const ScriptedRequest& request) {
         Bytes frame = from_hex("0000000600000000001234");
@@ -252,16 +253,16 @@ TEST(BrokerConnection, says_what_it_could_not_read) {
         connection.say(frame);
       }),
       {}, [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a", "b"}, log); });
-  EXPECT_THAT(log.at(0), HasSubstr("cannot read the answer to Heartbeat"));
+  EXPECT_THAT(log.at(0), HasSubstr("cannot decode the Heartbeat response"));
 }
 
-TEST(BrokerConnection, gives_up_when_no_answer_comes_in_time) {
+TEST(BrokerConnection, times_out_without_response) {
   std::vector<std::string> log;
   ConnectionOptions options;
   options.request_timeout_ms = 20;
   run(after_handshake([](ScriptedConnection&, const ScriptedRequest&) {}), options,
       [&log](std::shared_ptr<BrokerConnection> connection) { return call_many(connection, {"a"}, log); });
-  EXPECT_THAT(log.at(0), HasSubstr("no answer from script:9092 within 20 ms"));
+  EXPECT_THAT(log.at(0), HasSubstr("no response from script:9092 within 20 ms"));
 }
 
 task<void> expect_no_handshake(ScriptedEnvironment& environment) {
@@ -275,14 +276,14 @@ task<void> expect_no_handshake(ScriptedEnvironment& environment) {
   co_await scope.join();
 }
 
-TEST(BrokerConnection, tells_when_the_other_side_is_no_broker) {
+TEST(BrokerConnection, reports_peer_that_is_not_a_broker) {
   ScriptedEnvironment environment([](ScriptedConnection& connection, const ScriptedRequest&) {
     connection.say(as_bytes("HTTP/1.1 400 Bad Request\r\n\r\n"));
   });
   environment.run([&environment] { return expect_no_handshake(environment); });
 }
 
-TEST(BrokerConnection, tells_when_nobody_listens) {
+TEST(BrokerConnection, reports_connection_refused) {
   ScriptedEnvironment environment(nullptr);
   environment.run([&environment] { return expect_no_handshake(environment); });
 }

@@ -44,8 +44,8 @@ ConsumerGroupHeartbeatRequest ConsumerMembership::next_heartbeat() const {
   return request;
 }
 
-// Not by way of Cluster::call_coordinator, which would repeat a short heartbeat: if its answer was lost, the next one
-// has to say all.
+// Does not use Cluster::call_coordinator, which would resend an incremental heartbeat. After a lost response, the next
+// heartbeat must be a full one (KIP-848).
 task<client_result<ConsumerMembership::Response>> ConsumerMembership::send_once() {
   MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster_.coordinator(options_.group_id));
   auto reply = co_await coordinator->call<Response>(next_heartbeat());
@@ -77,7 +77,7 @@ task<client_result<ConsumerMembership::Change>> ConsumerMembership::keep_alive()
 task<client_result<ConsumerMembership::Change>> ConsumerMembership::take(const Response& response) {
   if (means_out(response.error_code) && epoch_ > 0) co_return lose_all();
   if (response.error_code != ErrorCode::none)
-    co_return fail(server_error(response.error_code, "cannot be a member of group " + options_.group_id,
+    co_return fail(server_error(response.error_code, "ConsumerGroupHeartbeat failed for group " + options_.group_id,
                                 response.error_message ? *response.error_message : std::string_view{}));
   epoch_ = response.member_epoch;
   heartbeat_interval_ms_ = response.heartbeat_interval_ms;
@@ -87,7 +87,7 @@ task<client_result<ConsumerMembership::Change>> ConsumerMembership::take(const R
     for (const auto& topic : response.assignment->topic_partitions)
       for (const int32_t partition : topic.partitions) assigned_.emplace(topic.topic_id, partition);
     auto learned = co_await learn_names();
-    says_all_ = !learned;  // the answer to that brings the assignment again
+    says_all_ = !learned;  // the response to a full heartbeat repeats the assignment
     if (!learned) co_return fail(std::move(learned).error());
   }
   co_return assigned_ == owned_ ? Change::none : Change::assigned;
@@ -105,7 +105,7 @@ task<client_result<>> ConsumerMembership::learn_names() {
   const auto is_known = [this](const auto& partition) { return names_.contains(partition.first); };
   if (std::ranges::all_of(assigned_, is_known)) co_return client_result<>{};
   for (const std::string& name : options_.topics) {
-    cluster_.forget_topic(name);  // it may have been made anew since
+    cluster_.forget_topic(name);  // it may have been recreated
     const auto topic = co_await cluster_.topic(name);
     if (topic)
       names_[(*topic)->id] = name;

@@ -1,8 +1,9 @@
-// ConsumerMembership: one member of a consumer group of KIP-848, to which the coordinator assigns partitions.
+// ConsumerMembership: one member of a KIP-848 consumer group, in which the coordinator assigns partitions.
 //
-// The caller drives it, as GroupMembership: between calls nothing runs, so whoever does not keep_alive() is out of the
-// group after its session. Partitions come and go one by one while the others are read on. What to read, and from
-// where, is the caller's: see Fetcher and committed_offsets(). One shard.
+// Like GroupMembership, it is driven by the caller and has no background task, so a member that stops calling
+// keep_alive() is removed after its session timeout. Partitions are assigned and revoked incrementally while the others
+// are still being consumed. Fetching and offsets are up to the caller: see Fetcher and committed_offsets(). Use it from
+// one shard only.
 #pragma once
 
 #include <map>
@@ -22,9 +23,9 @@ namespace moldau::client {
 
 struct ConsumerMembershipOptions {
   std::string group_id;
-  std::optional<std::string> instance_id;  // of a static member (KIP-345)
+  std::optional<std::string> instance_id;  // for static membership (KIP-345)
   std::vector<std::string> topics;
-  std::optional<std::string> assignor;  // else the group's
+  std::optional<std::string> assignor;  // defaults to the group's assignor
   int32_t rebalance_timeout_ms = 300'000;
 };
 
@@ -32,28 +33,30 @@ class ConsumerMembership {
  public:
   enum class Change : uint8_t {
     none,
-    // The assignment has changed. Stop reading what is not in assignment() any more, commit it, and accept().
+    // The assignment has changed. Stop consuming the partitions that are no longer in assignment(), commit their
+    // offsets, and call accept().
     assigned,
-    // The group goes on without this member, and its partitions may be others' already. The next keep_alive() joins.
+    // This member was fenced, and its partitions may already have been reassigned. The next keep_alive() rejoins.
     lost,
   };
 
   ConsumerMembership(Cluster& cluster, ConsumerMembershipOptions options);
 
-  // Sends a heartbeat if one is due; the first joins the group. Tried again for the cluster's retry timeout.
-  // unreleased_instance_id: another process has this member's instance id.
+  // Sends a heartbeat if one is due; the first one joins the group. Retries until the cluster's retry timeout. Fails
+  // with UNRELEASED_INSTANCE_ID if another process is using this member's instance id.
   task<client_result<Change>> keep_alive();
-  // The member owns what was assigned, and nothing else. The coordinator hears of it with the next keep_alive().
+  // Acknowledges the assignment, which the next keep_alive() reports. The coordinator reassigns revoked partitions only
+  // after that, so that no partition has two owners.
   void accept();
-  // A static member keeps its place until its session ends.
+  // A static member keeps its assignment until its session expires.
   task<client_result<>> leave();
 
   [[nodiscard]] const std::string& member_id() const { return member_id_; }
   [[nodiscard]] int32_t epoch() const { return epoch_; }
-  // As whom to commit_offsets(). stale_member_epoch: try again after the next keep_alive().
+  // The identity to pass to commit_offsets(). On STALE_MEMBER_EPOCH, retry after the next keep_alive().
   [[nodiscard]] CommittingMember self() const { return {epoch_, member_id_, options_.instance_id}; }
   [[nodiscard]] std::vector<TopicPartition> assignment() const;  // sorted
-  // When the last heartbeat was sent that the coordinator accepted, on the shard's clock.
+  // The send time of the last successful heartbeat, on the shard's clock.
   [[nodiscard]] int64_t last_heartbeat_us() const { return last_heartbeat_us_; }
 
  private:
@@ -69,12 +72,12 @@ class ConsumerMembership {
   Cluster& cluster_;
   ConsumerMembershipOptions options_;
   std::string member_id_;
-  int32_t epoch_ = 0;  // 0: not a member
+  int32_t epoch_ = 0;  // 0 if not a member
   Partitions assigned_;
   Partitions owned_;
-  std::map<Uuid, std::string> names_;  // of topics
-  bool says_all_ = true;               // in the next heartbeat, because the coordinator may have missed the last
-  bool says_owned_ = false;            // likewise, because that has changed
+  std::map<Uuid, std::string> names_;  // by topic id
+  bool says_all_ = true;               // the coordinator may have missed the last heartbeat
+  bool says_owned_ = false;            // the next heartbeat must report the owned partitions
   int64_t heartbeat_interval_ms_ = 0;
   int64_t last_heartbeat_us_ = 0;
 };

@@ -34,10 +34,11 @@ ConsumerGroupHeartbeatResponse refuse(ErrorCode error) {
   return response;
 }
 
-// Gives prepared answers to heartbeats, and notes each as "epoch:topics:owned partitions", with "-" for what it omits.
+// Returns canned heartbeat responses, and records each request as "epoch:topics:owned partitions", with "-" for omitted
+// fields.
 struct ConsumerCoordinator {
   std::deque<ConsumerGroupHeartbeatResponse> answers;
-  int lost_answers = 0;  // the next ones, with their connections
+  int lost_answers = 0;  // number of upcoming responses to drop by disconnecting
   std::vector<std::string> heartbeats;
 
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) {
@@ -98,14 +99,14 @@ task<void> expect_change(ConsumerMembership& member, Change expected) {
   EXPECT_EQ(change.value_or(Change::none), expected);
 }
 
-TEST(ConsumerMembership, reports_what_it_owns_once_it_has_given_up_the_rest) {
+TEST(ConsumerMembership, reports_owned_partitions_after_revocation) {
   ConsumerCoordinator coordinator{.answers = {assign(2, {0, 1}), assign(2, {0, 1}), assign(2, {1}), assign(3, {1})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
     co_await expect_change(member, Change::assigned);
     EXPECT_THAT(member.assignment(), ElementsAre(TopicPartition{"t", 0}, TopicPartition{"t", 1}));
     member.accept();
     co_await expect_change(member, Change::none);
-    co_await expect_change(member, Change::assigned);  // partition 0 is wanted elsewhere
+    co_await expect_change(member, Change::assigned);  // partition 0 is revoked
     member.accept();
     co_await expect_change(member, Change::none);
     EXPECT_EQ(member.epoch(), 3);
@@ -113,7 +114,7 @@ TEST(ConsumerMembership, reports_what_it_owns_once_it_has_given_up_the_rest) {
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "2:-:01", "2:-:-", "2:-:1"));
 }
 
-TEST(ConsumerMembership, says_all_again_after_a_lost_answer) {
+TEST(ConsumerMembership, sends_full_heartbeat_after_lost_response) {
   ConsumerCoordinator coordinator{.answers = {assign(2, {0}), assign(2, {0})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
     co_await expect_change(member, Change::assigned);
@@ -125,7 +126,7 @@ TEST(ConsumerMembership, says_all_again_after_a_lost_answer) {
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "0:t:"));
 }
 
-TEST(ConsumerMembership, joins_anew_after_it_was_fenced) {
+TEST(ConsumerMembership, rejoins_after_being_fenced) {
   ConsumerCoordinator coordinator{.answers = {assign(2, {0}), refuse(ErrorCode::fenced_member_epoch), assign(5, {})}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
     co_await expect_change(member, Change::assigned);
@@ -138,7 +139,7 @@ TEST(ConsumerMembership, joins_anew_after_it_was_fenced) {
   EXPECT_THAT(coordinator.heartbeats, ElementsAre("0:t:", "2:-:0", "0:t:"));
 }
 
-TEST(ConsumerMembership, says_why_it_cannot_join) {
+TEST(ConsumerMembership, reports_join_error) {
   ConsumerCoordinator coordinator{.answers = {refuse(ErrorCode::unreleased_instance_id)}};
   run(coordinator, [](ConsumerMembership& member) -> task<void> {
     const auto change = co_await member.keep_alive();

@@ -1,5 +1,6 @@
-// What consumers put into the opaque bytes of the classic group protocol: their subscription on joining, and the
-// partitions that the leader gives each of them. A version, then a message (ConsumerProtocolSubscription, -Assignment).
+// The consumer protocol embedded in the classic group protocol's opaque bytes: each member's subscription in JoinGroup,
+// and the leader's assignment in SyncGroup. Both are encoded as a version followed by a ConsumerProtocolSubscription or
+// ConsumerProtocolAssignment.
 #pragma once
 
 #include <string>
@@ -13,13 +14,13 @@ namespace moldau::client {
 class GroupBudget;
 
 [[nodiscard]] Bytes encode_subscription(const std::vector<std::string>& topics);
-// Nothing where the bytes are another protocol's.
+// Returns no topics if the bytes belong to another protocol.
 [[nodiscard]] std::vector<std::string> decode_subscription(ByteView bytes);
-// `partitions` stand together by topic.
+// `partitions` must be grouped by topic.
 [[nodiscard]] Bytes encode_assignment(const std::vector<TopicPartition>& partitions);
-// Sorted; nothing where the bytes are another protocol's.
+// The result is sorted. It is empty if the bytes belong to another protocol.
 [[nodiscard]] std::vector<TopicPartition> decode_assignment(ByteView bytes);
-// The same, as far as the budget allows.
+// As above, but the result is empty if it would exceed the budget.
 [[nodiscard]] std::vector<std::string> decode_subscription(ByteView bytes, GroupBudget& budget);
 [[nodiscard]] std::vector<TopicPartition> decode_assignment(ByteView bytes, GroupBudget& budget);
 

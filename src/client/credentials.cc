@@ -26,7 +26,8 @@ result<Credentials, std::string> make_credentials(const std::string& mechanism, 
   const auto scram = sasl::find_scram_mechanism(mechanism);
   if (!scram && mechanism != sasl::plain_mechanism)
     return fail(fmt::format(
-        "sasl.mechanism: {} is not known; set PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", mechanism));
+        "sasl.mechanism: {} is not supported; set PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI",
+        mechanism));
   const std::string_view module = scram ? "ScramLoginModule" : "PlainLoginModule";
   const auto user = login.option("username");
   const auto password = login.option("password");
@@ -45,10 +46,11 @@ result<Credentials, std::string> make_credentials(const std::string& mechanism, 
 
 static Error refused(const BrokerConnection& connection, const Credentials& credentials, std::string_view why,
                      std::string advice) {
-  return {.kind = Error::Kind::server,
-          .code = ErrorCode::sasl_authentication_failed,
-          .message = fmt::format("cannot log in at {} with {}: {}", connection.address(), credentials.mechanism, why),
-          .advice = std::move(advice)};
+  return {
+      .kind = Error::Kind::server,
+      .code = ErrorCode::sasl_authentication_failed,
+      .message = fmt::format("cannot authenticate to {} with {}: {}", connection.address(), credentials.mechanism, why),
+      .advice = std::move(advice)};
 }
 
 static task<client_result<>> choose_mechanism(BrokerConnection& connection, const Credentials& credentials) {
@@ -58,9 +60,9 @@ static task<client_result<>> choose_mechanism(BrokerConnection& connection, cons
   if (shaken.message.error_code == ErrorCode::none) co_return client_result<>{};
   if (shaken.message.error_code == ErrorCode::unsupported_sasl_mechanism)
     co_return fail(
-        refused(connection, credentials, "the broker does not offer this mechanism",
+        refused(connection, credentials, "this SASL mechanism is not enabled on the broker",
                 fmt::format("Set sasl.mechanism to one of these: {}", fmt::join(shaken.message.mechanisms, ", "))));
-  co_return fail(refused(connection, credentials, "this listener has no SASL",
+  co_return fail(refused(connection, credentials, "this listener does not use SASL",
                          fmt::format("Set security.protocol={}, or connect to another port",
                                      connection.uses_tls() ? "SSL" : "PLAINTEXT")));
 }

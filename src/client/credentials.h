@@ -1,4 +1,4 @@
-// Credentials: how a client proves with SASL who it is.
+// Credentials: a client's SASL authentication.
 #pragma once
 
 #include <functional>
@@ -16,17 +16,17 @@ class BrokerConnection;
 
 struct Credentials {
   std::string mechanism;
-  // Begins the exchange of one connection, to `host`. May have to fetch a token first.
+  // Starts the SASL exchange for one connection to `host`. May have to fetch a token first.
   std::function<runtime::task<client_result<std::unique_ptr<sasl::ClientExchange>>>(runtime::Environment&,
                                                                                     std::string host)>
       begin;
 };
 
-// From sasl.mechanism and sasl.jaas.config. The error is a sentence that names the key.
+// Builds credentials from sasl.mechanism and sasl.jaas.config. The error message names the offending config.
 [[nodiscard]] result<Credentials, std::string> make_credentials(const std::string& mechanism,
                                                                 const sasl::LoginModule& login);
 
-// Logs in on a new connection. Returns for how many milliseconds the login lasts; 0: as long as the connection.
+// Authenticates a new connection. Returns the session lifetime in milliseconds, or 0 if it does not expire.
 [[nodiscard]] runtime::task<client_result<int64_t>> log_in(BrokerConnection& connection,
                                                            runtime::Environment& environment,
                                                            const Credentials& credentials, std::string host);

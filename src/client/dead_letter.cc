@@ -10,7 +10,7 @@
 
 namespace moldau::client {
 
-constexpr size_t longest_header_bytes = 300;  // more than a topic's name may have
+constexpr size_t longest_header_bytes = 300;  // above the maximum topic name length
 
 template <class Number>
 static std::optional<Number> parse_number(std::string_view text) {
@@ -32,10 +32,11 @@ client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, cons
   const auto source_partition = parse_number<int32_t>(said["partition"]);
   const auto source_offset = parse_number<int64_t>(said["offset"]);
   if (said["topic"].empty() || !source_partition || !source_offset)
-    return fail(Error{.kind = Error::Kind::invalid,
-                      .message = fmt::format("the record at offset {} of {}-{} is not a dead letter", record.offset,
-                                             partition.topic, partition.partition),
-                      .advice = "Name a topic that a share group has as its errors.deadletterqueue.topic.name"});
+    return fail(
+        Error{.kind = Error::Kind::invalid,
+              .message = fmt::format("the record at offset {} of {}-{} is not a dead letter", record.offset,
+                                     partition.topic, partition.partition),
+              .advice = "Specify a topic that is configured as a share group's errors.deadletterqueue.topic.name"});
   letter.source = {said["topic"], *source_partition};
   letter.source_offset = *source_offset;
   letter.source_topic_id = said["topic.id"];

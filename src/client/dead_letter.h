@@ -1,4 +1,4 @@
-// A dead letter (KIP-1191): a record that a share group gave up, as its brokers write it to a topic of its own.
+// A dead letter (KIP-1191): a record that a share group gave up on, as written by the broker to a dead-letter topic.
 #pragma once
 
 #include <string>
@@ -9,34 +9,35 @@
 
 namespace moldau::client {
 
-// The settings of a topic that takes dead letters, and of a group that writes them.
+// The topic config that enables a dead-letter topic, and the group config that selects one.
 inline constexpr std::string_view takes_dead_letters_config = "errors.deadletterqueue.group.enable";
 inline constexpr std::string_view dead_letter_topic_config = "errors.deadletterqueue.topic.name";
-// Of the names of such topics, unless the brokers' errors.deadletterqueue.topic.name.prefix says otherwise.
+// The prefix of dead-letter topic names, unless the broker config errors.deadletterqueue.topic.name.prefix overrides
+// it.
 inline constexpr std::string_view usual_dead_letter_prefix = "dlq.";
-// Of the headers that say where a letter comes from.
+// The prefix of the headers that identify a dead letter's source.
 inline constexpr std::string_view dead_letter_header_prefix = "__dlq.errors.";
-// Its committed offsets say which letters have been sent back.
+// This group's committed offsets track which dead letters have been resent.
 inline constexpr std::string_view resending_group = "moldau.dead-letters";
 
 struct DeadLetter {
-  TopicPartition topic;  // of the letter
+  TopicPartition topic;  // where the dead letter is stored
   int64_t offset = -1;
   int64_t timestamp_ms = -1;
-  TopicPartition source;  // of the record
+  TopicPartition source;  // where the original record is stored
   int64_t source_offset = -1;
-  std::string source_topic_id;  // empty in letters of Apache Kafka
+  std::string source_topic_id;  // empty if written by Apache Kafka
   std::string group;
   std::string deliveries;
   std::string reason;
-  // What the letter holds of the record: everything, or nothing but its place if the group does not copy records.
+  // A copy of the original record, or only its topic and partition if the group does not copy records.
   OutgoingRecord record;
 
   [[nodiscard]] bool has_copy() const { return record.key || record.value || !record.headers.empty(); }
 };
 
-// Fails for records that do not say where they come from. Anybody may have written the headers, so the texts of the
-// result are printable and short.
+// Fails if the record lacks the source headers. Headers are untrusted, so the strings in the result are made printable
+// and truncated.
 [[nodiscard]] client_result<DeadLetter> read_dead_letter(const TopicPartition& partition, const FetchedRecord& record);
 
 }  // namespace moldau::client

@@ -16,13 +16,13 @@ std::string_view advice_for(ErrorCode code) {
     case ErrorCode::unknown_topic_id:
       return "See which topics exist with: moldau topic list";
     case ErrorCode::topic_already_exists:
-      return "Look at it with: moldau topic describe NAME, or change it with: moldau topic alter NAME";
+      return "Inspect it with: moldau topic describe NAME, or change it with: moldau topic alter NAME";
     case ErrorCode::invalid_topic_exception:
-      return "Topic names have 1 to 249 characters out of letters, digits, '.', '_' and '-'";
+      return "Topic names must be 1 to 249 characters long and contain only letters, digits, '.', '_' and '-'";
     case ErrorCode::invalid_partitions:
-      return "Partitions can be added, never taken away; give a larger number";
+      return "The partition count can only be increased; specify a larger number";
     case ErrorCode::invalid_replication_factor:
-      return "The replication factor cannot exceed the number of running brokers; give --replication-factor 1, or set "
+      return "The replication factor cannot exceed the number of running brokers; pass --replication-factor 1, or set "
              "default.replication.factor=1 on the broker";
     case ErrorCode::not_enough_replicas:
     case ErrorCode::not_enough_replicas_after_append:
@@ -33,13 +33,13 @@ std::string_view advice_for(ErrorCode code) {
       return "Send smaller records, or raise the topic's max.message.bytes: moldau topic alter NAME --set "
              "max.message.bytes=N";
     case ErrorCode::offset_out_of_range:
-      return "Read from --from-beginning or from an offset that is still there";
+      return "Use --from-beginning, or an offset that is still in the log";
     case ErrorCode::non_empty_group:
       return "Stop the group's consumers first; moldau group describe shows who they are";
     case ErrorCode::coordinator_not_available:
-      return "If it stays so, __consumer_offsets cannot be made (a node alone needs "
-             "offsets.topic.replication.factor=1; "
-             "its log says why) or has lost its leader: moldau topic describe __consumer_offsets";
+      return "If this persists, __consumer_offsets cannot be created (a single node needs "
+             "offsets.topic.replication.factor=1; see its log) or has no leader: moldau topic describe "
+             "__consumer_offsets";
     case ErrorCode::group_id_not_found:
       return "See which groups exist with: moldau group list";
     case ErrorCode::unknown_member_id:
@@ -51,25 +51,25 @@ std::string_view advice_for(ErrorCode code) {
     case ErrorCode::group_authorization_failed:
     case ErrorCode::cluster_authorization_failed:
     case ErrorCode::transactional_id_authorization_failed:
-      return "Ask for the right to do this, or use another principal";
+      return "Ask an administrator for an ACL that allows this, or use another principal";
     case ErrorCode::invalid_config:
       return "See the settings of a topic with: moldau topic describe NAME --all";
     case ErrorCode::policy_violation:
-      return "A policy of the cluster forbids this; change the request";
+      return "A cluster policy forbids this; change the request";
     case ErrorCode::topic_deletion_disabled:
       return "Set delete.topic.enable=true on the brokers";
     case ErrorCode::unsupported_version:
-      return "The broker is of another release; see: moldau api-versions";
+      return "The broker runs an incompatible version; see: moldau api-versions";
     case ErrorCode::corrupt_message:
       return "Check the log with: moldau log verify DIRECTORY";
     case ErrorCode::kafka_storage_error:
-      return "The broker's disk failed or is full; its log says which";
+      return "The broker's disk has failed or is full; see its log for details";
     case ErrorCode::eligible_leaders_not_available:
       return "No running broker has a usable replica: see moldau doctor, and the logs of the partition's brokers";
     case ErrorCode::log_dir_not_found:
-      return "See its directories with: moldau directory list";
+      return "List the broker's log directories with: moldau directory list";
     default:
-      return is_worth_retrying(code) ? "This passes by itself as a rule; try again" : "";
+      return is_worth_retrying(code) ? "This error is usually transient; try again" : "";
   }
 }
 
@@ -77,7 +77,7 @@ std::string_view advice_for(ErrorCode code) {
 
 Error server_error(ErrorCode code, std::string_view what, std::string_view detail) {
   std::string_view reason = detail.empty() ? protocol::error_message(code) : detail;
-  // Kafka's own words for it speak of a server that does not host it.
+  // Kafka's message, about a server not hosting the partition, would be misleading here.
   if (code == ErrorCode::unknown_topic_or_partition) reason = "there is no such topic or partition";
   return {.kind = Error::Kind::server,
           .code = code,
@@ -88,7 +88,7 @@ Error server_error(ErrorCode code, std::string_view what, std::string_view detai
 bool needs_new_metadata(ErrorCode code) { return protocol::refreshes_metadata(code); }
 
 bool is_worth_retrying(ErrorCode code) {
-  // To Kafka a topic that is not there may still come; here waiting for one is the caller's decision.
+  // Kafka treats an unknown topic as retriable because it may still appear; here the caller decides whether to wait.
   return code != ErrorCode::unknown_topic_or_partition && protocol::is_retriable(code);
 }
 

@@ -1,7 +1,7 @@
-// What went wrong with a request, in words that a person can act on.
+// Client errors, with actionable messages.
 //
-// `message` says what failed, `advice` what to do next; both are sentences without a full stop's worth of
-// context missing (which broker, which topic). `code` is what the server answered, if it answered.
+// `message` describes the failure and `advice` the next step. Both carry their own context, such as the broker or
+// topic. `code` is the error code in the broker's response, if there was one.
 #pragma once
 
 #include <cstdint>
@@ -17,35 +17,33 @@ namespace moldau::client {
 struct Error {
   enum class Kind : uint8_t {
     cannot_connect,  // no broker could be reached
-    disconnected,    // the connection ended while a request was under way; it may or may not have been carried
-                     // out
-    timed_out,       // no answer within the request's time; likewise
-    malformed,       // the answer is not Kafka's protocol
-    unsupported,     // the broker has no version of this API that we have
-    server,          // the broker answered with `code`
-    invalid,         // the caller asked for something that cannot be sent
+    disconnected,    // the connection closed with the request in flight; the outcome is unknown
+    timed_out,       // no response within the request timeout; the outcome is unknown
+    malformed,       // the response violates the Kafka protocol
+    unsupported,     // client and broker have no version of this API in common
+    server,          // the broker returned `code`
+    invalid,         // the caller's request is invalid and cannot be sent
   };
   Kind kind = Kind::invalid;
   protocol::ErrorCode code = protocol::ErrorCode::none;
   std::string message;
   std::string advice;
 
-  // The message, and the advice on a line of its own if there is one.
+  // The message, followed by the advice, if any, on a separate line.
   [[nodiscard]] std::string to_string() const;
 };
 
 template <class T = void>
 using client_result = result<T, Error>;
 
-// `what` names the failed thing ("topic orders", "orders-3 at 127.0.0.1:9092"); `detail` is the server's own
-// message.
+// `what` identifies the subject ("topic orders", "orders-3 at 127.0.0.1:9092"); `detail` is the broker's error message.
 [[nodiscard]] Error server_error(protocol::ErrorCode code, std::string_view what, std::string_view detail = {});
 
-// Whether the same request may succeed later, perhaps at another broker (Kafka's
-// RetriableException, but for topics that do not exist).
+// Whether the same request may succeed later, possibly on another broker. Matches Kafka's RetriableException, except
+// for UNKNOWN_TOPIC_OR_PARTITION.
 [[nodiscard]] bool is_worth_retrying(const Error& error);
 [[nodiscard]] bool is_worth_retrying(protocol::ErrorCode code);
-// Whether cached metadata must be thrown away before trying again.
+// Whether cached metadata must be invalidated before retrying.
 [[nodiscard]] bool needs_new_metadata(protocol::ErrorCode code);
 
 }  // namespace moldau::client

@@ -36,7 +36,7 @@ Bytes ask_for_mechanisms() {
   return writer.take();
 }
 
-// Encrypts, and trusts everybody: it sends nothing but the question above.
+// Uses TLS without certificate verification, which is safe because only the probe request above is sent.
 std::unique_ptr<tls::Connection> encrypt(std::unique_ptr<runtime::Connection> connection) {
   const tls::SslContextPtr context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
   tls::SslPtr ssl(SSL_new(context.get()));
@@ -44,7 +44,7 @@ std::unique_ptr<tls::Connection> encrypt(std::unique_ptr<runtime::Connection> co
   return std::make_unique<tls::Connection>(std::move(connection), std::move(ssl));
 }
 
-// Null if the listener did not answer as a broker does.
+// Returns null if the listener did not send a valid response.
 task<std::optional<SaslHandshakeResponse>> ask(runtime::Connection& connection) {
   const Bytes question = ask_for_mechanisms();
   const runtime::OutputPart part{.bytes = question};
@@ -67,7 +67,7 @@ task<std::optional<SaslHandshakeResponse>> ask(runtime::Connection& connection) 
 
 struct Listener {
   bool has_tls = false;
-  // Those that it offers; empty without SASL.
+  // The enabled SASL mechanisms; empty without SASL.
   std::vector<std::string> mechanisms;
 };
 
@@ -119,10 +119,10 @@ task<Error> explain_refusal(runtime::Environment& environment, runtime::Address 
                                     address.to_string(), expected, used)};
   refused.advice =
       options.security == nullptr
-          ? fmt::format("Write security.protocol={} into a file, and give it with --command-config FILE", expected)
-          : fmt::format("Set security.protocol={} in the file of --command-config", expected);
+          ? fmt::format("Put security.protocol={} in a file, and pass it with --command-config FILE", expected)
+          : fmt::format("Set security.protocol={} in the --command-config file", expected);
   if (!listener->mechanisms.empty() && !uses_sasl)
-    refused.advice += fmt::format("; it also needs sasl.jaas.config, and sasl.mechanism, one of: {}",
+    refused.advice += fmt::format("; also set sasl.jaas.config, and set sasl.mechanism to one of: {}",
                                   fmt::join(listener->mechanisms, ", "));
   co_return refused;
 }

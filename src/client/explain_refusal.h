@@ -1,16 +1,16 @@
-// Why a listener refuses a client: asks it which security protocol it expects.
+// Diagnoses a rejected connection by probing which security protocol the listener expects.
 //
-// A broker does not say so. It closes the connection, or ends TLS with an alert, and the client must guess. So this
-// opens connections with and without TLS, and asks for a SASL mechanism that does not exist: a listener with SASL
-// answers with those that it has.
+// A broker does not report a mismatch: it just closes the connection or sends a TLS alert. The probe therefore connects
+// with and without TLS and requests a nonexistent SASL mechanism, to which a SASL listener responds with its enabled
+// mechanisms.
 #pragma once
 
 #include "client/connection.h"
 
 namespace moldau::client {
 
-// Returns a better error if the listener has another security protocol than `options`, and `refused` otherwise.
-// Does nothing unless `options` say so.
+// Returns a more specific error if the listener's security protocol differs from that in `options`, and `error`
+// otherwise. Probes only if `options.probe_security_protocol` is set.
 [[nodiscard]] task<Error> explain_refusal(runtime::Environment& environment, runtime::Address address,
                                           const ConnectionOptions& options, Error refused);
 

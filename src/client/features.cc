@@ -31,7 +31,7 @@ task<client_result<>> change_features(Cluster& cluster, const std::vector<Featur
     update.upgrade_type = change.lowers ? safe_downgrade : upgrade;
   }
   MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<protocol::UpdateFeaturesResponse>(std::move(request)));
-  // Since version 2 there is one result for all.
+  // Since version 2 there is only a top-level error.
   for (const auto& one : reply.message.results)
     if (one.error_code != ErrorCode::none)
       co_return fail(

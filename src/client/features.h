@@ -1,5 +1,4 @@
-// The features of a cluster (KIP-584): which levels its nodes support, and which one is in force. The calling shard's
-// cluster.
+// Cluster features (KIP-584): their supported and finalized levels. Call on the shard that owns the Cluster.
 #pragma once
 
 #include <map>
@@ -12,8 +11,8 @@
 namespace moldau::client {
 
 struct FeatureState {
-  int16_t level = 0;                 // in force; 0: the feature is off
-  protocol::VersionRange supported;  // by the node that was asked
+  int16_t level = 0;                 // finalized level; 0 means disabled
+  protocol::VersionRange supported;  // as reported by the queried node
 };
 
 task<client_result<std::map<std::string, FeatureState>>> features(Cluster& cluster);
@@ -23,7 +22,7 @@ struct FeatureChange {
   int16_t level = 0;
   bool lowers = false;
 };
-// All of them or none.
+// Applies all changes or none.
 task<client_result<>> change_features(Cluster& cluster, const std::vector<FeatureChange>& changes, bool is_dry_run);
 
 }  // namespace moldau::client

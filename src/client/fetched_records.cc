@@ -14,10 +14,11 @@ namespace moldau::client {
 namespace {
 
 constexpr int16_t abort_marker = 0;
-// A compressed batch of magic 0 or 1 cannot be streamed. It may expand to this, or to the limit of one field.
+// A compressed batch with magic 0 or 1 cannot be streamed. It may expand to this size or the field limit, whichever is
+// larger.
 constexpr size_t legacy_batch_max_bytes = 4 << 20;
 
-// Returns the number of bytes that it has omitted.
+// Returns the number of bytes omitted.
 uint32_t copy_field(const std::optional<ByteView>& view, size_t max_bytes, std::optional<Bytes>& field) {
   if (!view) return 0;
   field = to_bytes(view->first(std::min(view->size(), max_bytes)));
@@ -27,12 +28,14 @@ uint32_t copy_field(const std::optional<ByteView>& view, size_t max_bytes, std::
 Error damage(const TopicPartition& partition, int64_t offset, const std::string& what) {
   return {.kind = Error::Kind::malformed,
           .code = protocol::ErrorCode::corrupt_message,
-          .message = fmt::format("{}-{}: the batch at offset {} is damaged: {}", partition.topic, partition.partition,
+          .message = fmt::format("{}-{}: the batch at offset {} is corrupt: {}", partition.topic, partition.partition,
                                  offset, what),
-          .advice = "Check the broker's files with: moldau log verify DIRECTORY; or read on behind it with --offset"};
+          .advice = "Check the broker's files with: moldau log verify DIRECTORY, or skip past the batch with --offset"};
 }
 
-// Which producers' transactional records are void, as one walks forward through the batches.
+// Tracks which producers are inside an aborted transaction while scanning batches in offset order. The broker returns
+// aborted records too, so a read_committed consumer must drop them itself, from the transaction's first offset to its
+// abort marker (KIP-98).
 class AbortedProducers {
  public:
   explicit AbortedProducers(const protocol::FetchResponse::PartitionData& data) {
@@ -54,7 +57,7 @@ class AbortedProducers {
   std::set<int64_t> aborted_;
 };
 
-// Of a codec, in the console. A node with little memory accepts no batch that needs more.
+// The console's limit on codec buffers. A node with little memory rejects batches that need more.
 constexpr size_t preview_buffer_max_bytes = 24 << 20;
 
 bool is_abort_marker(const FetchedRecord& record) {
@@ -76,8 +79,8 @@ struct PartitionDecoder::State {
   FetchOptions options;
   FetchedPartition fetched;  // has records only during decode()
   AbortedProducers aborted;
-  ByteView batches;                    // from the first one that is not finished
-  std::optional<RecordStream> stream;  // of that batch
+  ByteView batches;                    // starts at the first unfinished batch
+  std::optional<RecordStream> stream;  // reads that batch
   size_t left_bytes = 0;               // in this call of decode()
   bool is_done = false;
 
@@ -102,7 +105,7 @@ struct PartitionDecoder::State {
     is_done = is_done || batches.empty();
   }
 
-  // These two return whether they have finished the batch.
+  // Both return whether the batch is finished.
   bool decode_legacy(ByteView bytes) {
     const auto legacy = protocol::read_legacy_batch(bytes, std::max(legacy_batch_max_bytes, options.field_max_bytes));
     if (!legacy || legacy->records_error || !legacy->is_crc_right) {
@@ -172,13 +175,14 @@ struct PartitionDecoder::State {
   }
 
   [[nodiscard]] Error too_large(const FetchedRecord& record) const {
-    return {.kind = Error::Kind::invalid,
-            .code = protocol::ErrorCode::message_too_large,
-            .message = fmt::format("{}-{}: the record at offset {} is too large: its key, value and headers may each "
-                                   "have {}, and there may be {} headers",
-                                   fetched.partition.topic, fetched.partition.partition, record.offset,
-                                   size_text(options.field_max_bytes), count_text(max_record_headers)),
-            .advice = "The command line takes larger records than the console, and reads on behind one with --offset"};
+    return {
+        .kind = Error::Kind::invalid,
+        .code = protocol::ErrorCode::message_too_large,
+        .message = fmt::format("{}-{}: the record at offset {} is too large: key, value and headers are each limited "
+                               "to {}, with at most {} headers",
+                               fetched.partition.topic, fetched.partition.partition, record.offset,
+                               size_text(options.field_max_bytes), count_text(max_record_headers)),
+        .advice = "The command line accepts larger records than the console, and can skip past a record with --offset"};
   }
 };
 

@@ -1,5 +1,5 @@
-// From the bytes of a Fetch response to records: what a caller gets, the limits that it sets, and PartitionDecoder,
-// which decodes one partition of a response piece by piece. No I/O; any one thread.
+// Decodes Fetch responses into records: the result types, the caller's limits, and PartitionDecoder, which decodes one
+// partition of a response incrementally. Does no I/O and is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -18,24 +18,26 @@ namespace moldau::client {
 struct FetchOptions {
   Isolation isolation = Isolation::read_uncommitted;
   int32_t min_bytes = 1;
-  int32_t max_bytes = 50 << 20;           // of one response
-  int32_t partition_max_bytes = 1 << 20;  // a larger first batch still comes whole
-  // A poll ends with the record that reaches this, counting decompressed bytes and the records' own structures.
+  int32_t max_bytes = 50 << 20;           // per response
+  int32_t partition_max_bytes = 1 << 20;  // a larger first batch is still returned in full
+  // A poll stops after the record that reaches this limit, counting decompressed bytes and per-record overhead.
   size_t poll_max_bytes = 16 << 20;
-  // Of a record's key, of its value, and of its headers together. No record has more than `max_record_headers`.
+  // Applies separately to a record's key, its value, and its combined headers. The header count is limited to
+  // `max_record_headers`.
   size_t field_max_bytes = 1 << 30;
-  bool truncates = false;          // what exceeds these limits is omitted; otherwise it is the partition's error
-  bool first_record_only = false;  // of each partition of a response
-  // Holds one response at a time, and no decompressor between polls, whose window may take many megabytes. Slower:
-  // leaders are asked in turn, and a batch that takes several polls is decompressed from its start in each.
+  bool truncates = false;          // truncate oversized fields instead of failing the partition
+  bool first_record_only = false;  // per partition and response
+  // Holds one response at a time, and frees the decompressor, whose window may take many megabytes, between polls. This
+  // is slower: leaders are queried sequentially, and a batch that spans several polls is decompressed from the start
+  // each time.
   bool saves_memory = false;
 };
 
 inline constexpr size_t max_record_headers = 100'000;
 inline constexpr size_t preview_field_max_bytes = 1 << 20;
 
-// `options` for a caller that only looks at records, perhaps inside a node. Besides one response, a poll then needs at
-// most 2 MiB and three times `field_max_bytes`, whatever the records are.
+// Adjusts `options` for previewing records, possibly inside a node. Besides one response, a poll then needs at most 2
+// MiB plus three times `field_max_bytes`, regardless of the records.
 [[nodiscard]] FetchOptions for_preview(FetchOptions options, size_t field_max_bytes = preview_field_max_bytes);
 
 struct FetchedRecord {
@@ -46,12 +48,12 @@ struct FetchedRecord {
   std::optional<Bytes> value;
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
   bool has_producer_id = false;  // written by an idempotent or transactional producer
-  // What FetchOptions::truncates has cut from the end of each. A header is whole or missing.
+  // How much FetchOptions::truncate_fields removed from the end of each field. Headers are omitted whole.
   uint32_t omitted_key_bytes = 0;
   uint32_t omitted_value_bytes = 0;
   uint32_t omitted_headers = 0;
 
-  // As they were written; 0 for null.
+  // The original sizes before truncation; 0 for null.
   [[nodiscard]] size_t key_bytes() const { return (key ? key->size() : 0) + omitted_key_bytes; }
   [[nodiscard]] size_t value_bytes() const { return (value ? value->size() : 0) + omitted_value_bytes; }
 };
@@ -59,24 +61,25 @@ struct FetchedRecord {
 struct FetchedPartition {
   TopicPartition partition;
   std::vector<FetchedRecord> records;
-  int64_t next_offset = -1;  // where the next poll goes on
+  int64_t next_offset = -1;  // where the next poll continues
   int64_t high_watermark = -1;
   int64_t last_stable_offset = -1;
   int64_t log_start_offset = -1;
-  int32_t broker_id = -1;      // that answered; -1: none did
-  std::optional<Error> error;  // at `next_offset`; what came before it was read
+  int32_t broker_id = -1;      // the responding broker, or -1
+  std::optional<Error> error;  // occurred at `next_offset`; earlier records are valid
 };
 
 class PartitionDecoder {
  public:
-  // Decodes the records from `offset` on that the isolation level allows. The bytes of `data.records` must outlive it.
+  // Decodes the records at or after `offset` that the isolation level allows. The bytes of `data.records` must outlive
+  // the decoder.
   PartitionDecoder(const protocol::FetchResponse::PartitionData& data, TopicPartition partition, int64_t offset,
                    const FetchOptions& options);
   PartitionDecoder(PartitionDecoder&&) noexcept;
   ~PartitionDecoder();
 
-  // Returns the next records and takes their cost from `left_bytes`, until that is 0 or the decoder is done. Sets
-  // `error` at a damaged batch, and at a record beyond the limits unless the options truncate it.
+  // Returns the next records and subtracts their cost from `remaining_bytes`, until it reaches 0 or the decoder is
+  // done. Sets `error` on a corrupt batch, and on an oversized record unless truncation is enabled.
   [[nodiscard]] FetchedPartition decode(size_t& left_bytes);
   [[nodiscard]] bool is_done() const;
   [[nodiscard]] const TopicPartition& partition() const;
@@ -87,7 +90,7 @@ class PartitionDecoder {
   std::unique_ptr<State> state_;
 };
 
-// Decodes all records of the partition at once, however much memory they take.
+// Decodes all of the partition's records in one call, without a memory limit.
 [[nodiscard]] FetchedPartition read_fetched(const protocol::FetchResponse::PartitionData& data,
                                             TopicPartition partition, int64_t offset, Isolation isolation);
 

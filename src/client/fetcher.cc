@@ -62,7 +62,7 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::fetch(int32_t max_wa
 
   std::vector<FetchedPartition> fetched;
   std::map<int32_t, std::vector<TopicPartition>> by_leader;
-  // One lookup for each topic: the cluster does not cache a topic that lacks a leader, and asks for it each time.
+  // Look up each topic only once: a topic with a leaderless partition is not cached, so each lookup sends a request.
   std::map<std::string, client_result<TopicPtr>> topics;
   for (const TopicPartition& partition : order) {
     auto at = topics.find(partition.topic);
@@ -91,7 +91,7 @@ task<client_result<std::vector<FetchedPartition>>> Fetcher::fetch(int32_t max_wa
   runtime::Scope requests;
   std::vector<int32_t> leaders;
   for (const auto& [leader, partitions] : by_leader) leaders.push_back(leader);
-  // The poll may end before each leader was asked, so they take turns in being first.
+  // The poll may end before every leader has been queried, so rotate their order.
   if (options_.saves_memory && !leaders.empty())
     std::ranges::rotate(leaders, leaders.begin() + static_cast<ptrdiff_t>(rotation_ % leaders.size()));
   for (const int32_t leader : leaders) {
@@ -138,12 +138,13 @@ task<void> Fetcher::fetch_from(int32_t leader, std::vector<TopicPartition> parti
     wanted.fetch_offset = positions_[partition];
     wanted.partition_max_bytes = options_.partition_max_bytes;
   }
-  const int16_t max_version = has_ids ? int16_t{INT16_MAX} : int16_t{12};  // 13 names topics by id
+  const int16_t max_version = has_ids ? int16_t{INT16_MAX} : int16_t{12};  // version 13 uses topic ids
   auto reply = co_await (*broker)->call<protocol::FetchResponse>(std::move(request), max_wait_ms, max_version);
   if (!reply) co_return fail_all(reply.error());
   if (reply->message.error_code != protocol::ErrorCode::none)
-    co_return fail_all(server_error(reply->message.error_code, fmt::format("reading from {}", (*broker)->address())));
-  const auto frame = std::make_shared<const Bytes>(std::move(reply->frame));  // its bytes stay where they are
+    co_return fail_all(
+        server_error(reply->message.error_code, fmt::format("cannot fetch from {}", (*broker)->address())));
+  const auto frame = std::make_shared<const Bytes>(std::move(reply->frame));  // keeps the views valid
   for (const auto& topic : reply->message.responses) {
     const std::string name = reply->version >= 13 ? names[topic.topic_id] : topic.topic;
     for (const auto& data : topic.partitions) {

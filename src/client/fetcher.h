@@ -1,10 +1,9 @@
-// Fetcher: reads partitions from given offsets on, without a group. The caller polls; between polls nothing
-// runs.
+// Fetcher: consumes manually assigned partitions from given offsets, without a group. The caller polls; there is no
+// background task.
 //
-// Checks each batch's CRC, decompresses, leaves out control records and, when read_committed, what aborted
-// transactions wrote. A leader that moved is found again; an offset out of range is the caller's to decide.
-// Responses are decoded lazily: what exceeds FetchOptions::poll_max_bytes stays encoded until a later poll.
-// One shard.
+// Verifies each batch's CRC, decompresses it, and filters out control records and, with read_committed, aborted
+// transactions. Leader changes are followed; OFFSET_OUT_OF_RANGE is left to the caller. Responses are decoded lazily:
+// data beyond FetchOptions::poll_max_bytes stays encoded until a later poll. Use it from one shard only.
 #pragma once
 
 #include <list>
@@ -29,22 +28,22 @@ class Fetcher {
   [[nodiscard]] const std::map<TopicPartition, int64_t>& positions() const { return positions_; }
   [[nodiscard]] Cluster& cluster() { return cluster_; }
 
-  // One Fetch to each leader; waits up to `max_wait_ms` at the brokers for records. Gives what came,
-  // partition by partition; those with nothing new may be missing. An error of its own only when no broker
-  // can be reached. Sends nothing while earlier responses have records at the current positions.
+  // Sends one Fetch to each leader, which waits up to `max_wait_ms` for records. Returns the results per partition;
+  // partitions without new data may be omitted. The call as a whole fails only if no broker is reachable. Sends nothing
+  // while records are buffered for the current positions.
   task<client_result<std::vector<FetchedPartition>>> poll(int32_t max_wait_ms);
   // Whether the last poll has left records for the next one.
   [[nodiscard]] bool has_buffered_records() const { return !buffered_.empty(); }
 
  private:
   struct Buffered {
-    std::shared_ptr<const Bytes> frame;  // which `decoder` reads
+    std::shared_ptr<const Bytes> frame;  // backs `decoder`
     PartitionDecoder decoder;
     int32_t broker_id = -1;
   };
 
   task<client_result<std::vector<FetchedPartition>>> fetch(int32_t max_wait_ms);
-  // Decodes buffered records, as far as this poll may.
+  // Decodes buffered records up to this poll's byte limit.
   void decode(std::vector<FetchedPartition>& into);
   // Fetches partitions that `leader` leads according to `topics`.
   task<void> fetch_from(int32_t leader, std::vector<TopicPartition> partitions,
@@ -54,9 +53,9 @@ class Fetcher {
   Cluster& cluster_;
   FetchOptions options_;
   std::map<TopicPartition, int64_t> positions_;
-  size_t rotation_ = 0;  // which partition stands first in the next request, so that each gets its turn
+  size_t rotation_ = 0;  // rotates the partition order in requests, so that none starves
   std::list<Buffered> buffered_;
-  size_t left_bytes_ = 0;  // of poll_max_bytes, in this poll
+  size_t left_bytes_ = 0;  // remainder of poll_max_bytes in this poll
 };
 
 }  // namespace moldau::client

@@ -66,7 +66,7 @@ std::vector<std::string> values_of(const FetchedPartition& fetched) {
   return values;
 }
 
-TEST(FetchedRecords, begin_at_the_offset_asked_for_within_a_batch) {
+TEST(FetchedRecords, start_at_requested_offset_within_a_batch) {
   for (auto codec : {protocol::Codec::none, protocol::Codec::gzip, protocol::Codec::snappy, protocol::Codec::lz4,
                      protocol::Codec::zstd}) {
     Answer answer;
@@ -80,7 +80,7 @@ TEST(FetchedRecords, begin_at_the_offset_asked_for_within_a_batch) {
   }
 }
 
-TEST(FetchedRecords, leave_out_aborted_transactions_only_when_read_committed) {
+TEST(FetchedRecords, skip_aborted_transactions_only_with_read_committed) {
   Answer answer;
   answer.add(batch(transactional(0, 7), {"void"}))
       .add(batch(transactional(1, 8), {"kept"}))
@@ -96,7 +96,7 @@ TEST(FetchedRecords, leave_out_aborted_transactions_only_when_read_committed) {
   EXPECT_EQ(values_of(answer.read(0)).size(), 4U);
 }
 
-TEST(FetchedRecords, control_records_move_the_position_and_are_not_given) {
+TEST(FetchedRecords, control_records_advance_position_but_are_not_returned) {
   Answer answer;
   answer.add(marker(4, 7, true));
   const auto fetched = answer.read(4);
@@ -104,7 +104,7 @@ TEST(FetchedRecords, control_records_move_the_position_and_are_not_given) {
   EXPECT_EQ(fetched.next_offset, 5);
 }
 
-TEST(FetchedRecords, stop_at_damage_and_keep_what_came_before) {
+TEST(FetchedRecords, stop_at_corruption_and_keep_earlier_records) {
   Answer answer;
   answer.add(batch({.base_offset = Offset(0)}, {"good"}));
   Bytes bad = batch({.base_offset = Offset(1)}, {"bad"});
@@ -117,7 +117,7 @@ TEST(FetchedRecords, stop_at_damage_and_keep_what_came_before) {
   EXPECT_EQ(fetched.next_offset, 1);
 }
 
-TEST(FetchedRecords, a_cut_off_last_batch_is_left_for_the_next_fetch) {
+TEST(FetchedRecords, partial_last_batch_is_left_for_next_fetch) {
   Answer answer;
   answer.add(batch({.base_offset = Offset(0)}, {"whole"})).add(batch({.base_offset = Offset(1)}, {"cut"}));
   answer.bytes.resize(answer.bytes.size() - 1);
@@ -128,7 +128,7 @@ TEST(FetchedRecords, a_cut_off_last_batch_is_left_for_the_next_fetch) {
 
 FetchedPartition decode_up_to(PartitionDecoder& decoder, size_t bytes) { return decoder.decode(bytes); }
 
-TEST(FetchedRecords, are_decoded_only_as_far_as_the_budget_reaches) {
+TEST(FetchedRecords, are_decoded_only_up_to_the_budget) {
   const std::string large(100'000, 'x');
   for (const bool saves_memory : {false, true}) {
     Answer answer;
@@ -146,13 +146,13 @@ TEST(FetchedRecords, are_decoded_only_as_far_as_the_budget_reaches) {
   }
 }
 
-TEST(FetchedRecords, empty_ones_cost_their_structures) {
+TEST(FetchedRecords, empty_records_count_their_overhead) {
   Answer answer;
   auto decoder = answer.add(batch({}, std::vector<std::string>(1000))).decoder({});
   EXPECT_LE(decode_up_to(decoder, 10 * sizeof(FetchedRecord)).records.size(), 10U);
 }
 
-TEST(FetchedRecords, beyond_the_limits_are_truncated_or_an_error) {
+TEST(FetchedRecords, oversized_records_are_truncated_or_rejected) {
   protocol::BatchBuilder builder({.codec = protocol::Codec::gzip});
   const std::string large(50'000, 'x');
   builder.append(1000, as_bytes(large), as_bytes(large), std::vector<protocol::RecordHeader>(5000, {"h", {}}));
@@ -177,8 +177,8 @@ TEST(FetchedRecords, beyond_the_limits_are_truncated_or_an_error) {
   EXPECT_EQ(refused.next_offset, 0);
 }
 
-// protocol::RecordIterator is the reference. The CRC is made right, so that the records' own checks decide.
-TEST(FetchedRecords, are_damaged_where_the_protocols_reader_says_so) {
+// protocol::RecordIterator is the reference. The CRC is recomputed, so that only record-level validation is tested.
+TEST(FetchedRecords, corruption_detection_matches_record_iterator) {
   protocol::BatchBuilder builder({});
   const protocol::RecordHeader headers[] = {{"name", as_bytes(std::string_view("value"))}, {"null", {}}};
   builder.append(1000, as_bytes(std::string_view("key")), as_bytes(std::string_view("value")), headers);
@@ -201,7 +201,7 @@ TEST(FetchedRecords, are_damaged_where_the_protocols_reader_says_so) {
 task<void> poll_record_by_record(runtime::Environment& environment, const int& fetches) {
   Cluster cluster(environment, {});
   Fetcher fetcher(cluster, {.poll_max_bytes = 1});
-  // The last position is not the next one, so what is buffered must not be returned.
+  // The last case seeks backward, so the buffered records must not be returned.
   for (const auto& [offset, value, sent] : {std::tuple{0, "a", 1}, {1, "b", 1}, {2, "c", 1}, {1, "b", 2}}) {
     fetcher.assign(partition, offset);
     const auto fetched = co_await fetcher.poll(0);

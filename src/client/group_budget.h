@@ -1,7 +1,9 @@
-// GroupBudget: the memory for the groups that one call returns. A response names a topic or a member once, and
-// descriptions repeat it for each partition, so a few kilobytes from any member could become gigabytes.
+// GroupBudget: limits the memory used by the groups that one call returns. A response contains each topic name or
+// member id once, but descriptions repeat it for each partition, so a few kilobytes from any member could expand to
+// gigabytes.
 //
-// One group may take an eighth, because showing it repeats the names again. Groups are built one after the other.
+// A single group may use one eighth of the budget, because displaying it repeats the names again. Groups are built one
+// at a time.
 #pragma once
 
 #include <span>
@@ -15,14 +17,16 @@ class GroupBudget {
   explicit GroupBudget(size_t total_bytes = SIZE_MAX) : left_bytes_(total_bytes), group_max_bytes_(total_bytes / 8) {}
   explicit GroupBudget(const Cluster& cluster) : GroupBudget(cluster.options().groups_max_bytes) {}
 
-  // What the current group may still take.
+  // The bytes still available to the current group.
   [[nodiscard]] size_t free_bytes() const;
-  // Charges the current group for `count` entries that each have so much text. False from the first that does not fit.
+  // Charges the current group for `count` entries with `string_bytes` of strings each. Returns false once the budget is
+  // exceeded.
   bool take(size_t count, size_t text_bytes);
-  // Adds nothing unless it fits.
+  // Adds the partitions only if they fit in the budget.
   void add(std::vector<TopicPartition>& to, const std::string& topic, std::span<const int32_t> partitions);
 
-  // These end the current group. If it has not fitted, they clear its members or offsets and return MESSAGE_TOO_LARGE.
+  // Both finish the current group. If it exceeded the budget, they clear its members or offsets and return
+  // MESSAGE_TOO_LARGE.
   [[nodiscard]] std::optional<Error> finish(GroupDescription& group);
   [[nodiscard]] std::optional<Error> finish(const std::string& group_id, std::vector<CommittedOffset>& offsets);
 

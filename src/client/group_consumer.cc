@@ -68,10 +68,10 @@ task<client_result<bool>> GroupConsumer::has_new_partitions() {
 task<client_result<>> GroupConsumer::join() {
   must_join_ = true;
   has_positions_ = false;
-  // While the coordinator waits for the members, it still takes offsets of the generation that ends.
+  // The coordinator still accepts commits from the old generation while it waits for members to rejoin.
   if (const auto committed = co_await commit(cluster_); !committed && !is_out_of_group(committed.error()))
     co_return committed;
-  // Asked before the leader of the new generation asks, so that a partition that comes meanwhile is seen later.
+  // Read the partition count before the new group leader does, so that a partition added in between is detected later.
   cluster_.forget_topic(options_.topic);
   MOLDAU_CO_TRY(const TopicPtr topic, co_await cluster_.topic(options_.topic));
   partition_count_ = topic->partitions.size();
@@ -91,7 +91,7 @@ task<client_result<>> GroupConsumer::take_up_partitions() {
   std::map<TopicPartition, Uncommitted> kept;
   std::vector<TopicPartition> new_to_group;
   for (const TopicPartition& partition : assignment()) {
-    // What this member is done with counts even if the group refused to hear of it.
+    // Keep this member's own progress even if the coordinator rejected its commit.
     if (auto own = uncommitted_.extract(partition)) {
       int64_t& offset = offsets[partition];
       offset = std::max(offset, own.mapped().next_offset);
@@ -106,14 +106,16 @@ task<client_result<>> GroupConsumer::take_up_partitions() {
   for (const auto& [partition, lost] : uncommitted_) {
     const auto known = offsets.find(partition);
     if (lost.has_records && (known == offsets.end() || known->second < lost.next_offset))
-      options_.tell(fmt::format("{} went to another member before offset {} was committed; some records are read again",
-                                name_of(partition), lost.next_offset));
+      options_.tell(fmt::format(
+          "{} was reassigned to another member before offset {} was committed; some records will be consumed again",
+          name_of(partition), lost.next_offset));
   }
   uncommitted_ = std::move(kept);
   committed_ = std::move(offsets);
   if (!new_to_group.empty()) {
     MOLDAU_CO_CHECK(co_await begin_anew(std::move(new_to_group)));
-    // Otherwise the next owner would begin later, and nobody would read what came between.
+    // Commit the starting position. Otherwise the next owner would reset to a later offset and skip the records in
+    // between.
     if (const auto noted = co_await commit(cluster_); !noted && !is_out_of_group(noted.error())) co_return noted;
   }
   has_positions_ = true;
@@ -124,7 +126,7 @@ task<client_result<>> GroupConsumer::take_up_partitions() {
 task<client_result<>> GroupConsumer::begin_anew(std::vector<TopicPartition> partitions) {
   std::vector<OffsetQuery> queries;
   for (TopicPartition& partition : partitions) {
-    // All records of a partition that came later are new.
+    // In a partition added after this consumer started, every record is new.
     const bool is_later = std::cmp_greater_equal(partition.partition, first_partition_count_);
     const bool from_first = options_.begins_at_first_record || is_later;
     queries.push_back({std::move(partition), from_first ? earliest_offset : latest_offset});
@@ -149,12 +151,12 @@ task<client_result<>> GroupConsumer::restart_out_of_range(std::vector<FetchedPar
   if (lost.empty()) co_return client_result<>{};
   std::map<TopicPartition, int64_t> before = positions();
   if (auto begun = co_await begin_anew(lost); !begun) {
-    // They are found again by the next poll. What came of other partitions must not be lost.
+    // The next poll detects them again. Records fetched from other partitions must not be lost.
     if (fetched.empty()) co_return begun;
     co_return client_result<>{};
   }
   for (const TopicPartition& partition : lost)
-    options_.tell(fmt::format("{} has no record at offset {} any more; reading goes on at {}", name_of(partition),
+    options_.tell(fmt::format("{}: offset {} is out of range; resetting to offset {}", name_of(partition),
                               before[partition], positions().at(partition)));
   co_return client_result<>{};
 }
@@ -174,7 +176,7 @@ task<void> GroupConsumer::keep_alive() { (void)co_await membership_.keep_alive()
 
 task<client_result<>> GroupConsumer::leave(Cluster& cluster) {
   auto committed = co_await commit(cluster);
-  (void)co_await membership_.leave_through(cluster);  // otherwise its session ends by itself
+  (void)co_await membership_.leave_through(cluster);  // on failure, the session simply expires
   co_return committed;
 }
 

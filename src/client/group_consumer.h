@@ -1,8 +1,10 @@
-// GroupConsumer: reads one topic as a member of a classic consumer group, from the group's committed offsets on.
+// GroupConsumer: consumes one topic as a member of a classic consumer group, starting from the group's committed
+// offsets.
 //
-// The caller calls stay() and poll() in turn, and says up to where it is done with a partition; only that is committed,
-// now and then and before partitions change hands. Between calls nothing runs: a caller that takes long over its
-// records calls keep_alive() meanwhile. After a connection error it may just go on. One shard.
+// The caller alternates between ensure_active() and poll(), and reports its progress with mark_processed(). Only
+// processed offsets are committed, periodically and before a rebalance. There is no background task, so a caller must
+// call keep_alive() during slow processing. It can simply continue after a connection error. Use it from one shard
+// only.
 #pragma once
 
 #include <functional>
@@ -19,12 +21,13 @@ struct GroupConsumerOptions {
   std::string group_id;
   std::string topic;
   Isolation isolation = Isolation::read_uncommitted;
-  // Where to read a partition without a usable committed offset: from its first record, or only what is new.
+  // Like auto.offset.reset: whether a partition without a valid committed offset starts at the earliest or latest
+  // offset.
   bool begins_at_first_record = false;
   int64_t heartbeat_interval_ms = 3000;
   int64_t commit_interval_ms = 5000;
-  int64_t new_partitions_interval_ms = 10'000;  // how often the group's leader looks for new partitions
-  // Takes a sentence about what went on but not as planned, such as records that will be read again.
+  int64_t new_partitions_interval_ms = 10'000;  // how often the group leader checks for new partitions
+  // Receives warnings about non-fatal problems, such as records that will be consumed again.
   std::function<void(const std::string&)> tell = [](const std::string&) {};
 };
 
@@ -32,32 +35,32 @@ class GroupConsumer {
  public:
   GroupConsumer(Cluster& cluster, GroupConsumerOptions options);
 
-  // Makes sure that this member has its partitions. They may be others afterwards, so call it when there is nothing
-  // left to do with what poll() gave.
+  // Heartbeats, commits and rejoins the group as needed. The assignment may change, so call it only after processing
+  // the records from poll().
   task<client_result<>> stay();
-  // Gives what the partitions have, like Fetcher::poll(). Without a partition it waits for `max_wait_ms`.
+  // Fetches the assigned partitions, like Fetcher::poll(). If there are none, sleeps for `max_wait_ms`.
   task<client_result<std::vector<FetchedPartition>>> poll(int32_t max_wait_ms);
-  // The group need not read what stands before `next_offset` again.
+  // Marks the records before `next_offset` as processed, so that the offset can be committed.
   void done(const TopicPartition& partition, int64_t next_offset);
-  // Reads nothing more of a partition until the next rebalance.
+  // Stops fetching a partition until the next rebalance.
   void pause(const TopicPartition& partition) { fetcher_.unassign(partition); }
-  // Keeps the place in the group for another session timeout, unless the group rebalances meanwhile.
+  // Extends the membership by another session timeout, unless the group rebalances first.
   task<void> keep_alive();
-  // Commits what is done, and leaves the group. The error is that of the commit. `cluster` may be another one if that
-  // of this consumer has given up.
+  // Commits the processed offsets and leaves the group. Returns the result of the commit. Pass a different `cluster` if
+  // this consumer's has been canceled.
   task<client_result<>> leave(Cluster& cluster);
 
   [[nodiscard]] Cluster& cluster() { return cluster_; }
-  // How many times this member has got an assignment.
+  // The number of assignments that this member has received.
   [[nodiscard]] int assignments() const { return assignments_; }
   [[nodiscard]] const std::vector<TopicPartition>& assignment() const { return membership_.assignment(); }
-  // Where the next poll goes on, of each partition that is not paused.
+  // The next fetch offset of each unpaused partition.
   [[nodiscard]] const std::map<TopicPartition, int64_t>& positions() const { return fetcher_.positions(); }
 
  private:
   struct Uncommitted {
     int64_t next_offset = 0;
-    bool has_records = false;  // otherwise only the place where this member began
+    bool has_records = false;  // if false, this is only the member's starting position
   };
 
   task<client_result<>> join();
@@ -72,14 +75,14 @@ class GroupConsumer {
   GroupMembership membership_;
   Fetcher fetcher_;
   std::map<TopicPartition, Uncommitted> uncommitted_;
-  std::map<TopicPartition, int64_t> committed_;  // of the partitions that this member has
-  size_t first_partition_count_ = 0;             // 0: not known yet
+  std::map<TopicPartition, int64_t> committed_;  // covers this member's partitions
+  size_t first_partition_count_ = 0;             // 0 if not known yet
   size_t partition_count_ = 0;
   int assignments_ = 0;
   bool must_join_ = true;
   bool has_positions_ = false;
   int64_t last_commit_us_ = 0;
-  int64_t last_look_us_ = 0;  // for new partitions
+  int64_t last_look_us_ = 0;
 };
 
 }  // namespace moldau::client

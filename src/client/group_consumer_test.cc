@@ -38,14 +38,14 @@ struct Range {
   int64_t end = 0;
 };
 
-// Leads the topic `t` and coordinates a group whose leader is the member under test. Each generation gets the next of
-// the prepared assignments, and the last one for good.
+// Leads topic `t` and coordinates a group whose leader is the member under test. Each generation gets the next canned
+// assignment; the last one repeats.
 struct GroupBroker {
-  std::vector<Range> logs;  // the records of each partition
+  std::vector<Range> logs;  // the offset range of each partition
   std::map<int32_t, int64_t> committed;
   std::deque<std::vector<int32_t>> assignments;
   std::deque<ErrorCode> heartbeat_refusals, commit_refusals;
-  std::vector<std::string> events;  // joins and commits, in their order
+  std::vector<std::string> events;  // joins and commits, in order
 
   void operator()(ScriptedConnection& connection, const ScriptedRequest& request) {
     switch (request.key) {
@@ -178,7 +178,7 @@ task<void> live(ScriptedEnvironment& environment, const GroupStory& story, Group
   co_await cluster.close();
 }
 
-// Every heartbeat is due at once, and no commit by itself.
+// Heartbeats are always due, and periodic commits never are.
 const GroupConsumerOptions default_options{
     .group_id = "g", .topic = "t", .heartbeat_interval_ms = 0, .commit_interval_ms = 3'600'000};
 
@@ -188,7 +188,7 @@ void consume(GroupBroker& broker, const GroupStory& story, const GroupConsumerOp
   environment.run([&]() -> task<void> { return live(environment, story, options); });
 }
 
-// Reads once, is done with all of it, and returns "partition:first-last" of what came.
+// Polls once, marks everything as processed, and returns the fetched ranges as "partition:first-last".
 task<std::vector<std::string>> read_once(GroupConsumer& consumer) {
   std::vector<std::string> read;
   const auto stayed = co_await consumer.stay();
@@ -206,7 +206,7 @@ task<std::vector<std::string>> read_once(GroupConsumer& consumer) {
   co_return read;
 }
 
-TEST(GroupConsumer, begins_at_committed_offsets_and_commits_where_it_begins_without_one) {
+TEST(GroupConsumer, starts_at_committed_offsets_and_commits_reset_positions) {
   for (const bool from_first : {false, true}) {
     GroupBroker broker{.logs = {{0, 5}, {2, 9}}, .committed = {{0, 3}}, .assignments = {{0, 1}}};
     GroupConsumerOptions options = default_options;
@@ -221,12 +221,12 @@ TEST(GroupConsumer, begins_at_committed_offsets_and_commits_where_it_begins_with
             EXPECT_THAT(read, ElementsAre("0:3-4"));
         },
         options);
-    // Whoever gets the partition next must not begin later.
+    // The partition's next owner must not start at a later offset.
     EXPECT_THAT(broker.events, ElementsAre("join", from_first ? "commit 1:2" : "commit 1:9"));
   }
 }
 
-TEST(GroupConsumer, commits_what_is_done_before_it_joins_the_next_generation_and_when_it_leaves) {
+TEST(GroupConsumer, commits_processed_offsets_before_rejoining_and_leaving) {
   GroupBroker broker{.logs = {{0, 5}, {0, 5}},
                      .committed = {{0, 0}, {1, 0}},
                      .assignments = {{0, 1}, {1}},
@@ -241,8 +241,8 @@ TEST(GroupConsumer, commits_what_is_done_before_it_joins_the_next_generation_and
   EXPECT_THAT(broker.events, ElementsAre("join", "commit 0:5", "commit 1:5", "join", "commit 1:7", "leave"));
 }
 
-// The others gave this member up while its output was blocked, say.
-TEST(GroupConsumer, goes_on_behind_what_it_has_done_if_a_commit_came_too_late) {
+// For example, the member was removed from the group while its output was blocked.
+TEST(GroupConsumer, resumes_after_processed_records_when_commit_is_rejected) {
   std::vector<std::string> told;
   GroupConsumerOptions options = default_options;
   options.tell = [&told](const std::string& what) { told.push_back(what); };
@@ -262,10 +262,10 @@ TEST(GroupConsumer, goes_on_behind_what_it_has_done_if_a_commit_came_too_late) {
       options);
   EXPECT_EQ(broker.committed.at(1), 7);
   ASSERT_EQ(told.size(), 1U);
-  EXPECT_THAT(told[0], HasSubstr("t-0 went to another member before offset 5 was committed"));
+  EXPECT_THAT(told[0], HasSubstr("t-0 was reassigned to another member before offset 5 was committed"));
 }
 
-TEST(GroupConsumer, goes_on_where_the_log_begins_if_the_committed_offset_is_gone) {
+TEST(GroupConsumer, resets_to_log_start_when_committed_offset_is_out_of_range) {
   std::vector<std::string> told;
   GroupConsumerOptions options = default_options;
   options.begins_at_first_record = true;
@@ -278,10 +278,10 @@ TEST(GroupConsumer, goes_on_where_the_log_begins_if_the_committed_offset_is_gone
         EXPECT_THAT(co_await read_once(consumer), ElementsAre("0:10-14"));
       },
       options);
-  EXPECT_THAT(told, ElementsAre("t-0 has no record at offset 4 any more; reading goes on at 10"));
+  EXPECT_THAT(told, ElementsAre("t-0: offset 4 is out of range; resetting to offset 10"));
 }
 
-TEST(GroupConsumer, reads_partitions_that_are_added_from_their_first_record) {
+TEST(GroupConsumer, consumes_added_partitions_from_the_beginning) {
   GroupBroker broker{.logs = {{0, 5}}, .assignments = {{0}, {0, 1}}};
   GroupConsumerOptions options = default_options;
   options.new_partitions_interval_ms = 0;

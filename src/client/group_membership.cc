@@ -32,7 +32,7 @@ ErrorCode code_of(const Response& response) {
   return response.error_code;
 }
 
-// Since version 3 every member that leaves has a code of its own.
+// Since version 3, each leaving member has its own error code.
 ErrorCode code_of_leaving(const LeaveGroupResponse& response) {
   if (response.error_code != ErrorCode::none || response.members.empty()) return response.error_code;
   return response.members.front().error_code;
@@ -59,7 +59,7 @@ task<client_result<>> GroupMembership::join() {
     const Error& error = joined.error();
     const bool may_pass = error.kind != Error::Kind::server || means_join_again(error.code) || is_worth_retrying(error);
     if (!may_pass) co_return joined;
-    // The id that a first join is told to use needs no pause.
+    // KIP-394: the first join only obtains a member id, so retry without backoff.
     if (error.code == ErrorCode::member_id_required) continue;
     if (!co_await cluster_.back_off(deadline_us)) co_return joined;
   }
@@ -98,7 +98,7 @@ task<client_result<std::map<std::string, int32_t>>> GroupMembership::count_parti
   for (const Subscriber& one : subscribers) {
     for (const std::string& name : one.topics) {
       if (counts.contains(name)) continue;
-      cluster_.forget_topic(name);  // partitions may have been added since it was asked for
+      cluster_.forget_topic(name);  // partitions may have been added since it was cached
       const auto topic = co_await cluster_.topic(name);
       if (topic)
         counts[name] = static_cast<int32_t>((*topic)->partitions.size());
@@ -159,7 +159,7 @@ task<client_result<bool>> GroupMembership::keep_alive() {
   if (code == ErrorCode::none) co_return true;
   note(code);
   if (means_join_again(code)) co_return false;
-  co_return fail(server_error(code, "cannot stay in group " + options_.group_id));
+  co_return fail(server_error(code, "heartbeat failed for group " + options_.group_id));
 }
 
 task<client_result<>> GroupMembership::leave_through(Cluster& cluster) {
@@ -174,7 +174,7 @@ task<client_result<>> GroupMembership::leave_through(Cluster& cluster) {
   MOLDAU_CO_TRY(auto reply, co_await cluster.call_coordinator<LeaveGroupResponse>(options_.group_id, std::move(request),
                                                                                   code_of_leaving));
   const ErrorCode code = code_of_leaving(reply.message);
-  if (code != ErrorCode::none && code != ErrorCode::unknown_member_id)  // who is unknown is out
+  if (code != ErrorCode::none && code != ErrorCode::unknown_member_id)  // an unknown member has already left
     co_return fail(server_error(code, "cannot leave group " + options_.group_id));
   co_return client_result<>{};
 }

@@ -1,8 +1,9 @@
 // GroupMembership: one member of a classic consumer group: join, sync, heartbeat, leave.
 //
-// The caller drives it; between calls nothing runs, so whoever does not keep_alive() within the session timeout is out
-// of the group. Eager: a rebalance takes everything away and hands it out again. Its one assignor is Kafka's range.
-// What to read, and from where, is the caller's: see Fetcher and committed_offsets(). One shard.
+// It is driven by the caller and has no background task, so a member that does not call keep_alive() within the session
+// timeout is removed from the group. Rebalancing is eager: all partitions are revoked and reassigned. Only the range
+// assignor is supported. Fetching and offsets are up to the caller: see Fetcher and committed_offsets(). Use it from
+// one shard only.
 #pragma once
 
 #include <optional>
@@ -19,7 +20,7 @@ namespace moldau::client {
 
 struct GroupMembershipOptions {
   std::string group_id;
-  std::optional<std::string> instance_id;  // of a static member (KIP-345)
+  std::optional<std::string> instance_id;  // for static membership (KIP-345)
   std::vector<std::string> topics;
   int32_t session_timeout_ms = 45'000;
   int32_t rebalance_timeout_ms = 300'000;
@@ -30,33 +31,33 @@ class GroupMembership {
  public:
   GroupMembership(Cluster& cluster, GroupMembershipOptions options) : cluster_(cluster), options_(std::move(options)) {}
 
-  // Joins the group, or its next generation, and learns its assignment; takes as long as a rebalance, and is tried
-  // again for the cluster's retry timeout. fenced_instance_id: another process has this member's instance id.
+  // Joins or rejoins the group and receives an assignment. Waits for the rebalance, and retries until the cluster's
+  // retry timeout. Fails with FENCED_INSTANCE_ID if another process is using this member's instance id.
   task<client_result<>> join();
-  // Sends a heartbeat if one is due. False: the generation is over; give the partitions up and join().
+  // Sends a heartbeat if one is due. Returns false if the generation has ended: stop consuming and call join().
   task<client_result<bool>> keep_alive();
-  // Gives the membership up; a static member keeps its place until its session ends, unless it leaves like this.
+  // Leaves the group. This also removes a static member, which otherwise stays until its session expires.
   task<client_result<>> leave() { return leave_through(cluster_); }
-  // The same if this member's cluster has given up.
+  // Like leave(), for when this member's own Cluster has been canceled.
   task<client_result<>> leave_through(Cluster& cluster);
 
   [[nodiscard]] bool has_joined() const { return has_joined_; }
-  // Whether this member hands out the partitions. When it joins again, the others must as well.
+  // Whether this member is the group leader, which computes the assignment. Its rejoining triggers a rebalance.
   [[nodiscard]] bool is_leader() const { return is_leader_; }
-  // Of the last generation that this member knows of, its own or one that is over; -1: none.
+  // The last generation that this member joined, which may have ended; -1 if none.
   [[nodiscard]] int32_t generation() const { return generation_; }
-  // As whom to commit_offsets(). A refusal (illegal_generation, unknown_member_id, rebalance_in_progress) means:
+  // The identity to pass to commit_offsets(). On ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID or REBALANCE_IN_PROGRESS, call
   // join().
   [[nodiscard]] CommittingMember self() const { return {generation_, member_id_, options_.instance_id}; }
   [[nodiscard]] const std::string& member_id() const { return member_id_; }
   [[nodiscard]] const std::vector<TopicPartition>& assignment() const { return assignment_; }
 
  private:
-  // One JoinGroup and one SyncGroup. An error of Kafka's that means "join again" has been taken note of.
+  // Sends one JoinGroup and one SyncGroup. On a broker error, the membership state is already updated for a rejoin.
   task<client_result<>> join_once();
   task<client_result<>> sync(const protocol::JoinGroupResponse& joined);
   task<client_result<std::map<std::string, int32_t>>> count_partitions(const std::vector<Subscriber>& subscribers);
-  // Notes what an error code says about this membership.
+  // Updates the membership state for an error code.
   void note(protocol::ErrorCode code);
 
   Cluster& cluster_;

@@ -32,17 +32,17 @@ Response with_code(ErrorCode code) {
   return response;
 }
 
-// The coordinator of a group that this member leads. Every refusal is given once, in order; then all goes well, and a
-// member gets what the leader gave it, or what `given` says.
+// The coordinator of a group led by the member under test. Each injected error is returned once, in order, and later
+// requests succeed. A member receives `forced_assignment` if it is set, and the leader's assignment otherwise.
 struct Coordinator {
   std::map<std::string, int32_t> topics{{"t", 3}};
-  std::vector<protocol::JoinGroupResponse::JoinGroupResponseMember> others;  // joined beside this one
+  std::vector<protocol::JoinGroupResponse::JoinGroupResponseMember> others;  // the other members
   std::string leader = "member-1";
   std::vector<TopicPartition> given;
   std::deque<ErrorCode> join_refusals, sync_refusals, heartbeat_refusals, leave_refusals;
   ErrorCode refusal_of_leaving_member = ErrorCode::none;
 
-  std::vector<std::string> joins;                               // member ids that came, "-" for none
+  std::vector<std::string> joins;                               // member id of each join, "-" if empty
   std::vector<std::string> leaves;                              // member id and instance id
   std::map<std::string, std::vector<TopicPartition>> assigned;  // by the leader, in the last SyncGroup
   int lookups = 0;
@@ -138,7 +138,7 @@ task<void> live(ScriptedEnvironment& environment, const Story& story, GroupMembe
   co_await cluster.close();
 }
 
-// Every heartbeat is due at once.
+// Heartbeats are always due.
 void as_member(Coordinator& coordinator, const Story& story,
                GroupMembershipOptions options = {.group_id = "g", .topics = {"t"}, .heartbeat_interval_ms = 0}) {
   ScriptedEnvironment environment([&coordinator](ScriptedConnection& connection, const ScriptedRequest& request) {
@@ -149,7 +149,7 @@ void as_member(Coordinator& coordinator, const Story& story,
 
 const std::vector<TopicPartition> all_of_t = {{"t", 0}, {"t", 1}, {"t", 2}};
 
-TEST(GroupMembership, joins_with_the_id_that_it_is_told_and_leads_a_group_of_one) {
+TEST(GroupMembership, rejoins_with_assigned_member_id_and_leads_single_member_group) {
   Coordinator coordinator;
   coordinator.join_refusals = {ErrorCode::member_id_required};
   as_member(coordinator, [](GroupMembership& member) -> task<void> {
@@ -163,7 +163,7 @@ TEST(GroupMembership, joins_with_the_id_that_it_is_told_and_leads_a_group_of_one
   EXPECT_THAT(coordinator.joins, ElementsAre("-", "member-1"));
 }
 
-TEST(GroupMembership, a_leader_gives_every_member_its_share_of_the_topics_that_exist) {
+TEST(GroupMembership, leader_assigns_existing_topics_to_all_members) {
   Coordinator coordinator;
   coordinator.topics = {{"t", 3}, {"u", 1}};
   auto& other = coordinator.others.emplace_back();
@@ -176,7 +176,7 @@ TEST(GroupMembership, a_leader_gives_every_member_its_share_of_the_topics_that_e
   EXPECT_THAT(coordinator.assigned["member-2"], ElementsAre(TopicPartition{"t", 2}, TopicPartition{"u", 0}));
 }
 
-TEST(GroupMembership, a_follower_assigns_nothing_and_takes_what_it_is_given) {
+TEST(GroupMembership, follower_receives_assignment_without_computing_one) {
   Coordinator coordinator;
   coordinator.leader = "member-9";
   coordinator.given = {{"t", 2}};
@@ -187,24 +187,24 @@ TEST(GroupMembership, a_follower_assigns_nothing_and_takes_what_it_is_given) {
   EXPECT_THAT(coordinator.assigned, IsEmpty());
 }
 
-TEST(GroupMembership, looks_for_a_coordinator_that_has_moved_and_waits_for_one_that_loads) {
+TEST(GroupMembership, rediscovers_moved_coordinator_and_waits_while_it_loads) {
   Coordinator coordinator;
   coordinator.join_refusals = {ErrorCode::not_coordinator, ErrorCode::coordinator_load_in_progress};
   as_member(coordinator, [](GroupMembership& member) -> task<void> { EXPECT_TRUE(co_await member.join()); });
   EXPECT_EQ(coordinator.lookups, 3);
 }
 
-TEST(GroupMembership, a_rebalance_between_joining_and_syncing_means_joining_again) {
+TEST(GroupMembership, rejoins_after_rebalance_between_join_and_sync) {
   Coordinator coordinator;
   coordinator.sync_refusals = {ErrorCode::rebalance_in_progress, ErrorCode::unknown_member_id};
   as_member(coordinator, [](GroupMembership& member) -> task<void> {
     EXPECT_TRUE(co_await member.join());
     EXPECT_EQ(member.generation(), 3);
   });
-  EXPECT_THAT(coordinator.joins, ElementsAre("-", "member-1", "-"));  // who is unknown has no id any more
+  EXPECT_THAT(coordinator.joins, ElementsAre("-", "member-1", "-"));  // UNKNOWN_MEMBER_ID resets the id
 }
 
-TEST(GroupMembership, a_refusal_that_does_not_pass_ends_a_join_at_once) {
+TEST(GroupMembership, non_retriable_error_fails_join_immediately) {
   Coordinator coordinator;
   coordinator.join_refusals = {ErrorCode::group_authorization_failed};
   as_member(coordinator, [](GroupMembership& member) -> task<void> {
@@ -234,8 +234,9 @@ TEST(GroupMembership, sends_a_heartbeat_when_one_is_due_and_not_before) {
   EXPECT_EQ(patient.heartbeats, 0);
 }
 
-// The id is kept where the coordinator still knows it, or the group would wait for a member that never comes back.
-TEST(GroupMembership, a_generation_that_is_over_is_left_for_the_next) {
+// The member id is kept if the coordinator still knows it; otherwise the group would wait for a member that never
+// rejoins.
+TEST(GroupMembership, rejoins_when_generation_ends) {
   for (const auto& [code, next_id] :
        {std::pair(ErrorCode::rebalance_in_progress, "member-1"), std::pair(ErrorCode::illegal_generation, "member-1"),
         std::pair(ErrorCode::unknown_member_id, "-")}) {
@@ -252,7 +253,7 @@ TEST(GroupMembership, a_generation_that_is_over_is_left_for_the_next) {
   }
 }
 
-TEST(GroupMembership, a_member_whose_instance_id_another_process_has_does_not_take_it_back) {
+TEST(GroupMembership, fenced_static_member_does_not_reclaim_instance_id) {
   Coordinator coordinator;
   coordinator.heartbeat_refusals = {ErrorCode::fenced_instance_id};
   coordinator.join_refusals = {ErrorCode::none, ErrorCode::fenced_instance_id};
@@ -268,7 +269,7 @@ TEST(GroupMembership, a_member_whose_instance_id_another_process_has_does_not_ta
   EXPECT_EQ(coordinator.joins.size(), 2u);
 }
 
-TEST(GroupMembership, leaves_once_and_only_what_it_has_joined) {
+TEST(GroupMembership, sends_leave_group_once_and_only_after_joining) {
   Coordinator coordinator;
   as_member(coordinator,
             [](GroupMembership& member) -> task<void> {
@@ -284,8 +285,8 @@ TEST(GroupMembership, leaves_once_and_only_what_it_has_joined) {
   EXPECT_EQ(coordinator.heartbeats, 0);
 }
 
-// Since version 3 the answer has a code of its own for each member (KIP-345).
-TEST(GroupMembership, is_told_that_it_could_not_leave_unless_it_is_out_anyway) {
+// Since version 3, the response has an error code per member (KIP-345).
+TEST(GroupMembership, leave_reports_member_errors_except_unknown_member_id) {
   for (const auto& [code, is_out] :
        {std::pair(ErrorCode::fenced_instance_id, false), std::pair(ErrorCode::unknown_member_id, true)}) {
     Coordinator coordinator;

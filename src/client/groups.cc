@@ -32,8 +32,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-// The versions before topic ids took the place of names: what an administrator names is a topic, not its
-// incarnation.
+// The last version that uses topic names rather than topic ids. Administrators refer to topics by name.
 constexpr int16_t last_version_with_names = 9;
 
 constexpr int8_t classic_member_type = 0;  // in ConsumerGroupDescribe
@@ -55,7 +54,7 @@ GroupDescription description_of(protocol::ConsumerGroupDescribeResponse::Describ
                                .target_epoch = group.assignment_epoch};
   for (auto& member : group.members) {
     std::ranges::sort(member.subscribed_topic_names);
-    // Clients also send an empty expression for none.
+    // Clients may send an empty regex to mean none.
     if (member.subscribed_topic_regex == "") member.subscribed_topic_regex.reset();
     description.members.push_back({.id = member.member_id,
                                    .instance_id = member.instance_id,
@@ -87,7 +86,7 @@ GroupDescription description_of(const protocol::DescribeGroupsResponse::Describe
   return description;
 }
 
-// What the coordinator says of a group, which may be an error.
+// Returns the coordinator's entry for the group, which may carry an error code.
 template <class Response>
 task<client_result<typename Response::DescribedGroup>> ask_coordinator(Cluster& cluster, std::string group_id,
                                                                        AnyRequest request) {
@@ -100,7 +99,7 @@ task<client_result<typename Response::DescribedGroup>> ask_coordinator(Cluster& 
   co_return std::move(reply.message.groups.front());
 }
 
-// A group of the new protocol (KIP-848), which DescribeGroups does not know.
+// Describes a KIP-848 consumer group, which DescribeGroups does not support.
 task<client_result<GroupDescription>> describe_consumer_group(Cluster& cluster, std::string group_id) {
   protocol::ConsumerGroupDescribeRequest request;
   request.group_ids = {group_id};
@@ -121,7 +120,7 @@ task<client_result<GroupList>> list_groups_at(Cluster& cluster, const protocol::
     MOLDAU_CO_TRY(const BrokerPtr connection, co_await cluster.broker(broker.node_id));
     MOLDAU_CO_TRY(auto reply, co_await connection->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
     const ErrorCode error = reply.message.error_code;
-    const std::string subject = fmt::format("the groups at {}", connection->address());
+    const std::string subject = fmt::format("cannot list the groups at {}", connection->address());
     if (error == protocol::ResponseBudget::too_large)
       list.error = server_error(error, subject,
                                 "the list is incomplete; delete unused groups, or raise the broker's memory limit");
@@ -146,14 +145,14 @@ task<client_result<GroupList>> list_groups(Cluster& cluster) {
 
 namespace {
 
-// A group that DescribeGroups does not know, because it is none of the classic protocol.
+// Describes a non-classic group, which DescribeGroups does not support.
 task<client_result<GroupDescription>> describe_newer_group(Cluster& cluster, std::string group_id) {
   Error not_found = server_error(ErrorCode::group_id_not_found, "cannot describe group " + group_id);
   bool has_reason = false;
   for (const auto describe : {describe_consumer_group, describe_share_group, describe_streams_group}) {
     auto described = co_await describe(cluster, group_id);
     if (described) co_return described;
-    // A broker without a protocol cannot have the group in it.
+    // A broker that does not support a group type cannot have a group of that type.
     const Error& error = described.error();
     if (error.kind == Error::Kind::unsupported || error.code == ErrorCode::unsupported_version) continue;
     if (error.code != ErrorCode::group_id_not_found) co_return described;
@@ -321,7 +320,8 @@ task<client_result<std::vector<CoordinatedGroup>>> groups_coordinated_by(Cluster
   MOLDAU_CO_TRY(const BrokerPtr broker, co_await cluster.broker(broker_id));
   MOLDAU_CO_TRY(auto listed, co_await broker->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{}));
   if (listed.message.error_code != ErrorCode::none)
-    co_return fail(server_error(listed.message.error_code, fmt::format("the groups at {}", broker->address())));
+    co_return fail(
+        server_error(listed.message.error_code, fmt::format("cannot list the groups at {}", broker->address())));
   std::ranges::sort(listed.message.groups, {}, &protocol::ListGroupsResponse::ListedGroup::group_id);
   // A broker closes the connection if a request is too large for its memory.
   constexpr size_t max_request_bytes = 256 << 10, bytes_per_group = 256;

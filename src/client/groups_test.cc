@@ -17,7 +17,7 @@ using protocol::ErrorCode;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-// Coordinates one group, which answers to the request that describes groups of its type.
+// Coordinates one group, and responds to the describe request for each group type.
 struct GroupKeeper {
   protocol::DescribeGroupsResponse::DescribedGroup classic;
   protocol::ConsumerGroupDescribeResponse::DescribedGroup consumer;
@@ -116,7 +116,7 @@ TEST(Groups, describe_a_classic_group_with_the_subscriptions_of_its_members) {
   EXPECT_EQ(described->members.at(0).target, described->members.at(0).assignment);
 }
 
-TEST(Groups, say_why_a_group_of_another_type_cannot_be_described) {
+TEST(Groups, report_why_a_group_of_another_type_cannot_be_described) {
   GroupKeeper keeper;
   keeper.classic.error_code = keeper.consumer.error_code = ErrorCode::group_id_not_found;
   keeper.consumer.error_message = "Group g is not a consumer group.";

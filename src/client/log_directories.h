@@ -1,5 +1,5 @@
-// A broker's log directories and what lies in them, and moves between them (KIP-113). Asked of the broker that the
-// cluster gives, or of the one named; the calling shard's cluster.
+// Describes a broker's log directories and moves replicas between them (KIP-113). Requests go to the given broker, or
+// to any broker if none is given. Call on the shard that owns the Cluster.
 #pragma once
 
 #include <string>
@@ -13,22 +13,22 @@ struct ReplicaInDirectory {
   std::string topic;
   int32_t partition = 0;
   int64_t size_bytes = 0;
-  int64_t lag = 0;         // records that it lacks
-  bool is_future = false;  // on its way here
+  int64_t lag = 0;         // offset lag, in records
+  bool is_future = false;  // a future replica that is being moved here
 };
 
 struct LogDirectoryMetadata {
   std::string path;
-  protocol::ErrorCode error = protocol::ErrorCode::none;  // kafka_storage_error: it is offline
+  protocol::ErrorCode error = protocol::ErrorCode::none;  // kafka_storage_error if offline
   int64_t total_bytes = -1;
   int64_t usable_bytes = -1;
-  bool is_cordoned = false;  // nothing new is placed there
+  bool is_cordoned = false;  // accepts no new partitions
   std::vector<ReplicaInDirectory> replicas;
 };
 
 task<client_result<std::vector<LogDirectoryMetadata>>> log_directories(Cluster& cluster);
 task<client_result<std::vector<LogDirectoryMetadata>>> log_directories_of(Cluster& cluster, int32_t broker_id);
-// Has the broker begin to move it; the error says why it does not.
+// Starts the move without waiting for it to finish.
 task<client_result<>> move_replica(Cluster& cluster, std::string topic, int32_t partition, std::string directory);
 
 }  // namespace moldau::client

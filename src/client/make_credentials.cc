@@ -13,7 +13,7 @@ namespace moldau::client {
 using runtime::task;
 using TokenExchange = client_result<std::unique_ptr<sasl::ClientExchange>>;
 
-// Connections of all shards share the tokens, which live on the first one.
+// Connections on all shards share the tokens, which are owned by the first shard.
 struct SharedTokens {
   explicit SharedTokens(oauth::TokenSettings with) : settings(std::move(with)) {}
 
@@ -63,7 +63,7 @@ static result<Credentials, std::string> make_gssapi_credentials(const sasl::Logi
       oauth::Settings(settings).text_or("sasl.kerberos.service.name", login.option("serviceName").value_or(""));
   if (service.empty())
     return fail(
-        std::string("sasl.kerberos.service.name: GSSAPI needs the name of the brokers' principal, often kafka"));
+        std::string("sasl.kerberos.service.name: GSSAPI needs the brokers' Kerberos principal name, usually kafka"));
   return Credentials{.mechanism = std::string(sasl::gssapi_mechanism),
                      .begin = [kerberos = *kerberos, service](runtime::Environment&, const std::string& host) {
                        return runtime::ready(TokenExchange(sasl::make_gssapi_client(kerberos, service, host)));
@@ -74,7 +74,7 @@ result<Credentials, std::string> make_credentials(const std::string& mechanism, 
                                                   const oauth::Settings::Map& settings) {
   const std::string handler = oauth::Settings(settings).text_or("sasl.login.callback.handler.class", "");
   if (!handler.empty() && !handler.ends_with(".OAuthBearerLoginCallbackHandler"))
-    return fail(fmt::format("sasl.login.callback.handler.class: {} cannot run here; remove the key", handler));
+    return fail(fmt::format("sasl.login.callback.handler.class: {} is not supported; remove this config", handler));
   if (mechanism == sasl::oauthbearer_mechanism) return make_oauthbearer_credentials(login, settings);
   if (mechanism == sasl::gssapi_mechanism) return make_gssapi_credentials(login, settings);
   return make_credentials(mechanism, login);

@@ -1,4 +1,4 @@
-// Credentials from the settings of a client or a node.
+// Builds SASL credentials from a client's or node's configs.
 #pragma once
 
 #include <string>
@@ -8,8 +8,8 @@
 
 namespace moldau::client {
 
-// As the other make_credentials, and with OAUTHBEARER and GSSAPI, which also read `settings`: the client's other keys
-// sasl.*.
+// Like the overload in credentials.h, but also supports OAUTHBEARER and GSSAPI, which read the other sasl.* configs
+// from `settings`.
 [[nodiscard]] result<Credentials, std::string> make_credentials(const std::string& mechanism,
                                                                 const sasl::LoginModule& login,
                                                                 const oauth::Settings::Map& settings);

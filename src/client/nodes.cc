@@ -30,7 +30,7 @@ bool QuorumDescription::is_voter(int32_t node_id) const {
   return std::ranges::find(voters, node_id, &QuorumReplica::id) != voters.end();
 }
 
-// The leader's clock stamps the fetches of the others.
+// All fetch timestamps come from the leader's clock, so they are comparable.
 std::vector<int32_t> QuorumDescription::missing_voters() const {
   constexpr int64_t max_silence_ms = 10'000;
   const auto leader = std::ranges::find(voters, leader_id, &QuorumReplica::id);

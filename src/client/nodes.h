@@ -1,5 +1,5 @@
-// The nodes of a cluster as an administrator sees them: its brokers (KIP-700, KIP-1073) and the quorum that keeps its
-// metadata (KIP-595, KIP-836). The calling shard's cluster.
+// Admin operations on a cluster's nodes: its brokers (KIP-700, KIP-1073) and its metadata quorum (KIP-595, KIP-836).
+// Call on the shard that owns the Cluster.
 #pragma once
 
 #include <optional>
@@ -15,12 +15,12 @@ struct BrokerDescription {
   std::string host;
   int32_t port = 0;
   std::optional<std::string> rack;
-  bool is_fenced = false;  // registered, but it serves nobody
+  bool is_fenced = false;  // registered, but not serving clients
 };
 
 struct ClusterDescription {
   std::string id;
-  std::vector<BrokerDescription> brokers;  // by id
+  std::vector<BrokerDescription> brokers;  // sorted by id
 
   [[nodiscard]] const BrokerDescription* find(int32_t broker_id) const;
   // Whether it is registered and not fenced.
@@ -31,7 +31,7 @@ struct QuorumReplica {
   int32_t id = -1;
   Uuid directory_id;
   int64_t log_end_offset = -1;
-  int64_t last_fetch_ms = -1;  // since 1970; -1: unknown. The leader's own is the time of its answer
+  int64_t last_fetch_ms = -1;  // Unix time, or -1 if unknown; for the leader, the response time
   int64_t last_caught_up_ms = -1;
 };
 
@@ -39,7 +39,7 @@ struct QuorumDescription {
   int32_t leader_id = -1;
   int32_t leader_epoch = -1;
   int64_t high_watermark = -1;
-  std::vector<QuorumReplica> voters;  // by id
+  std::vector<QuorumReplica> voters;  // sorted by id
   std::vector<QuorumReplica> observers;
 
   [[nodiscard]] bool is_voter(int32_t node_id) const;
@@ -47,10 +47,10 @@ struct QuorumDescription {
   [[nodiscard]] std::vector<int32_t> missing_voters() const;
 };
 
-// Brokers of Apache Kafka before 4.0 leave out those that are fenced.
+// Apache Kafka before 4.0 omits fenced brokers.
 task<client_result<ClusterDescription>> describe_cluster(Cluster& cluster);
 task<client_result<QuorumDescription>> describe_quorum(Cluster& cluster);
-// Takes a broker that has stopped for good out of the metadata.
+// Removes a permanently stopped broker from the metadata.
 task<client_result<>> unregister_broker(Cluster& cluster, int32_t broker_id);
 
 }  // namespace moldau::client

@@ -1,4 +1,4 @@
-// What OffsetCommit and TxnOffsetCommit have in common.
+// Helpers shared by OffsetCommit and TxnOffsetCommit.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,7 @@
 
 namespace moldau::client {
 
-// Names topics, not their ids.
+// Identifies topics by name, not by id.
 template <class Request>
 void add_offsets(Request& request, std::vector<CommittedOffset> offsets, CommittingMember member) {
   request.generation_id_or_member_epoch = member.generation;

@@ -11,7 +11,7 @@ namespace moldau::client {
 
 namespace {
 
-// The queries of `places`, in one request.
+// Builds one request for the queries at `indexes`.
 protocol::ListOffsetsRequest request_for(const std::vector<OffsetQuery>& queries, const std::vector<size_t>& places,
                                          Isolation isolation) {
   protocol::ListOffsetsRequest request;
@@ -29,7 +29,7 @@ protocol::ListOffsetsRequest request_for(const std::vector<OffsetQuery>& queries
   return request;
 }
 
-// Returns the leader of a partition, or why there is none.
+// Returns the partition's leader, or an error if it has none.
 client_result<int32_t> leader_of(Cluster& cluster, const client_result<TopicPtr>& found,
                                  const TopicPartition& partition) {
   if (!found) return fail(Error(found.error()));
@@ -61,10 +61,10 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
     open[i] = i;
   }
   while (true) {
-    // A request may name a partition only once, so a second query for it goes into a second request.
+    // A request may list a partition only once, so a second query for it goes into a second request.
     std::map<std::pair<int32_t, int>, std::vector<size_t>> requests;
     std::map<TopicPartition, int> repeats;
-    // One lookup for each topic: the cluster does not cache a topic that lacks a leader, and asks for it each time.
+    // Look up each topic only once: a topic with a leaderless partition is not cached, so each lookup sends a request.
     std::map<std::string, client_result<TopicPtr>> topics;
     for (const size_t place : open) {
       const std::string& name = queries[place].partition.topic;
@@ -83,9 +83,9 @@ task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std
       std::map<TopicPartition, size_t> expected;
       for (const size_t place : places) {
         expected[queries[place].partition] = place;
-        found[place].error =
-            Error{.kind = Error::Kind::malformed,
-                  .message = fmt::format("the broker's answer says nothing of {}", name_of(queries[place].partition))};
+        found[place].error = Error{
+            .kind = Error::Kind::malformed,
+            .message = fmt::format("the ListOffsets response has no entry for {}", name_of(queries[place].partition))};
       }
       auto broker = co_await cluster.broker(target.first);
       result<Reply<protocol::ListOffsetsResponse>, Error> reply =

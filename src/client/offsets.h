@@ -1,5 +1,4 @@
-// Offsets by time: where partitions begin and end, and which record was the first at or after an instant
-// (ListOffsets).
+// ListOffsets queries: a partition's earliest or latest offset, or the first record at or after a timestamp.
 #pragma once
 
 #include <fmt/format.h>
@@ -28,19 +27,19 @@ inline constexpr int64_t max_timestamp_offset = -3;
 
 struct OffsetQuery {
   TopicPartition partition;
-  int64_t timestamp = latest_offset;  // ms since 1970, or one of the above
+  int64_t timestamp = latest_offset;  // Unix time in ms, or one of the above
 };
 
 struct FoundOffset {
   TopicPartition partition;
-  int64_t offset = -1;     // -1: no record is that young
+  int64_t offset = -1;     // -1 if no record is that recent
   int64_t timestamp = -1;  // of the record found; -1 for latest and earliest
   int32_t leader_epoch = -1;
   std::optional<Error> error;
 };
 
-// Asks each partition's leader, as few requests a broker as may be; answers stand in the order of the queries. What
-// fails for a while (no leader, a leader that moved) is tried again up to the cluster's retry timeout.
+// Queries each partition's leader with as few requests as possible. Results are in query order. Transient errors, such
+// as a missing or changed leader, are retried up to the cluster's retry timeout.
 task<client_result<std::vector<FoundOffset>>> find_offsets(Cluster& cluster, std::vector<OffsetQuery> queries,
                                                            Isolation isolation = Isolation::read_uncommitted);
 

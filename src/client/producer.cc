@@ -24,19 +24,19 @@ struct Producer::Batch {
   size_t buffered_bytes = 0;
   int64_t opened_us = 0;
   bool is_sent = false;
-  bool may_be_stored = false;  // an attempt has failed in a way that leaves this open
+  bool may_be_stored = false;  // an attempt failed with an unknown outcome
   std::vector<Callback> callbacks;
 };
 
 struct Producer::Partition {
   TopicPartition id;
   std::shared_ptr<Batch> open;
-  std::deque<std::shared_ptr<Batch>> queue;  // closed and unanswered, in order
+  std::deque<std::shared_ptr<Batch>> queue;  // closed but unacknowledged batches, in order
   int in_flight = 0;
-  int32_t acknowledged_sequence = 0;  // after the last batch that the broker is known to have
-  int32_t next_sequence = 0;          // of the next batch that is closed
-  bool is_known = false;              // the leader has taken a batch of this producer
-  bool is_recovering = false;         // what is in flight must come back before anything is sent again
+  int32_t acknowledged_sequence = 0;  // the sequence after the last acknowledged batch
+  int32_t next_sequence = 0;          // base sequence of the next batch to be closed
+  bool is_known = false;              // the leader has accepted a batch from this producer
+  bool is_recovering = false;         // in-flight batches must complete before any retry
   runtime::Signal changed;
 };
 
@@ -52,8 +52,8 @@ size_t size_of(const OutgoingRecord& record) {
   return bytes;
 }
 
-// Whether this error proves that the attempt has stored nothing. A leader also answers NOT_LEADER_OR_FOLLOWER and other
-// retriable errors after it has appended a batch.
+// Whether this error proves that the batch was not appended. A leader may return NOT_LEADER_OR_FOLLOWER and other
+// retriable errors even after appending it.
 bool is_refusal(const Error& error) {
   if (error.kind != Error::Kind::server) return error.kind == Error::Kind::invalid;
   return !protocol::is_retriable(error.code) && error.code != ErrorCode::unknown_server_error;
@@ -72,7 +72,7 @@ std::optional<ByteView> view_of(const std::optional<Bytes>& bytes) {
 }  // namespace
 
 Producer::Producer(Cluster& cluster, ProducerOptions options) : cluster_(cluster), options_(std::move(options)) {
-  MOLDAU_ASSERT_MSG(!options_.idempotent || options_.acks == -1, "an idempotent producer waits for all replicas");
+  MOLDAU_ASSERT_MSG(!options_.idempotent || options_.acks == -1, "an idempotent producer requires acks=all");
   MOLDAU_ASSERT(options_.max_in_flight >= 1 && (!options_.idempotent || options_.max_in_flight <= 5));
   if (!options_.transaction) return;
   MOLDAU_ASSERT(options_.idempotent && options_.transaction->producer_id != no_producer_id);
@@ -171,8 +171,8 @@ void Producer::close_batch(Partition& partition) {
   partition.queue.push_back(batch);
 }
 
-// A leader that knows nothing of a producer takes any number. So the first batch goes alone: if it was refused, and one
-// behind it taken, its number would never be right again.
+// A leader accepts any sequence from an unknown producer, so the first batch is sent alone. If it were rejected and a
+// later batch accepted, its retry would be permanently out of order.
 bool Producer::may_send(const Partition& partition) const {
   const int limit = partition.is_known || !options_.idempotent ? options_.max_in_flight : 1;
   return !fatal_ && !partition.is_recovering && partition.in_flight < limit;
@@ -196,7 +196,7 @@ task<void> Producer::run(Partition& partition) {
       const std::shared_ptr<Batch> batch = *next;
       const auto topic = co_await cluster_.topic(partition.id.topic, options_.allow_auto_create);
       client_result<BrokerPtr> broker = co_await leader_of(partition, topic);
-      if (partition.is_recovering || fatal_) continue;  // an earlier batch failed meanwhile
+      if (partition.is_recovering || fatal_) continue;  // an earlier batch failed while we waited
       batch->is_sent = true;
       ++partition.in_flight;
       if (!broker) {
@@ -232,9 +232,9 @@ task<client_result<BrokerPtr>> Producer::leader_of(const Partition& partition, c
   co_return co_await cluster_.broker(leader);
 }
 
-// Everything is answered that will be: after a pause, what is left goes out again under the numbers that the
-// broker expects next. A batch before one that was acknowledged is in the log, only its answer was lost: it keeps its
-// number, so that the broker recognises it.
+// Runs once no batch is in flight. After a backoff, the remaining batches are renumbered from the sequence that the
+// broker expects next, and resent. A batch that precedes an acknowledged one is already in the log and only its
+// response was lost, so it keeps its sequence for the broker to detect the duplicate.
 task<void> Producer::recover(Partition& partition) {
   co_await runtime::sleep_ms(cluster_.options().retry_backoff_ms);
   int32_t sequence = partition.acknowledged_sequence;
@@ -269,7 +269,7 @@ task<client_result<Delivery>> Producer::attempt(const Partition& partition, Brok
   auto& data = topic.partition_data.emplace_back();
   data.index = partition.id.partition;
   data.records = protocol::Records(batch.bytes);
-  int16_t max_version = topic_id.is_zero() ? int16_t{12} : int16_t{INT16_MAX};  // 13 names topics by id
+  int16_t max_version = topic_id.is_zero() ? int16_t{12} : int16_t{INT16_MAX};  // version 13 uses topic ids
   if (options_.transaction) max_version = std::min(max_version, options_.transaction->produce_max_version);
   if (options_.acks == 0) {
     MOLDAU_CO_CHECK(co_await broker->send_only(std::move(request), max_version));
@@ -278,7 +278,8 @@ task<client_result<Delivery>> Producer::attempt(const Partition& partition, Brok
   MOLDAU_CO_TRY(auto reply, co_await broker->call<protocol::ProduceResponse>(std::move(request), 0, max_version));
   if (reply.message.responses.size() != 1 || reply.message.responses.front().partition_responses.size() != 1) {
     co_return fail(Error{.kind = Error::Kind::malformed,
-                         .message = fmt::format("{} did not answer for the one partition sent", broker->address())});
+                         .message = fmt::format("the Produce response from {} does not contain exactly one partition",
+                                                broker->address())});
   }
   const auto& answer = reply.message.responses.front().partition_responses.front();
   const ErrorCode code = answer.error_code;
@@ -289,7 +290,7 @@ task<client_result<Delivery>> Producer::attempt(const Partition& partition, Brok
   if (!answer.record_errors.empty()) {
     const auto& first = answer.record_errors.front();
     detail += fmt::format("{}record {} of the batch: {}", detail.empty() ? "" : "; ", first.batch_index,
-                          first.batch_index_error_message.value_or("refused"));
+                          first.batch_index_error_message.value_or("rejected"));
   }
   co_return fail(
       server_error(code, fmt::format("cannot write to {}-{}", partition.id.topic, partition.id.partition), detail));
@@ -301,7 +302,7 @@ void Producer::settle(Partition& partition, const std::shared_ptr<Batch>& batch,
   if (outcome) {
     partition.is_known = true;
     const int32_t after = protocol::advance_sequence(batch->base_sequence, batch->count);
-    // Answers of one connection come in order, those of two need not.
+    // Responses are ordered within a connection, but not across connections.
     if (is_before(partition.acknowledged_sequence, after)) partition.acknowledged_sequence = after;
     return finish(partition, batch, outcome);
   }
@@ -311,10 +312,10 @@ void Producer::settle(Partition& partition, const std::shared_ptr<Batch>& batch,
   if (error.kind != Error::Kind::server) cluster_.forget_topic(partition.id.topic);
   const int64_t age_us = runtime::Shard::current().now_us() - batch->opened_us;
   const bool has_time = age_us < options_.delivery_timeout_ms * 1000;
-  // A batch before this one failed, so its number came too early; it may go out again behind that one.
+  // An earlier batch failed and left a sequence gap, so this batch can be retried after it.
   const bool came_too_early = options_.idempotent && error.code == ErrorCode::out_of_order_sequence_number &&
                               (!is_first || partition.is_recovering);
-  // A topic that is being deleted or was just made; the batch's time decides.
+  // The topic is being deleted or was just created; retry until the delivery timeout.
   const bool may_appear = error.code == ErrorCode::unknown_topic_or_partition;
   const bool may_repeat = is_worth_retrying(error) || came_too_early || may_appear;
   if (may_repeat && (has_time || !is_first)) {
@@ -322,14 +323,15 @@ void Producer::settle(Partition& partition, const std::shared_ptr<Batch>& batch,
     partition.changed.notify_all();
     return;
   }
-  // Then its numbers must not go to the next batch, which the leader would acknowledge as a repeat without storing it.
+  // If the batch may be in the log, its sequences must not be reused: the leader would acknowledge the next batch as a
+  // duplicate without appending it.
   bool is_fate_unknown = error.kind != Error::Kind::server && error.kind != Error::Kind::invalid;
   if (!MOLDAU_MUTANT("sequence-of-stored-batch-reused")) is_fate_unknown |= batch->may_be_stored;
   if (options_.idempotent && (is_fate_unknown || error.code == ErrorCode::out_of_order_sequence_number ||
                               error.code == ErrorCode::invalid_producer_epoch)) {
     give_up(error);
   } else if (options_.idempotent) {
-    partition.is_recovering = true;  // those behind it are refused for the gap that it leaves
+    partition.is_recovering = true;  // later batches must be renumbered to close the gap
   }
   finish(partition, batch, outcome);
 }

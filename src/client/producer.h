@@ -1,11 +1,11 @@
-// Producer: records in, batches out, each record's fate to its callback.
+// Producer: batches records, sends them, and reports each record's outcome to its callback.
 //
-// Records of a partition keep their order: batches go out one after the other, several of them in flight, and
-// after a failure that may pass all that are unanswered go out again in order. With idempotence they carry
-// sequence numbers, so that a repeated one is stored once (KIP-98). A batch whose fate stays unknown to the
-// end makes an idempotent producer useless: it fails for good, and a new one must be made.
+// Records keep their order within a partition: batches are sent in order with several in flight, and after a retriable
+// error all unacknowledged batches are resent in order. With idempotence they carry sequence numbers, so that the
+// broker discards duplicates (KIP-98). If a batch's outcome is still unknown when retries end, an idempotent producer
+// fails permanently and must be replaced.
 //
-// One shard. Ends with close(), after which every callback has been called.
+// Use it from one shard only. Call close() at the end; it returns once every callback has run.
 #pragma once
 
 #include <deque>
@@ -24,42 +24,42 @@
 
 namespace moldau::client {
 
-// As whom a producer writes in a transaction; TransactionalProducer sees to it.
+// The producer's identity in a transaction, managed by TransactionalProducer.
 struct TransactionalIdentity {
   std::string transactional_id;
   ProducerId producer_id = no_producer_id;
   ProducerEpoch producer_epoch = no_producer_epoch;
   int16_t produce_max_version = INT16_MAX;
-  // Called before a record is queued; an error refuses the record. May be empty.
+  // Called before a record is queued; an error rejects the record. May be empty.
   std::function<task<client_result<>>(const TopicPartition&)> admit;
 };
 
 struct ProducerOptions {
-  int16_t acks = -1;       // -1: all in-sync replicas, 1: the leader, 0: no answer at all
+  int16_t acks = -1;       // -1: all in-sync replicas, 1: the leader, 0: no response
   bool idempotent = true;  // needs acks -1
   protocol::Codec codec = protocol::Codec::none;
-  size_t batch_max_bytes = 64 * 1024;   // before compression; a larger record is a batch of its own
-  int64_t linger_ms = 5;                // how long a batch waits for more
-  int max_in_flight = 5;                // batches of one partition; at most 5 with idempotence
-  size_t buffer_max_bytes = 32U << 20;  // send() waits while more is unanswered
+  size_t batch_max_bytes = 64 * 1024;   // before compression; a larger record gets its own batch
+  int64_t linger_ms = 5;                // how long a batch waits for more records
+  int max_in_flight = 5;                // batches per partition; at most 5 with idempotence
+  size_t buffer_max_bytes = 32U << 20;  // send() waits while unacknowledged data exceeds this
   int64_t delivery_timeout_ms = 120'000;
   bool allow_auto_create = true;
-  int32_t first_sequence = 0;  // of each partition; a broker that knows nothing of a producer takes any
+  int32_t first_sequence = 0;  // per partition; a broker accepts any sequence from an unknown producer
   std::optional<TransactionalIdentity> transaction = {};
 };
 
 struct OutgoingRecord {
   std::string topic;
-  std::optional<int32_t> partition;  // else by the key's hash, else sticky
+  std::optional<int32_t> partition;  // defaults to the key's hash, or sticky without a key
   std::optional<Bytes> key;
   std::optional<Bytes> value;
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
-  std::optional<int64_t> timestamp_ms;  // else now
+  std::optional<int64_t> timestamp_ms;  // defaults to the current time
 };
 
 struct Delivery {
   int32_t partition = -1;
-  int64_t offset = -1;  // -1: unknown (acks 0, or the broker only knew that it has it)
+  int64_t offset = -1;  // -1 if unknown (acks=0, or DUPLICATE_SEQUENCE_NUMBER)
 };
 
 class Producer {
@@ -69,14 +69,13 @@ class Producer {
   Producer(Cluster& cluster, ProducerOptions options);
   ~Producer();
 
-  // Queues a record, after waiting for room. An error means that it was not queued; `delivered` is not called
-  // then.
+  // Waits for buffer space and queues a record. On error, the record was not queued and `callback` is not called.
   task<client_result<>> send(OutgoingRecord record, Callback delivered = {});
-  // Sends what is queued without lingering and waits until all of it is answered.
+  // Sends all queued records without lingering, and waits until they have completed.
   task<void> flush();
-  // Sends nothing more: what is queued fails with `why`, and so does every later send().
+  // Stops sending. Queued records and every later send() fail with `reason`.
   void give_up(Error why);
-  // Flushes and ends. No send() may be under way.
+  // Flushes and shuts down. No send() may be in progress.
   task<void> close();
 
   [[nodiscard]] size_t unanswered_bytes() const { return buffered_bytes_; }
@@ -110,7 +109,7 @@ class Producer {
   size_t buffered_bytes_ = 0;
   int flushing_ = 0;
   bool is_closing_ = false;
-  runtime::Signal settled_;  // some batch was answered
+  runtime::Signal settled_;  // signaled when a batch completes
 };
 
 }  // namespace moldau::client

@@ -15,13 +15,12 @@ using protocol::ErrorCode;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-// A broker with one topic of one partition, which stores batches as a leader would: in order of their
-// sequences.
+// A broker with one single-partition topic. Like a real leader, it appends batches only in sequence order.
 struct FakeBroker {
   std::vector<std::string> stored;  // "sequence:values"
-  std::vector<ErrorCode> failures;  // of the next Produce requests, before anything is stored
-  int closes_before_answer = 0;     // stores, then ends the connection in place of an answer
-  bool holds_next_write = false;    // stores, ends the connection, and lets the client's write hang: see `held`
+  std::vector<ErrorCode> failures;  // returned for the next Produce requests, without appending
+  int closes_before_answer = 0;     // appends, then disconnects instead of responding
+  bool holds_next_write = false;    // appends, disconnects, and stalls the client's write: see `held`
   ScriptedConnection* held = nullptr;
   int produce_requests = 0;
   int32_t next_sequence = 0;
@@ -51,7 +50,7 @@ struct FakeBroker {
     if (!protocol::is_batch_crc_right(bytes)) return ErrorCode::corrupt_message;
     if (header.has_producer_id()) {
       if (header.base_sequence < next_sequence) return ErrorCode::none;  // a duplicate
-      // A leader that does not know the producer takes any number.
+      // A leader accepts any sequence from an unknown producer.
       if (header.base_sequence > next_sequence && next_sequence > 0) return ErrorCode::out_of_order_sequence_number;
       next_sequence = header.last_sequence() + 1;
     }
@@ -72,7 +71,7 @@ struct FakeBroker {
       code = failures.front();
       failures.erase(failures.begin());
     }
-    // Sequences and offsets run alike here, so that a duplicate gets its first offset again.
+    // Sequences equal offsets here, so a duplicate gets its original offset.
     const auto header = protocol::read_batch_header(bytes);
     const int64_t base_offset = header.has_producer_id() ? header.base_sequence : end_offset;
     if (code == ErrorCode::none) code = append(bytes);
@@ -96,7 +95,7 @@ struct FakeBroker {
 };
 
 struct Outcome {
-  std::vector<std::string> lines;  // "offset" or the error's name, in the order of answers
+  std::vector<std::string> lines;  // the offset or error name, in completion order
 };
 
 task<void> send_all(ScriptedEnvironment& environment, ProducerOptions options, std::vector<std::string> values,
@@ -129,23 +128,23 @@ Outcome run(FakeBroker& broker, ProducerOptions options, std::vector<std::string
   return outcome;
 }
 
-// Each record a batch of its own.
+// Puts each record in its own batch.
 ProducerOptions one_a_batch() { return {.batch_max_bytes = 1, .linger_ms = 0}; }
 
-TEST(Producer, numbers_batches_and_gives_each_record_its_offset) {
+TEST(Producer, assigns_sequences_and_reports_each_record_offset) {
   FakeBroker broker;
   EXPECT_THAT(run(broker, one_a_batch(), {"a", "b", "c"}).lines, ElementsAre("0", "1", "2"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c"));
 }
 
-TEST(Producer, puts_what_comes_together_into_one_batch) {
+TEST(Producer, batches_records_sent_within_linger) {
   FakeBroker broker;
   EXPECT_THAT(run(broker, {.codec = protocol::Codec::lz4, .linger_ms = 1000}, {"a", "b", "c"}).lines,
               ElementsAre("0", "1", "2"));
   EXPECT_THAT(broker.stored, ElementsAre("0:abc"));
 }
 
-TEST(Producer, keeps_order_and_numbers_when_one_of_many_in_flight_must_go_again) {
+TEST(Producer, keeps_order_and_sequences_when_in_flight_batch_is_retried) {
   FakeBroker broker;
   broker.failures = {ErrorCode::none, ErrorCode::not_leader_or_follower};
   EXPECT_THAT(run(broker, one_a_batch(), {"a", "b", "c", "d", "e", "f", "g"}).lines,
@@ -153,14 +152,14 @@ TEST(Producer, keeps_order_and_numbers_when_one_of_many_in_flight_must_go_again)
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c", "3:d", "4:e", "5:f", "6:g"));
 }
 
-TEST(Producer, sends_nothing_behind_the_first_batch_until_the_leader_has_taken_it) {
+TEST(Producer, sends_first_batch_alone_until_acknowledged) {
   FakeBroker broker;
   broker.failures = {ErrorCode::not_leader_or_follower};
   EXPECT_THAT(run(broker, one_a_batch(), {"a", "b", "c"}).lines, ElementsAre("0", "1", "2"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c"));
 }
 
-TEST(Producer, stores_a_batch_once_though_its_answer_was_lost) {
+TEST(Producer, does_not_duplicate_batch_after_lost_response) {
   FakeBroker broker;
   broker.closes_before_answer = 1;
   EXPECT_THAT(run(broker, one_a_batch(), {"a", "b"}).lines, ElementsAre("0", "1"));
@@ -168,31 +167,31 @@ TEST(Producer, stores_a_batch_once_though_its_answer_was_lost) {
   EXPECT_GE(broker.produce_requests, 3);
 }
 
-TEST(Producer, goes_on_behind_a_refused_batch_without_a_gap) {
+TEST(Producer, continues_after_rejected_batch_without_sequence_gap) {
   FakeBroker broker;
   broker.failures = {ErrorCode::message_too_large};
   EXPECT_THAT(run(broker, one_a_batch(), {"a", "b", "c"}).lines, ElementsAre("MESSAGE_TOO_LARGE", "0", "1"));
   EXPECT_THAT(broker.stored, ElementsAre("0:b", "1:c"));
 }
 
-TEST(Producer, fails_for_good_when_a_batchs_fate_stays_unknown) {
+TEST(Producer, fails_permanently_when_batch_outcome_stays_unknown) {
   FakeBroker broker;
   broker.closes_before_answer = 1000;
   ProducerOptions options = one_a_batch();
   options.delivery_timeout_ms = 50;
   const auto lines = run(broker, options, {"a", "b"}).lines;
   ASSERT_EQ(lines.size(), 2U);
-  EXPECT_THAT(lines, ElementsAre("NONE", "NONE")) << "a connection's error, not a broker's";
+  EXPECT_THAT(lines, ElementsAre("NONE", "NONE")) << "a connection error, not a broker error";
 }
 
-// The leader would take the next batch for a repeat, and acknowledge it without storing it.
-TEST(Producer, reuses_no_number_of_a_batch_that_is_refused_after_its_answer_was_lost) {
+// The leader would treat the next batch as a duplicate, and acknowledge it without appending it.
+TEST(Producer, does_not_reuse_sequence_of_batch_rejected_after_lost_response) {
   FakeBroker broker{.failures = {ErrorCode::none, ErrorCode::message_too_large}, .closes_before_answer = 1};
   EXPECT_THAT(run(broker, one_a_batch(), {"a", "b"}).lines, ElementsAre("MESSAGE_TOO_LARGE", "MESSAGE_TOO_LARGE"));
   EXPECT_THAT(broker.stored, ElementsAre("0:a"));
 }
 
-TEST(Producer, asks_for_no_answer_with_acks_zero) {
+TEST(Producer, expects_no_response_with_acks_zero) {
   FakeBroker broker;
   ProducerOptions options = one_a_batch();
   options.acks = 0;
@@ -201,8 +200,8 @@ TEST(Producer, asks_for_no_answer_with_acks_zero) {
   EXPECT_THAT(broker.stored, ElementsAre("-1:a", "-1:b"));
 }
 
-// The second batch is in the log and its answer lost with its connection, but its write hangs, so that the producer
-// does not know yet when the third batch goes over a new connection and is answered.
+// The second batch is appended, but its response is lost with the connection. Its write stalls, so the producer has not
+// noticed yet when the third batch is sent on a new connection and acknowledged.
 task<void> lose_an_answer(ScriptedEnvironment& environment, FakeBroker& broker, Outcome& outcome) {
   ClusterOptions cluster_options;
   cluster_options.bootstrap = {{"script", 9092}};
@@ -225,7 +224,7 @@ task<void> lose_an_answer(ScriptedEnvironment& environment, FakeBroker& broker, 
   co_await cluster.close();
 }
 
-TEST(Producer, takes_no_number_back_when_a_later_batch_is_answered_first) {
+TEST(Producer, does_not_rewind_sequence_when_later_batch_is_acknowledged_first) {
   FakeBroker broker;
   Outcome outcome;
   ScriptedEnvironment environment(
@@ -235,7 +234,7 @@ TEST(Producer, takes_no_number_back_when_a_later_batch_is_answered_first) {
   EXPECT_THAT(broker.stored, ElementsAre("0:a", "1:b", "2:c", "3:d"));
 }
 
-TEST(Producer, refuses_a_partition_that_is_not_there) {
+TEST(Producer, rejects_nonexistent_partition) {
   FakeBroker broker;
   Outcome outcome;
   ScriptedEnvironment environment(

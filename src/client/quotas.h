@@ -1,4 +1,4 @@
-// Quotas of users, client ids and addresses (KIP-546). The calling shard's cluster.
+// Client quotas for users, client ids and IP addresses (KIP-546). Call on the shard that owns the Cluster.
 #pragma once
 
 #include <map>
@@ -10,7 +10,7 @@
 
 namespace moldau::client {
 
-// Maps "user", "client-id" or "ip" to a name; null: each that has no quota of its own.
+// Maps "user", "client-id" or "ip" to a name. A null name is the default entity.
 using QuotaEntity = std::map<std::string, std::optional<std::string>>;
 using QuotaValues = std::map<std::string, double>;  // by key, such as producer_byte_rate
 
@@ -18,7 +18,7 @@ task<client_result<std::map<QuotaEntity, QuotaValues>>> quotas(Cluster& cluster)
 
 struct QuotaChange {
   std::string key;
-  std::optional<double> value;  // null: remove the quota
+  std::optional<double> value;  // null removes the quota
 };
 task<client_result<>> change_quotas(Cluster& cluster, const QuotaEntity& entity,
                                     const std::vector<QuotaChange>& changes, bool is_dry_run = false);

@@ -1,4 +1,4 @@
-// Range: the assignor that Kafka's consumers use first, as the leader of a classic group carries it out.
+// The range assignor, the first default of Kafka's consumers, as run by the leader of a classic group.
 #pragma once
 
 #include <compare>
@@ -17,9 +17,9 @@ struct Subscriber {
   std::vector<std::string> topics;
 };
 
-// Topic by topic, the partitions in order are cut into as many pieces as the topic has subscribers, the first pieces
-// the larger ones. Static members come first, by instance id, then the others by member id. `partition_counts` names
-// the topics that exist. Every member has an entry in the answer.
+// Splits each topic's partitions into one contiguous range per subscriber, with the larger ranges first. Static members
+// come first, ordered by instance id, followed by the others by member id. `partition_counts` lists the existing
+// topics. Every member has an entry in the result.
 [[nodiscard]] std::map<std::string, std::vector<TopicPartition>> assign_ranges(
     std::vector<Subscriber> subscribers, const std::map<std::string, int32_t>& partition_counts);
 

@@ -12,7 +12,7 @@ Subscriber member(std::string id, std::vector<std::string> topics, std::optional
   return {.member_id = std::move(id), .instance_id = std::move(instance_id), .topics = std::move(topics)};
 }
 
-TEST(RangeAssignor, gives_the_first_members_the_larger_pieces) {
+TEST(RangeAssignor, gives_first_members_the_larger_ranges) {
   const auto given = assign_ranges({member("b", {"t"}), member("c", {"t"}), member("a", {"t"})}, {{"t", 7}});
   EXPECT_EQ(given.at("a"), (Partitions{{"t", 0}, {"t", 1}, {"t", 2}}));
   EXPECT_EQ(given.at("b"), (Partitions{{"t", 3}, {"t", 4}}));
@@ -25,7 +25,7 @@ TEST(RangeAssignor, leaves_the_last_members_without_partitions_when_there_are_to
   EXPECT_THAT(given.at("b"), IsEmpty());
 }
 
-TEST(RangeAssignor, cuts_each_topic_for_its_own_subscribers) {
+TEST(RangeAssignor, splits_each_topic_among_its_subscribers) {
   const auto given = assign_ranges({member("a", {"s", "t"}), member("b", {"t", "gone"})}, {{"s", 2}, {"t", 2}});
   EXPECT_EQ(given.at("a"), (Partitions{{"s", 0}, {"s", 1}, {"t", 0}}));
   EXPECT_EQ(given.at("b"), (Partitions{{"t", 1}}));

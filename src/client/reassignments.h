@@ -1,5 +1,5 @@
-// Which brokers hold and lead partitions, as an administrator arranges it: reassignments (KIP-455) and elections
-// (KIP-183, KIP-460). The calling shard's cluster.
+// Admin operations for partition reassignment (KIP-455) and leader election (KIP-183, KIP-460). Call on the shard that
+// owns the Cluster.
 #pragma once
 
 #include <optional>
@@ -9,10 +9,10 @@
 
 namespace moldau::client {
 
-// A partition on its way to other brokers.
+// A partition reassignment in progress.
 struct Reassignment {
   TopicPartition partition;
-  std::vector<int32_t> replicas;  // old and new ones
+  std::vector<int32_t> replicas;  // both old and new replicas
   std::vector<int32_t> adding;
   std::vector<int32_t> removing;
 };
@@ -29,16 +29,16 @@ struct PartitionError {
 
 enum class Election : int8_t { preferred = 0, unclean = 1 };  // as in ElectLeaders
 
-// Those under way, sorted by partition.
+// Lists the reassignments in progress, sorted by partition.
 task<client_result<std::vector<Reassignment>>> list_reassignments(Cluster& cluster);
-// Begins or cancels reassignments, and returns the refused ones.
+// Starts or cancels reassignments, and returns those that were rejected.
 task<client_result<std::vector<PartitionError>>> reassign(Cluster& cluster, std::vector<NewReplicas> wanted);
-// Returns the partitions whose election failed. One that needed no election has not.
+// Returns the partitions whose election failed. ELECTION_NOT_NEEDED does not count as a failure.
 task<client_result<std::vector<PartitionError>>> elect_leaders(Cluster& cluster, Election election,
                                                                std::vector<TopicPartition> partitions);
 
 // The replicas that had all acknowledged records when they were last seen: the ISR and the eligible leader replicas
-// (KIP-966). If there are none, those that were eligible last.
+// (KIP-966). If both are empty, returns the last known ELR.
 task<client_result<std::vector<int32_t>>> last_in_sync(Cluster& cluster, TopicPartition partition);
 
 }  // namespace moldau::client

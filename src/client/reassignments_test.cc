@@ -20,7 +20,7 @@ using protocol::ErrorCode;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-// Answers every request but ApiVersions with `answer`, and keeps it.
+// Records every request except ApiVersions, and responds with `response`.
 template <class Response>
 struct Answering {
   Response answer;
@@ -45,7 +45,7 @@ struct Answering {
   }
 };
 
-TEST(Reassignments, name_each_topic_once_and_return_what_the_controller_refuses) {
+TEST(Reassignments, list_each_topic_once_and_return_rejected_partitions) {
   Answering<AlterPartitionReassignmentsResponse> broker;
   auto& answered = broker.answer.responses.emplace_back();
   answered.name = "a";
@@ -77,16 +77,16 @@ TEST(Reassignments, many_partitions_take_several_requests) {
   const auto result =
       broker.run<std::vector<PartitionError>>([&](Cluster& cluster) { return reassign(cluster, wanted); });
   ASSERT_TRUE(result);
-  size_t asked = 0;
+  size_t total = 0;
   for (const auto& request : broker.asked) {
     const size_t partitions = decode<AlterPartitionReassignmentsRequest>(request).topics.at(0).partitions.size();
     EXPECT_LE(partitions, 10'000U);
-    asked += partitions;
+    total += partitions;
   }
-  EXPECT_EQ(asked, wanted.size());
+  EXPECT_EQ(total, wanted.size());
 }
 
-TEST(Reassignments, an_election_that_was_not_needed_has_not_failed) {
+TEST(Reassignments, election_not_needed_is_not_a_failure) {
   Answering<protocol::ElectLeadersResponse> broker;
   auto& answered = broker.answer.replica_election_results.emplace_back();
   answered.topic = "a";
@@ -103,7 +103,7 @@ TEST(Reassignments, an_election_that_was_not_needed_has_not_failed) {
   EXPECT_EQ(failed->front().partition.partition, 2);
 }
 
-TEST(Reassignments, eligible_replicas_were_in_sync_and_the_last_known_count_only_without_them) {
+TEST(Reassignments, last_in_sync_prefers_elr_over_last_known_elr) {
   Answering<protocol::DescribeTopicPartitionsResponse> broker;
   auto& topic = broker.answer.topics.emplace_back();
   topic.name = "a";

@@ -9,7 +9,7 @@
 namespace moldau::client {
 
 static constexpr size_t varlong_max_bytes = 10;
-static constexpr size_t reserved_field_max_bytes = 16 << 20;  // beyond it, memory follows what came
+static constexpr size_t reserved_field_max_bytes = 16 << 20;  // beyond this, allocate as data is read
 
 RecordStream::RecordStream(ByteView batch, size_t max_buffer_bytes)
     : header_(protocol::read_batch_header(batch)), left_records_(header_.count) {
@@ -18,7 +18,7 @@ RecordStream::RecordStream(ByteView batch, size_t max_buffer_bytes)
   if (header_.count < 0)
     set_damage(fmt::format("the batch has a record count of {}", header_.count));
   else if (header_.count > 0 && !codec)
-    set_damage(fmt::format("the batch has the unknown codec {}", header_.attributes & protocol::codec_mask));
+    set_damage(fmt::format("the batch has unknown compression codec {}", header_.attributes & protocol::codec_mask));
   else if (header_.count > 0 && *codec != protocol::Codec::none)
     decompressed_.emplace(*codec, records, size_t{INT32_MAX}, max_buffer_bytes);
   else
@@ -29,7 +29,7 @@ size_t RecordStream::next(FetchedRecord& record, int64_t first_offset, size_t fi
   MOLDAU_ASSERT(has_next());
   left_bytes_ = varlong_max_bytes;
   const int64_t length = read_varlong();
-  if (length < 0 || length > INT32_MAX) set_damage("a record has an impossible length");
+  if (length < 0 || length > INT32_MAX) set_damage("a record has an invalid length");
   if (damage_) return 0;
   left_bytes_ = static_cast<size_t>(length);
   read_bytes(1, nullptr);  // attributes: none are defined
@@ -53,7 +53,7 @@ size_t RecordStream::next(FetchedRecord& record, int64_t first_offset, size_t fi
 void RecordStream::read_headers(FetchedRecord& record, size_t max_bytes) {
   constexpr size_t overhead_bytes = sizeof(record.headers.front());
   const int64_t count = read_varlong();
-  if (count < 0 || count > INT32_MAX) return set_damage("a record has an impossible number of headers");
+  if (count < 0 || count > INT32_MAX) return set_damage("a record has an invalid header count");
   while (std::ssize(record.headers) < count && record.headers.size() < max_record_headers &&
          max_bytes >= overhead_bytes) {
     max_bytes -= overhead_bytes;
@@ -85,7 +85,7 @@ int64_t RecordStream::read_varlong() {
   protocol::Reader reader(window_.first(std::min(window_.size(), left_bytes_)));
   const int64_t number = reader.varlong();
   if (reader.failed()) {
-    set_damage("a record ends within its fields");
+    set_damage("a record is truncated in the middle of a field");
     return 0;
   }
   window_ = window_.subspan(reader.position());

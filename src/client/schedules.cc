@@ -19,12 +19,15 @@ Error no_schedule_topic(const TopicPartition& partition) {
           .code = ErrorCode::policy_violation,
           .message = fmt::format("{} is not a schedule topic, or Apache Kafka leads its partition {}", partition.topic,
                                  partition.partition),
-          .advice = "Name the topic in which the records wait, not its target. moldau doctor lists schedule topics"};
+          .advice =
+              "Specify the schedule topic that holds the pending records, not its target. moldau doctor lists schedule "
+              "topics"};
 }
 
 Error with_unknown_outcome(Error error) {
   error.kind = Error::Kind::timed_out;
-  error.advice = "The records may or may not be cancelled. Try again; moldau doctor says what holds up the leader";
+  error.advice =
+      "The records may or may not have been canceled. Try again; moldau doctor shows what is blocking the leader";
   return error;
 }
 
@@ -45,10 +48,11 @@ task<client_result<int64_t>> cancel_at_leader(Cluster& cluster, const TopicParti
   const auto reply = co_await leader->call<protocol::DeleteRecordsResponse>(std::move(request));
   if (!reply) co_return fail(with_unknown_outcome(reply.error()));
   if (reply->message.topics.empty() || reply->message.topics.front().partitions.empty())
-    co_return fail(Error{.kind = Error::Kind::malformed, .message = "the response lacks " + name_of(partition)});
+    co_return fail(
+        Error{.kind = Error::Kind::malformed, .message = "the response has no entry for " + name_of(partition)});
   const auto& response = reply->message.topics.front().partitions.front();
   if (response.error_code == ErrorCode::none && response.cancelled_count >= 0) co_return response.cancelled_count;
-  // Compacted topics refuse every DeleteRecords request.
+  // Compacted topics reject every DeleteRecords request.
   if (response.error_code == ErrorCode::none || response.error_code == ErrorCode::policy_violation)
     co_return fail(no_schedule_topic(partition));
   const Error error = server_error(response.error_code, what);
@@ -76,7 +80,7 @@ task<ScheduleStatuses> describe_schedules(Cluster& cluster, std::vector<TopicPar
     if (!reply) continue;
     for (const auto& topic : reply->message.topics)
       for (const auto& partition : topic.partitions)
-        // Only Apache Kafka needs more rights for this request than for the topic's metadata.
+        // Only Apache Kafka requires more permissions for this request than for the topic's metadata.
         if (partition.error_code == ErrorCode::none || partition.error_code == ErrorCode::topic_authorization_failed)
           statuses[{topic.name, partition.partition_index}] = partition.schedule;
   }

@@ -1,5 +1,5 @@
-// What waits in schedule topics (docs/delivery-times.md), and cancelling it. Both use tagged fields that Apache Kafka
-// ignores. The calling shard's cluster.
+// Describes and cancels pending records in schedule topics (docs/delivery-times.md). Both operations use tagged fields
+// that Apache Kafka ignores. Call on the shard that owns the Cluster.
 #pragma once
 
 #include <map>
@@ -13,11 +13,11 @@ namespace moldau::client {
 using ScheduleStatus = protocol::DescribeProducersResponse::Schedule;
 using ScheduleStatuses = std::map<TopicPartition, ScheduleStatus>;
 
-// Sends one request to each leader. Partitions without a leader, or whose leader fails, are left out.
+// Sends one request to each leader. Partitions that are leaderless or whose request fails are omitted.
 task<ScheduleStatuses> describe_schedules(Cluster& cluster, std::vector<TopicPartition> partitions);
 
-// Cancels the waiting records with offsets in [from, end), and returns their number. A request with an unknown outcome
-// is not retried, because the number would be wrong. The error is POLICY_VIOLATION if this is no schedule topic.
+// Cancels the pending records with offsets in [from, end), and returns their count. A request with an unknown outcome
+// is not retried, because the count would be wrong. Fails with POLICY_VIOLATION if this is not a schedule topic.
 task<client_result<int64_t>> cancel_waiting_records(Cluster& cluster, TopicPartition partition, int64_t from,
                                                     int64_t end);
 

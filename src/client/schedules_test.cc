@@ -8,7 +8,7 @@
 namespace moldau::client {
 namespace {
 
-// The leader fails the first request with `error`, and cancels 7 records at the next.
+// The leader fails the first request with `error`, and cancels 7 records on the second.
 client_result<int64_t> cancel_after(protocol::ErrorCode error) {
   ScriptedEnvironment environment([&](ScriptedConnection& connection, const ScriptedRequest& request) {
     if (request.key == protocol::ApiKey::api_versions) return connection.answer(request, all_api_versions());
@@ -28,13 +28,13 @@ client_result<int64_t> cancel_after(protocol::ErrorCode error) {
   return count;
 }
 
-TEST(CancelWaitingRecords, is_retried_after_a_leader_change) {
+TEST(CancelPendingRecords, is_retried_after_a_leader_change) {
   const auto count = cancel_after(protocol::ErrorCode::not_leader_or_follower);
   ASSERT_TRUE(count);
   EXPECT_EQ(*count, 7);
 }
 
-TEST(CancelWaitingRecords, reports_an_unknown_outcome) {
+TEST(CancelPendingRecords, reports_an_unknown_outcome) {
   const auto count = cancel_after(protocol::ErrorCode::request_timed_out);
   ASSERT_FALSE(count);
   EXPECT_THAT(count.error().advice, ::testing::HasSubstr("may or may not"));

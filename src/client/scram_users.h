@@ -1,4 +1,4 @@
-// The users of a cluster that log in with SCRAM (KIP-554).
+// Describes and alters a cluster's SCRAM credentials (KIP-554).
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ struct ScramLogin {
   int32_t iterations = sasl::min_scram_iterations;
 };
 
-// By name.
+// Keyed by user name.
 task<client_result<std::map<std::string, std::vector<ScramLogin>>>> scram_users(Cluster& cluster);
 // Creates the user, or replaces its password. The password does not leave this process.
 task<client_result<>> put_scram_user(Cluster& cluster, std::string user, std::string password, ScramLogin login);

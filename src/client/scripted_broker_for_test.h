@@ -1,4 +1,4 @@
-// For tests: a broker that answers from a script, behind a network without sockets.
+// Test support: a scripted broker on a fake network without sockets.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -26,7 +26,7 @@ struct ScriptedRequest {
   protocol::ApiKey key{};
   int16_t version = 0;
   int32_t correlation_id = 0;
-  Bytes frame;  // with its size
+  Bytes frame;  // including the size prefix
 };
 
 template <class Request>
@@ -39,7 +39,7 @@ Request decode(const ScriptedRequest& request) {
   return decoded ? std::move(*decoded) : Request{};
 }
 
-// What one connection of a broker does with a request; it may answer later, or never.
+// A fake broker connection. It passes each request to a handler, which may respond immediately, later, or never.
 class ScriptedConnection : public runtime::Connection {
  public:
   using Handler = std::function<void(ScriptedConnection&, const ScriptedRequest&)>;
@@ -76,12 +76,12 @@ class ScriptedConnection : public runtime::Connection {
   const runtime::Address& peer() const override { return address_; }
   const runtime::Address& local() const override { return address_; }
 
-  // The peer closes its side once what it said is read.
+  // Closes the broker's side once the client has read all pending output.
   void end() {
     is_ended_ = true;
     changed_.notify_all();
   }
-  // The write that is under way has sent its bytes and does not return until it is released.
+  // Makes the write in progress send its bytes but not return until release_write().
   void hold_write() { holds_write_ = true; }
   void release_write() {
     holds_write_ = false;
@@ -118,18 +118,17 @@ class ScriptedConnection : public runtime::Connection {
   runtime::Address address_{"script", 9092};
 };
 
-// A simulated machine's shard and clock with a network of scripts: every connect gives a new connection to
-// `handler`.
+// A simulated machine's shard and clock with a scripted network: every connect creates a connection to `handler`.
 class ScriptedEnvironment : public runtime::Environment, public runtime::Network {
  public:
   explicit ScriptedEnvironment(ScriptedConnection::Handler handler) : handler_(std::move(handler)) {}
 
-  // Runs `main` to its end, which must come within a simulated minute.
+  // Runs `main` to completion, which must take less than a simulated minute.
   void run(std::move_only_function<runtime::task<void>()> main) {
     bool done = false;
     world_.boot(world_.add_node("client"),
                 [&](runtime::Environment& machine) { return run_on(machine, main(), done); });
-    EXPECT_TRUE(world_.run_until([&] { return done; }, 60'000'000)) << "the script does not end";
+    EXPECT_TRUE(world_.run_until([&] { return done; }, 60'000'000)) << "the script did not finish";
   }
   int connections = 0;
 
@@ -171,7 +170,7 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   uint64_t random_ = 0;
 };
 
-// Offers every API in the versions that Kafka's broker does.
+// Advertises the same API versions as a Kafka broker.
 [[nodiscard]] inline protocol::ApiVersionsResponse all_api_versions() {
   protocol::ApiVersionsResponse response;
   for (const protocol::ApiInfo& api : protocol::api_table()) {
@@ -184,7 +183,7 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   return response;
 }
 
-// The scripted broker alone, as broker 1.
+// Metadata that lists only the scripted broker, as broker 1.
 [[nodiscard]] inline protocol::MetadataResponse only_broker() {
   protocol::MetadataResponse response;
   auto& broker = response.brokers.emplace_back();
@@ -193,7 +192,7 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   broker.port = 9092;
   return response;
 }
-// It leads the topic `t`, which has one partition.
+// Metadata in which the scripted broker leads the single-partition topic `t`.
 [[nodiscard]] inline protocol::MetadataResponse only_topic(Uuid id) {
   protocol::MetadataResponse response = only_broker();
   auto& topic = response.topics.emplace_back();
@@ -202,7 +201,7 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   topic.partitions.emplace_back().leader_id = 1;
   return response;
 }
-// It coordinates what it is asked for.
+// A FindCoordinator response that points to the scripted broker.
 [[nodiscard]] inline protocol::FindCoordinatorResponse only_coordinator() {
   protocol::FindCoordinatorResponse response;
   auto& found = response.coordinators.emplace_back();
@@ -212,7 +211,7 @@ class ScriptedEnvironment : public runtime::Environment, public runtime::Network
   return response;
 }
 
-// Takes the first of the prepared refusals; none if all were given.
+// Pops the next injected error, or returns NONE if there are no more.
 [[nodiscard]] inline protocol::ErrorCode take(std::deque<protocol::ErrorCode>& refusals) {
   if (refusals.empty()) return protocol::ErrorCode::none;
   const protocol::ErrorCode code = refusals.front();

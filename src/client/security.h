@@ -1,14 +1,14 @@
-// How a client protects its connections, and proves who it is.
+// A client's TLS and SASL configuration.
 //
-// Shared by all connections of one kind. A node makes it before its certificates and credentials are loaded, and
-// connects afterwards.
+// Shared by all connections of one kind. A node creates it before its certificates and credentials are loaded, and
+// connects afterward.
 #pragma once
 
 #include <memory>
 
 #include "client/credentials.h"
 
-// Only those who make or use a context need OpenSSL's headers.
+// Forward-declared, so that only code that creates or uses a context needs OpenSSL's headers.
 namespace moldau::tls {
 class Context;
 }
@@ -16,8 +16,8 @@ class Context;
 namespace moldau::client {
 
 struct Security {
-  std::shared_ptr<tls::Context> tls;         // null: connections are in plain text
-  std::shared_ptr<Credentials> credentials;  // null: no SASL
+  std::shared_ptr<tls::Context> tls;         // null for plaintext connections
+  std::shared_ptr<Credentials> credentials;  // null if SASL is not used
 };
 
 using SecurityPtr = std::shared_ptr<const Security>;

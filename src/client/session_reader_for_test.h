@@ -1,5 +1,5 @@
-// For tests: a consumer that reads all partitions of a topic from one broker in a fetch session (KIP-227). Like real
-// clients, it names a partition only when its offset has changed.
+// Test support: a consumer that reads all partitions of a topic from one broker in a fetch session (KIP-227). Like real
+// clients, it includes a partition in a request only when its offset has changed.
 #pragma once
 
 #include <vector>
@@ -12,7 +12,7 @@ namespace moldau::client {
 
 class SessionReader {
  public:
-  // What the broker has said of a partition last.
+  // A partition's state as of the broker's latest response.
   struct Position {
     int64_t offset = 0;
     int64_t high_watermark = -1;
@@ -39,7 +39,7 @@ class SessionReader {
     return other;
   }
 
-  // Sends one request, and moves the positions past the records of the response. False: the session is lost.
+  // Sends one request, and advances the positions past the returned records. Returns false if the session is lost.
   task<bool> fetch(int32_t max_wait_ms) {
     request.max_wait_ms = max_wait_ms;
     request.topics.clear();

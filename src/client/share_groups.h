@@ -1,4 +1,4 @@
-// Share groups (KIP-932) as an administrator sees them.
+// Admin operations on share groups (KIP-932).
 #pragma once
 
 #include <map>
@@ -10,7 +10,7 @@
 
 namespace moldau::client {
 
-// Records of a partition that a share group has begun, and has not done.
+// A share partition's in-flight records: those that the group has started on but not finished.
 struct InFlight {
   struct Range {
     // The values are those of __share_group_state.
@@ -19,30 +19,30 @@ struct InFlight {
     int64_t last_offset = 0;
     State state = State::available;
     int deliveries = 0;
-    std::string member_id;     // holds the lock
-    int64_t remaining_ms = 0;  // of the lock, or of the back-off before the next delivery
+    std::string member_id;     // the member that holds the acquisition lock
+    int64_t remaining_ms = 0;  // until the lock or the redelivery backoff expires
   };
   int64_t count = 0;
-  int64_t waiting_for_key = 0;  // among them: behind a record with the same key that is not done
-  std::vector<Range> ranges;    // the first ones of the others
+  int64_t waiting_for_key = 0;  // how many are blocked by an unfinished record with the same key
+  std::vector<Range> ranges;    // the first ranges of unblocked records
 };
 
-// Asks the leaders of the partitions. A partition is missing in the result if its leader does not answer, is Apache
-// Kafka, or has not served the group since it became the leader, or if the caller may not read the topic.
+// Queries the partition leaders. A partition is omitted from the result if its leader does not respond, runs Apache
+// Kafka, or has not served the group since it became leader, or if the caller is not authorized to read the topic.
 task<std::map<TopicPartition, InFlight>> records_in_flight(Cluster& cluster, std::string group_id,
                                                            std::vector<TopicPartition> partitions);
 // Fails with group_id_not_found for groups of other types.
 task<client_result<GroupDescription>> describe_share_group(Cluster& cluster, std::string group_id);
-// Of every partition that the group has begun to read, sorted by partition: `offset` is the first record that is not
-// done, `left` how many are not.
+// The offsets of every partition that the group has started consuming, sorted by partition. `offset` is the
+// share-partition start offset, and `lag` is the number of unfinished records.
 task<client_result<std::vector<CommittedOffset>>> share_group_offsets(Cluster& cluster, std::string group_id);
-// Of a group of this type: share_group_offsets() or committed_offsets().
+// Calls share_group_offsets() or committed_offsets(), depending on the group type.
 task<client_result<std::vector<CommittedOffset>>> offsets_of(Cluster& cluster, std::string group_id, std::string type);
-// The group continues with the records at these offsets. All records before them count as done, those behind them as
-// new. It must not have members.
+// Resets the group's start offsets. Earlier records count as finished, and all others as undelivered. The group must be
+// empty.
 task<client_result<>> set_share_group_offsets(Cluster& cluster, std::string group_id,
                                               std::vector<CommittedOffset> offsets);
-// As groups_coordinated_by(), of share groups with these ids.
+// Like groups_coordinated_by(), for the share groups with these ids.
 task<client_result<std::vector<CoordinatedGroup>>> share_groups_coordinated_by(BrokerPtr broker,
                                                                                std::vector<std::string> ids,
                                                                                GroupBudget& budget);

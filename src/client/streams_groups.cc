@@ -17,7 +17,7 @@ using DescribedGroup = StreamsGroupDescribeResponse::DescribedGroup;
 
 namespace {
 
-using Counts = std::map<std::string, size_t>;                  // partitions by topic
+using Counts = std::map<std::string, size_t>;                  // partition count by topic
 using Sources = std::map<std::string, std::set<std::string>>;  // the topics that each subtopology reads
 
 Sources sources_of(const DescribedGroup& group) {

@@ -1,4 +1,4 @@
-// Streams groups (KIP-1071) as an administrator sees them.
+// Admin operations on streams groups (KIP-1071).
 #pragma once
 
 #include <string>
@@ -9,9 +9,10 @@
 
 namespace moldau::client {
 
-// Members have the partitions that their active tasks read. Fails with group_id_not_found for groups of other types.
+// A member's assignment lists the source partitions of its active tasks. Fails with group_id_not_found for groups of
+// other types.
 task<client_result<GroupDescription>> describe_streams_group(Cluster& cluster, std::string group_id);
-// As groups_coordinated_by(), of streams groups with these ids, without their offsets.
+// Like groups_coordinated_by(), for the streams groups with these ids, but without offsets.
 task<client_result<std::vector<CoordinatedGroup>>> streams_groups_coordinated_by(BrokerPtr broker,
                                                                                  std::vector<std::string> ids,
                                                                                  GroupBudget& budget);

@@ -1,4 +1,4 @@
-// Looking a topic up: once for any number of partitions, and never back to an older leader.
+// Topic metadata lookups: one request for any number of partitions, and never a return to an older leader epoch.
 #include <gtest/gtest.h>
 
 #include "client/fetcher.h"
@@ -72,7 +72,7 @@ task<void> expect_leader(Cluster& cluster, int32_t leader_id) {
   EXPECT_TRUE(topic && (*topic)->partitions.back().leader_id == leader_id);
 }
 
-TEST(TopicLookup, an_older_leader_epoch_counts_only_for_a_recreated_topic) {
+TEST(TopicLookup, older_leader_epoch_is_accepted_only_for_recreated_topic) {
   MetadataBroker broker{.leader_id = 2, .leader_epoch = 5, .topic_id = Uuid{1, 1}};
   run(broker, [&broker](Cluster& cluster) -> task<void> {
     co_await expect_leader(cluster, 2);
@@ -84,7 +84,7 @@ TEST(TopicLookup, an_older_leader_epoch_counts_only_for_a_recreated_topic) {
   });
 }
 
-TEST(TopicLookup, a_known_topic_is_neither_fetched_nor_copied_again) {
+TEST(TopicLookup, cached_topic_is_not_refetched_or_copied) {
   MetadataBroker broker{.leader_id = 1};
   run(broker, look_up_twice);
   EXPECT_EQ(broker.metadata_requests, 1);

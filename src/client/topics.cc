@@ -26,7 +26,7 @@ constexpr int8_t operation_delete = 1;
 
 Error no_answer_for(std::string_view topic) {
   return {.kind = Error::Kind::malformed,
-          .message = fmt::format("the broker's answer says nothing of topic {}", topic)};
+          .message = fmt::format("the broker's response has no entry for topic {}", topic)};
 }
 
 std::string_view text_of(const std::optional<std::string>& message) { return message ? *message : std::string_view{}; }

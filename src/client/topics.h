@@ -1,5 +1,5 @@
-// Topics as an administrator sees them: create, delete, grow, read and change settings. One request each,
-// tried again only where the connection had died; the calling shard's cluster.
+// Admin operations on topics: create, delete, add partitions, and describe and alter configs. Each is one request,
+// retried only after a disconnect. Call on the shard that owns the Cluster.
 #pragma once
 
 #include <optional>
@@ -30,27 +30,27 @@ struct ConfigEntry {
     group = 8
   };
   std::string name;
-  std::optional<std::string> value;  // none: sensitive, or no value
+  std::optional<std::string> value;  // null if sensitive or unset
   Source source = Source::unknown;
   bool is_read_only = false;
   bool is_sensitive = false;
 };
 
 struct CreatedTopic {
-  Uuid id;  // zero from brokers before CreateTopics 7
+  Uuid id;  // zero before CreateTopics version 7
   int32_t partitions = -1;
   int16_t replication_factor = -1;
-  std::vector<ConfigEntry> configs;  // likewise empty
+  std::vector<ConfigEntry> configs;  // empty from old brokers
 };
 
 struct ConfigChange {
   std::string name;
-  std::optional<std::string> value;  // none: back to the default
+  std::optional<std::string> value;  // null resets the config to its default
 };
 
 task<client_result<CreatedTopic>> create_topic(Cluster& cluster, NewTopic topic);
 task<client_result<>> delete_topic(Cluster& cluster, std::string name);
-// `total` is the number afterwards.
+// `total` is the new partition count.
 task<client_result<>> set_partition_count(Cluster& cluster, std::string topic, int32_t total, bool validate_only);
 task<client_result<std::vector<ConfigEntry>>> topic_configs(Cluster& cluster, std::string name);
 task<client_result<>> alter_topic_configs(Cluster& cluster, std::string name, std::vector<ConfigChange> changes,

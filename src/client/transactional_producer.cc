@@ -27,12 +27,12 @@ using protocol::TxnOffsetCommitResponse;
 
 namespace {
 
-// The last versions of the protocol in which clients add partitions themselves.
+// The last API versions in which clients add partitions explicitly.
 constexpr int16_t last_produce_below_level_2 = 11;
 constexpr int16_t last_offset_commit_below_level_2 = 4;
 constexpr int16_t last_end_below_level_2 = 4;
 constexpr int16_t last_add_partitions_of_clients = 3;
-// Version 6 names topics by their ids.
+// Version 6 uses topic ids.
 constexpr int16_t last_offset_commit_with_names = 5;
 
 int16_t finalized_level(const protocol::ApiVersionsResponse& offered, std::string_view feature) {
@@ -65,7 +65,7 @@ CoordinatorKey TransactionalProducer::key() const {
   return {CoordinatorKey::Kind::transaction, options_.transactional_id};
 }
 
-// Repeats a request as long as its error may pass; the coordinator recognises a request that it has carried out.
+// Retries on retriable errors. This is safe because the coordinator recognizes duplicate requests.
 template <class Response, class CodeOf>
 task<client_result<Response>> TransactionalProducer::ask(CoordinatorKey whom, AnyRequest request, CodeOf code,
                                                          int16_t max_version, std::string_view what) {
@@ -74,13 +74,14 @@ task<client_result<Response>> TransactionalProducer::ask(CoordinatorKey whom, An
     auto reply = co_await cluster_.call_coordinator<Response>(whom, request, code, max_version);
     const ErrorCode refusal = reply ? code(reply->message) : ErrorCode::none;
     if (reply && refusal == ErrorCode::none) co_return std::move(reply->message);
-    Error error = reply ? server_error(refusal, fmt::format("{} of {}", what, options_.transactional_id))
-                        : std::move(reply).error();
+    Error error =
+        reply ? server_error(refusal, fmt::format("{} for transactional id {}", what, options_.transactional_id))
+              : std::move(reply).error();
     if (!is_worth_retrying(error) || !co_await cluster_.back_off(deadline_us)) co_return fail(std::move(error));
   }
 }
 
-// --- the producer's identity ---
+// --- producer id and epoch ---
 
 task<client_result<>> TransactionalProducer::init() {
   MOLDAU_CO_TRY(const BrokerPtr coordinator, co_await cluster_.coordinator(key()));
@@ -88,7 +89,7 @@ task<client_result<>> TransactionalProducer::init() {
   co_return co_await get_identity(false);
 }
 
-// `goes_on`: as the same producer, with a higher epoch (KIP-360); fails if there is a newer one.
+// With `bump_epoch`, continues as the same producer with a higher epoch (KIP-360), and fails if it has been fenced.
 task<client_result<>> TransactionalProducer::get_identity(bool goes_on) {
   protocol::InitProducerIdRequest request;
   request.transactional_id = options_.transactional_id;
@@ -212,7 +213,8 @@ task<client_result<>> TransactionalProducer::abort() {
     records_->give_up({.kind = Error::Kind::invalid, .message = "the transaction was aborted", .advice = {}});
   co_await records_->flush();
   MOLDAU_CO_CHECK(co_await end(false));
-  // What failed may have left a gap in the sequences, and the epoch is still the same.
+  // A failed batch may have left a sequence gap. Below level 2 an abort keeps the epoch, so bump it to reset the
+  // sequences.
   if (failure_ && !is_at_level_2()) co_return co_await get_identity(true);
   co_return client_result<>{};
 }

@@ -1,11 +1,12 @@
-// TransactionalProducer: records and group offsets that take effect together or not at all (KIP-98, KIP-890).
+// TransactionalProducer: writes records and commits group offsets atomically (KIP-98, KIP-890).
 //
-// init() makes it the only producer of its transactional id: those before it are fenced, and what they left open is
-// aborted. Then each transaction is begin(), any number of send() and commit_offsets(), and commit() or abort(). After
-// an error within a transaction, abort() it. If commit() or abort() itself fails, nobody knows how the transaction
-// ended, or another producer has taken over; only init() goes on from there.
+// init() fences earlier producers with the same transactional id and aborts their open transaction. Each transaction
+// then consists of begin(), any number of send() and commit_offsets() calls, and commit() or abort(). After an error
+// within a transaction, call abort(). If commit() or abort() itself fails, the outcome is unknown or this producer has
+// been fenced, and only init() can recover.
 //
-// One shard, one transaction at a time. Ends with close(), which leaves an open transaction to its timeout.
+// Use it from one shard only, with one transaction at a time. Call close() at the end; it leaves an open transaction to
+// time out.
 #pragma once
 
 #include <memory>
@@ -21,8 +22,8 @@ namespace moldau::client {
 
 struct TransactionOptions {
   std::string transactional_id;
-  int32_t timeout_ms = 60'000;  // from the first record on; then the coordinator aborts the transaction
-  // The highest level of transaction.version to use. 0 is the protocol of clients before Kafka 4.0.
+  int32_t timeout_ms = 60'000;  // transaction.timeout.ms, measured from the first record
+  // The highest transaction.version level to use. Level 0 is the protocol used by clients before Kafka 4.0.
   int16_t max_level = 2;
   ProducerOptions records = {};
 };
@@ -32,12 +33,12 @@ class TransactionalProducer {
   TransactionalProducer(Cluster& cluster, TransactionOptions options);
   ~TransactionalProducer();
 
-  // Tried again for the cluster's retry timeout while the last transaction is being ended.
+  // Retries until the cluster's retry timeout while the previous transaction is completing.
   task<client_result<>> init();
   void begin();
-  // See Producer::send. `delivered` tells that the record is in the log, not that it is committed.
+  // See Producer::send. `callback` reports that the record is in the log, not that the transaction is committed.
   task<client_result<>> send(OutgoingRecord record, Producer::Callback delivered = {});
-  // Commits offsets of a group with the transaction, as `member` of it or, by default, without being one.
+  // Commits a group's offsets as part of the transaction, as `member` or, by default, as a non-member.
   task<client_result<>> commit_offsets(std::string group_id, std::vector<CommittedOffset> offsets,
                                        CommittingMember member = {});
   // Waits until all records are in the log. An error means that the transaction can only be aborted.
@@ -47,12 +48,13 @@ class TransactionalProducer {
   task<void> close();
 
   [[nodiscard]] bool is_open() const { return is_open_; }
-  // As the coordinator knows it; changes with init(), and from level 2 on with every transaction.
+  // Assigned by the coordinator. Updated by init() and, with transaction.version 2, after every transaction.
   [[nodiscard]] ProducerId producer_id() const { return identity_.producer_id; }
   [[nodiscard]] ProducerEpoch producer_epoch() const { return identity_.producer_epoch; }
 
  private:
-  // Whether leaders add their partitions, and each transaction has an epoch of its own.
+  // KIP-890: leaders add partitions implicitly, and each transaction gets a new epoch, so that a delayed write cannot
+  // end up in the next transaction.
   [[nodiscard]] bool is_at_level_2() const { return level_ >= 2; }
   [[nodiscard]] CoordinatorKey key() const;
 
@@ -68,15 +70,15 @@ class TransactionalProducer {
 
   Cluster& cluster_;
   TransactionOptions options_;
-  int16_t level_ = 0;  // of transaction.version, as used
+  int16_t level_ = 0;  // the transaction.version level in use
   TransactionalIdentity identity_;
-  std::unique_ptr<Producer> records_;  // one for each identity, because sequences begin anew with it
+  std::unique_ptr<Producer> records_;  // recreated for each producer id and epoch, since sequences restart
 
-  // The transaction:
+  // State of the current transaction:
   bool is_open_ = false;
-  bool is_known_ = false;                // the coordinator may know of it
-  std::optional<Error> failure_;         // why it can only be aborted
-  std::set<TopicPartition> partitions_;  // added, below level 2
+  bool is_known_ = false;                // the coordinator may know about it
+  std::optional<Error> failure_;         // if set, the transaction can only be aborted
+  std::set<TopicPartition> partitions_;  // explicitly added (below level 2)
   std::set<std::string> groups_;
   runtime::Mutex adding_;
 };

@@ -25,9 +25,9 @@ using protocol::ApiKey;
 using protocol::ErrorCode;
 using ::testing::ElementsAre;
 
-// A broker that coordinates everything and leads the one partition. It notes what it is asked.
+// A broker that acts as every coordinator and leads the only partition. It records the requests it receives.
 struct TransactionalBroker {
-  int16_t level = 2;  // of transaction.version
+  int16_t level = 2;  // transaction.version
   std::deque<ErrorCode> produce_refusals, end_refusals;
   std::vector<std::string> requests;
   int16_t epoch = -1;
@@ -127,7 +127,7 @@ task<void> commit_twice(TransactionalProducer& producer) {
   }
 }
 
-TEST(TransactionalProducer, leaves_partitions_to_leaders_and_takes_a_new_epoch_from_each_end) {
+TEST(TransactionalProducer, adds_partitions_implicitly_and_gets_new_epoch_from_each_end_txn) {
   TransactionalBroker broker;
   run(broker, commit_twice);
   EXPECT_THAT(broker.requests,
@@ -145,7 +145,7 @@ TEST(TransactionalProducer, adds_partitions_and_groups_itself_in_the_old_protoco
   EXPECT_THAT(broker.requests, expected);
 }
 
-TEST(TransactionalProducer, asks_nothing_for_an_empty_transaction) {
+TEST(TransactionalProducer, sends_no_requests_for_empty_transaction) {
   TransactionalBroker broker;
   run(broker, [](TransactionalProducer& producer) -> task<void> {
     EXPECT_TRUE(co_await producer.init());
@@ -171,14 +171,14 @@ task<void> fail_and_abort(TransactionalProducer& producer) {
   EXPECT_TRUE(co_await producer.commit());
 }
 
-TEST(TransactionalProducer, never_commits_after_a_record_was_refused) {
+TEST(TransactionalProducer, never_commits_after_rejected_record) {
   TransactionalBroker broker;
   broker.produce_refusals = {ErrorCode::message_too_large};
   run(broker, fail_and_abort);
   EXPECT_THAT(broker.requests, ElementsAre("init -1", "produce 0:0", "abort 0", "produce 1:0", "commit 1"));
 }
 
-TEST(TransactionalProducer, raises_its_epoch_after_a_failure_in_the_old_protocol) {
+TEST(TransactionalProducer, bumps_epoch_after_failure_in_old_protocol) {
   TransactionalBroker broker{.level = 0};
   broker.produce_refusals = {ErrorCode::message_too_large};
   run(broker, fail_and_abort);
@@ -186,7 +186,7 @@ TEST(TransactionalProducer, raises_its_epoch_after_a_failure_in_the_old_protocol
               ElementsAre("init -1", "add t", "produce 0:0", "abort 0", "init 0", "add t", "produce 1:0", "commit 1"));
 }
 
-TEST(TransactionalProducer, repeats_the_end_while_the_coordinator_is_busy_and_stops_when_fenced) {
+TEST(TransactionalProducer, retries_end_txn_on_concurrent_transactions_and_stops_when_fenced) {
   TransactionalBroker broker;
   broker.end_refusals = {ErrorCode::concurrent_transactions, ErrorCode::producer_fenced};
   run(broker, [](TransactionalProducer& producer) -> task<void> {

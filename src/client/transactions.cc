@@ -27,8 +27,8 @@ static task<client_result<std::vector<ListedTransaction>>> list_transactions_at(
     MOLDAU_CO_TRY(auto reply,
                   co_await connection->call<protocol::ListTransactionsResponse>(protocol::ListTransactionsRequest{}));
     if (reply.message.error_code != ErrorCode::none)
-      co_return fail(
-          server_error(reply.message.error_code, fmt::format("the transactions at {}", connection->address())));
+      co_return fail(server_error(reply.message.error_code,
+                                  fmt::format("cannot list the transactions at {}", connection->address())));
     for (auto& listed : reply.message.transaction_states)
       transactions.push_back({.id = std::move(listed.transactional_id),
                               .state = std::move(listed.transaction_state),
@@ -43,7 +43,7 @@ task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& c
   return ask_brokers(cluster, std::vector<std::string>{}, list_transactions_at);
 }
 
-// FindCoordinator would create the topic of transactions, so this asks every broker.
+// FindCoordinator would create __transaction_state, so query every broker instead.
 static task<client_result<TransactionDescription>> describe_transaction_at(Cluster& cluster,
                                                                            const protocol::MetadataResponse& metadata,
                                                                            std::string transactional_id) {

@@ -1,4 +1,4 @@
-// Transactions as an administrator sees them (KIP-664): list, describe, find those that hang, and abort them.
+// Admin operations on transactions (KIP-664): list, describe, and find and abort hanging transactions.
 #pragma once
 
 #include <string>
@@ -21,7 +21,7 @@ struct TransactionDescription {
   int64_t producer_id = -1;
   int16_t producer_epoch = -1;
   int32_t timeout_ms = 0;
-  int64_t start_ms = -1;  // -1: none has begun
+  int64_t start_ms = -1;  // -1 if no transaction has started
   int32_t coordinator = -1;
   std::vector<TopicPartition> partitions;  // sorted
 };
@@ -30,17 +30,17 @@ struct TransactionDescription {
 struct OpenTransaction {
   TopicPartition partition;
   int64_t start_offset = -1;
-  int64_t last_timestamp_ms = -1;  // of its producer's newest record
+  int64_t last_timestamp_ms = -1;  // timestamp of the producer's latest record
   int64_t producer_id = -1;
   int32_t producer_epoch = -1;
   int32_t coordinator_epoch = -1;
 };
 
-// Of every broker; sorted by id.
+// Lists the transactions on all brokers, sorted by id.
 task<client_result<std::vector<ListedTransaction>>> list_transactions(Cluster& cluster);
 // TRANSACTIONAL_ID_NOT_FOUND if no broker coordinates it.
 task<client_result<TransactionDescription>> describe_transaction(Cluster& cluster, std::string transactional_id);
-// Of all topics; sorted by partition.
+// Lists the open transactions in all topics, sorted by partition.
 task<client_result<std::vector<OpenTransaction>>> open_transactions(Cluster& cluster);
 // Writes an abort marker to this partition only.
 task<client_result<>> abort_transaction(Cluster& cluster, OpenTransaction transaction);

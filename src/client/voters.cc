@@ -23,7 +23,7 @@ namespace {
 
 constexpr int8_t controllers_endpoint = 2;  // EndpointType in DescribeCluster (KIP-919)
 constexpr int32_t change_timeout_ms = 30'000;
-constexpr int64_t patience_ms = 5'000;  // with a controller that has just been started
+constexpr int64_t patience_ms = 5'000;  // how long to wait for a newly started controller
 constexpr int64_t look_interval_ms = 100;
 
 struct Quorum {
@@ -52,7 +52,7 @@ Error refusal(std::string message, std::string advice, Error::Kind kind = Error:
   return {.kind = kind, .message = std::move(message), .advice = std::move(advice)};
 }
 
-// Asks the leader of the quorum, which knows all controllers.
+// Builds the AddRaftVoter request. Queries the quorum leader, which knows all controllers.
 task<client_result<AnyRequest>> describe_addition(Cluster& cluster, int32_t node_id) {
   using State = DescribeQuorumResponse::ReplicaState;
   MOLDAU_CO_TRY(const Quorum quorum, co_await ask_for_quorum(cluster));
@@ -61,17 +61,17 @@ task<client_result<AnyRequest>> describe_addition(Cluster& cluster, int32_t node
     co_return fail(refusal(fmt::format("node {} is already a voter", node_id),
                            observer == quorum.observers.end()
                                ? ""
-                               : "Its disk was replaced, so take the old one out first: moldau cluster remove-voter " +
+                               : "Its disk was replaced, so remove the old voter first: moldau cluster remove-voter " +
                                      std::to_string(node_id)));
   if (observer == quorum.observers.end())
-    co_return fail(refusal(fmt::format("node {} does not follow the metadata log", node_id),
-                           "Start it with process.roles=controller or broker,controller, and name the cluster's "
+    co_return fail(refusal(fmt::format("node {} is not an observer of the metadata quorum", node_id),
+                           "Start it with process.roles=controller or broker,controller, and list the cluster's "
                            "controllers in controller.quorum.bootstrap.servers",
                            Error::Kind::timed_out));
   const auto leader = std::ranges::find(quorum.nodes, quorum.leader_id, &DescribeQuorumResponse::Node::node_id);
   if (leader == quorum.nodes.end() || leader->listeners.empty())
     co_return fail(
-        refusal("the cluster does not tell where its controllers listen", "Use kafka-metadata-quorum add-controller"));
+        refusal("the cluster does not report its controller endpoints", "Use kafka-metadata-quorum add-controller"));
 
   const auto& listener = leader->listeners.front();
   runtime::Scope reader;
@@ -107,7 +107,7 @@ task<client_result<>> change(Cluster& cluster, AnyRequest request, std::string w
   MOLDAU_CO_TRY(const auto reply, co_await cluster.call_any<Response>(std::move(request), change_timeout_ms));
   if (reply.message.error_code == ErrorCode::none) co_return client_result<>{};
   Error error = server_error(reply.message.error_code, what, reply.message.error_message.value_or(""));
-  error.advice.clear();  // the message has it
+  error.advice.clear();  // the broker's message already includes advice
   co_return fail(std::move(error));
 }
 
@@ -123,19 +123,19 @@ task<client_result<>> add_voter(Cluster& cluster, int32_t node_id) {
   }
   if (!request) co_return fail(std::move(request).error());
   co_return co_await change<protocol::AddRaftVoterResponse>(cluster, *std::move(request),
-                                                            fmt::format("cannot make node {} a voter", node_id));
+                                                            fmt::format("cannot add node {} as a voter", node_id));
 }
 
 task<client_result<>> remove_voter(Cluster& cluster, int32_t node_id) {
   MOLDAU_CO_TRY(const Quorum quorum, co_await ask_for_quorum(cluster));
   const auto voter = std::ranges::find(quorum.voters, node_id, &DescribeQuorumResponse::ReplicaState::replica_id);
-  if (voter == quorum.voters.end()) co_return fail(refusal(fmt::format("node {} is no voter", node_id), ""));
+  if (voter == quorum.voters.end()) co_return fail(refusal(fmt::format("node {} is not a voter", node_id), ""));
   protocol::RemoveRaftVoterRequest request;
   request.cluster_id.reset();
   request.voter_id = node_id;
   request.voter_directory_id = voter->replica_directory_id;
-  co_return co_await change<protocol::RemoveRaftVoterResponse>(
-      cluster, std::move(request), fmt::format("cannot take node {} out of the voters", node_id));
+  co_return co_await change<protocol::RemoveRaftVoterResponse>(cluster, std::move(request),
+                                                               fmt::format("cannot remove voter {}", node_id));
 }
 
 }  // namespace moldau::client

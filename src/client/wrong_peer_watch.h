@@ -1,8 +1,8 @@
-// WrongPeerWatch: notices that a connection between brokers may lead to another node than the one that was meant,
-// because DNS still had an old address when it was opened. No response names its sender, but the wrong node keeps
-// saying that it is not the leader or coordinator. The right one says so only until the metadata has reached both ends.
+// WrongPeerDetector: detects that an inter-broker connection may have reached the wrong node because DNS returned a
+// stale address. Responses do not identify their sender, but the wrong node keeps reporting that it is not the leader
+// or coordinator. The right node does so only until the metadata has propagated to both ends.
 //
-// One for each connection. Its owner closes the connection, so that the name is resolved again.
+// Use one per connection. When it triggers, the owner closes the connection so that the host name is resolved again.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ class WrongPeerWatch {
  public:
   static constexpr int64_t timeout_ms = 3000;
 
-  // Takes the result for a partition or key that the metadata places on the peer. `now_ms` is monotonic.
+  // Records the result for a partition or key that the metadata assigns to the peer. `now_ms` is monotonic.
   void note(protocol::ErrorCode error, int64_t now_ms) {
     using enum protocol::ErrorCode;
     const bool is_rejection = error == not_leader_or_follower || error == not_coordinator ||
@@ -37,7 +37,7 @@ class WrongPeerWatch {
     int64_t first_ms;
     int64_t last_ms;
   };
-  std::optional<Rejections> rejections_;  // since the last other result
+  std::optional<Rejections> rejections_;  // the current run of consecutive rejections
 };
 
 }  // namespace moldau::client
