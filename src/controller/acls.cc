@@ -1,4 +1,4 @@
-// CreateAcls and DeleteAcls (KIP-140): each ACL is a record of its own.
+// CreateAcls and DeleteAcls (KIP-140). Each ACL is stored as a separate metadata record (KIP-801).
 #include <fmt/format.h>
 
 #include <set>
@@ -22,7 +22,7 @@ namespace {
 constexpr int8_t cluster_type = 4;
 constexpr std::string_view cluster_resource = "kafka-cluster";
 
-// Everything but the id.
+// All fields except the id.
 auto content_of(const Acl& acl) {
   return std::tie(acl.resource_type, acl.resource_name, acl.pattern_type, acl.principal, acl.host, acl.operation,
                   acl.permission_type);
@@ -38,37 +38,38 @@ bool is_known(std::span<const metadata::AclTerm> terms, int8_t code) {
 
 std::optional<ApiError> problem_of_host(const std::string& host, const metadata::MetadataVersion& version) {
   const auto invalid = [](std::string why) { return ApiError{ErrorCode::invalid_request, std::move(why)}; };
-  if (host.empty()) return invalid("The host is empty: give an address, a subnet, or * for all.");
+  if (host.empty()) return invalid("The ACL host is empty: specify an address, a subnet, or * for all.");
   if (host.find('/') == std::string::npos) return std::nullopt;
   if (!version.has_subnets_in_acls())
-    return ApiError{ErrorCode::unsupported_version,
-                    fmt::format("A subnet as the host ({}) needs metadata.version 4.4-IV1, and the cluster has {}: "
-                                "upgrade the feature first.",
-                                host, version.name)};
+    return ApiError{
+        ErrorCode::unsupported_version,
+        fmt::format(
+            "A subnet host ({}) requires metadata.version 4.4-IV1, but the cluster has {}: upgrade the feature first.",
+            host, version.name)};
   if (!parse_subnet(host))
-    return invalid(fmt::format("{} is not a subnet: write it like 10.1.0.0/16 or fd00::/8.", host));
+    return invalid(fmt::format("{} is not a valid subnet: use CIDR notation, such as 10.1.0.0/16 or fd00::/8.", host));
   return std::nullopt;
 }
 
 std::optional<ApiError> problem_of(const Acl& acl, const metadata::MetadataVersion& version) {
   const auto invalid = [](std::string why) { return ApiError{ErrorCode::invalid_request, std::move(why)}; };
   if (!is_known(metadata::acl_resource_types(), acl.resource_type))
-    return invalid(fmt::format("An ACL cannot be for the resource type {}: name one type.", acl.resource_type));
+    return invalid(fmt::format("Invalid ACL resource type {}: specify a concrete type.", acl.resource_type));
   if (acl.pattern_type != static_cast<int8_t>(AclPattern::literal) &&
       acl.pattern_type != static_cast<int8_t>(AclPattern::prefixed))
-    return invalid(fmt::format("An ACL cannot have the pattern type {}: it is LITERAL or PREFIXED.", acl.pattern_type));
+    return invalid(fmt::format("Invalid ACL pattern type {}: must be LITERAL or PREFIXED.", acl.pattern_type));
   if (!is_known(metadata::acl_operations(), acl.operation))
-    return invalid(fmt::format("An ACL cannot be for the operation {}: name one, or ALL.", acl.operation));
+    return invalid(fmt::format("Invalid ACL operation {}: specify a concrete operation, or ALL.", acl.operation));
   if (acl.permission_type != static_cast<int8_t>(AclPermission::allow) &&
       acl.permission_type != static_cast<int8_t>(AclPermission::deny))
-    return invalid(fmt::format("An ACL cannot have the permission type {}: it is ALLOW or DENY.", acl.permission_type));
-  if (acl.resource_name.empty()) return invalid("The resource has no name: give one, or * for all.");
+    return invalid(fmt::format("Invalid ACL permission type {}: must be ALLOW or DENY.", acl.permission_type));
+  if (acl.resource_name.empty()) return invalid("The resource name is empty: specify a name, or * for all.");
   if (acl.resource_type == cluster_type && acl.resource_name != cluster_resource)
-    return invalid(fmt::format("There is no cluster {}: the only resource of this type is {}.", acl.resource_name,
+    return invalid(fmt::format("Invalid CLUSTER resource name {}: the only valid name is {}.", acl.resource_name,
                                cluster_resource));
   if (acl.principal.find(':') == std::string::npos)
     return invalid(
-        fmt::format("{} is not a principal: write it as TYPE:NAME, such as User:{}.", acl.principal, acl.principal));
+        fmt::format("Invalid principal {}: expected TYPE:NAME, such as User:{}.", acl.principal, acl.principal));
   return problem_of_host(acl.host, version);
 }
 
@@ -85,7 +86,7 @@ Acl acl_of(const protocol::CreateAclsRequest::AclCreation& asked) {
 
 using AclSet = std::set<Acl, LessByContent>;
 
-// Those of the request that exist already.
+// Returns the requested ACLs that already exist.
 AclSet existing(const protocol::CreateAclsRequest& request, const metadata::MetadataImage& image) {
   AclSet asked;
   for (const auto& creation : request.creations) asked.insert(acl_of(creation));
@@ -136,7 +137,7 @@ Answer<protocol::CreateAclsResponse> Controller::handle(const protocol::CreateAc
     if (!problem && known.contains(acl)) continue;
     if (!problem && answer.records.size() == max_records_per_request)
       problem = ApiError{ErrorCode::policy_violation,
-                         fmt::format("One request creates at most {} ACLs.", max_records_per_request)};
+                         fmt::format("A single request can create at most {} ACLs.", max_records_per_request)};
     if (problem) {
       result.error_code = problem->code;
       result.error_message = std::move(problem->message);
@@ -168,7 +169,7 @@ Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAc
     const auto found = search.find(filter);
     if (!found) {
       result.error_code = ErrorCode::invalid_request;
-      result.error_message = "The request has too many filters. Send this one in another request.";
+      result.error_message = "The request has too many filters. Send this filter in a separate request.";
       continue;
     }
     for (const Acl* acl : *found) {
@@ -186,7 +187,7 @@ Answer<protocol::DeleteAclsResponse> Controller::handle(const protocol::DeleteAc
       result.matching_acls.clear();
       result.error_code = ErrorCode::invalid_request;
       result.error_message =
-          fmt::format("One request deletes at most {} ACLs: narrow the filter.", max_records_per_request);
+          fmt::format("A single request can delete at most {} ACLs: narrow the filter.", max_records_per_request);
     }
   }
   return answer;

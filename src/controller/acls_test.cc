@@ -26,7 +26,7 @@ CreateAclsRequest creating(std::vector<CreateAclsRequest::AclCreation> acls) {
   return request;
 }
 
-TEST(Acls, are_created_once) {
+TEST(Acls, creation_is_idempotent) {
   World world;
   const auto answer = world.send(creating({reading("a"), reading("b"), reading("a")}));
   EXPECT_EQ(answer.records.size(), 2U);
@@ -38,7 +38,7 @@ TEST(Acls, are_created_once) {
   EXPECT_TRUE(world.send(creating({reading("b")})).records.empty());
 }
 
-TEST(Acls, that_can_never_apply_are_refused_with_advice) {
+TEST(Acls, invalid_acls_are_rejected_with_advice) {
   World world;
   const auto refusal = [&](const std::function<void(CreateAclsRequest::AclCreation&)>& change) {
     auto acl = reading("t");
@@ -60,7 +60,7 @@ TEST(Acls, that_can_never_apply_are_refused_with_advice) {
   EXPECT_THAT(refusal([](auto& acl) { acl.host = "10.0.0.0/33"; }), HasSubstr("10.1.0.0/16"));
 }
 
-TEST(Acls, are_deleted_by_filters_that_may_overlap) {
+TEST(Acls, delete_filters_may_overlap) {
   World world;
   auto all_of_them = reading("pre");
   all_of_them.resource_pattern_type = 4;

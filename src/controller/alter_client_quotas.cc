@@ -33,9 +33,10 @@ std::optional<ApiError> check_entity(const QuotaEntity& entity) {
   if (ip == entity.end()) return std::nullopt;
   if (entity.size() > 1)
     return invalid_quota("Invalid quota entity combination, IP entity should not be combined with User or ClientId");
-  // Apache Kafka would also look up the name of a host, each broker for itself.
+  // Unlike Apache Kafka, where each broker resolves host names itself, only addresses are accepted.
   if (ip->second && !metadata::is_ipv4(*ip->second) && !metadata::is_ipv6(*ip->second))
-    return invalid_quota(fmt::format("{} is not a valid IP address. Give the address instead of a name.", *ip->second));
+    return invalid_quota(
+        fmt::format("{} is not a valid IP address. Specify an address instead of a host name.", *ip->second));
   return std::nullopt;
 }
 
@@ -56,7 +57,7 @@ std::optional<ApiError> check_value(ConfigTable table, const std::string& key, d
   return std::nullopt;
 }
 
-// Adds the records of one entity, or none if anything about it is wrong.
+// Appends the records for one entity, or none if the entity or any of its changes is invalid.
 std::optional<ApiError> alter_quotas(const quotas::ClientQuotas& now, const QuotaEntity& entity,
                                      const std::vector<AlterClientQuotasRequest::OpData>& changes,
                                      MetadataRecords& records) {
@@ -94,7 +95,7 @@ Answer<protocol::AlterClientQuotasResponse> Controller::handle(const AlterClient
     QuotaEntity entity;
     for (const auto& part : asked.entity) entity.insert_or_assign(part.entity_type, part.entity_name);
     const std::optional<ApiError> error = ++times_named[entity] > 1
-                                              ? invalid_quota("The request names this entity more than once.")
+                                              ? invalid_quota("Duplicate client quota entity in the request.")
                                               : alter_quotas(image()->client_quotas, entity, asked.ops, answer.records);
     auto& entry = answer.response.entries.emplace_back();
     for (const auto& [type, name] : entity) entry.entity.push_back({.entity_type = type, .entity_name = name});

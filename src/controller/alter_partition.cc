@@ -1,4 +1,4 @@
-// AlterPartition (KIP-497, KIP-903): a partition's leader proposes another ISR.
+// AlterPartition (KIP-497, KIP-903): a partition leader proposes a new ISR.
 #include <algorithm>
 #include <set>
 
@@ -38,11 +38,13 @@ std::vector<int32_t> ids_of(const Members& members) {
 
 // Checked in Kafka's order, because the leader reacts to each error differently.
 ErrorCode check_epochs(const Partition& partition, int32_t sender, const AlterPartitionRequest::PartitionData& asked) {
-  // The sender knows of later changes, so another controller must have made them.
+  // The sender has seen newer metadata than this controller, which must therefore have been deposed.
   if (asked.leader_epoch > partition.leader_epoch || asked.partition_epoch > partition.partition_epoch)
     return ErrorCode::not_controller;
   if (asked.leader_epoch < partition.leader_epoch) return ErrorCode::fenced_leader_epoch;
   if (sender != partition.leader) return ErrorCode::invalid_request;
+  // The partition epoch makes this a compare-and-set. A proposal based on older state could undo a concurrent change,
+  // such as the removal of a fenced broker from the ISR (KIP-497).
   if (asked.partition_epoch < partition.partition_epoch && !MOLDAU_MUTANT("stale-isr-taken"))
     return ErrorCode::invalid_update_version;
   return ErrorCode::none;
@@ -53,14 +55,14 @@ bool is_possible(const Partition& partition, const std::vector<int32_t>& isr, in
   if (distinct.size() != isr.size() || !distinct.contains(partition.leader)) return false;
   if (!std::ranges::all_of(isr, [&](int32_t broker) { return partition.has_replica(broker); })) return false;
   if (recovery_state == static_cast<int8_t>(LeaderRecoveryState::recovered)) return true;
-  // While the leader recovers from an unclean election, nobody can be in sync with it, and a recovery cannot begin
-  // again.
+  // KIP-704: while the leader is recovering from an unclean election it must be the only ISR member, and a recovered
+  // partition cannot go back to RECOVERING.
   return recovery_state == static_cast<int8_t>(LeaderRecoveryState::recovering) && isr.size() == 1 &&
          partition.leader_recovery_state == LeaderRecoveryState::recovering;
 }
 
-// What a process fetched says nothing about its successor, which may have lost records. So the broker must still have
-// the epoch in which it was seen in sync (KIP-903).
+// Fenced and shutting-down brokers may not join the ISR (KIP-841). A broker that restarted after the leader saw it
+// catch up may have lost records, so its broker epoch must also be unchanged (KIP-903).
 bool is_eligible(const MetadataImage& image, const AlterPartitionRequest::BrokerState& member) {
   if (!image.is_active(member.broker_id) && !MOLDAU_MUTANT("fenced-broker-joins-isr")) return false;
   return member.broker_epoch == unchecked_broker_epoch || MOLDAU_MUTANT("broker-epoch-not-checked") ||
@@ -79,7 +81,7 @@ void describe(const Partition& partition, AlterPartitionResponse::PartitionData&
 
 Answer<AlterPartitionResponse> Controller::handle(const AlterPartitionRequest& request, const RequestContext& context) {
   Answer<AlterPartitionResponse> answer;
-  if (request.topics.empty()) return answer;  // Kafka does not even check the epoch then
+  if (request.topics.empty()) return answer;  // like Kafka, skip even the broker epoch check
   const MetadataImage& now = *image();
   const metadata::Broker* sender = now.find_broker(request.broker_id);
   if (sender == nullptr || sender->epoch != request.broker_epoch) {
@@ -108,7 +110,7 @@ Answer<AlterPartitionResponse> Controller::handle(const AlterPartitionRequest& r
     const Partition next =
         metadata::with_change(*partition, std::get<protocol::PartitionChangeRecord>(record->message));
     answer.records.push_back(std::move(*record));
-    // The new ISR may complete a reassignment that takes this leader away.
+    // The new ISR may complete a reassignment that removes this leader.
     if (next.leader != sender->id) return ErrorCode::new_leader_elected;
     describe(next, result);
     return ErrorCode::none;

@@ -20,7 +20,7 @@ class IsrWorld : public World {
   [[nodiscard]] int32_t leader() { return partition("t").leader; }
   [[nodiscard]] int32_t follower() { return leader() == 3 ? 2 : 3; }
 
-  // A request of the leader, as if it had seen the newest metadata and fetches of every member.
+  // Builds the leader's request, using the current epochs of the partition and of every member.
   AlterPartitionRequest proposal(const std::vector<int32_t>& isr) {
     AlterPartitionRequest request;
     request.broker_id = leader();
@@ -62,7 +62,7 @@ TEST(AlterPartition, shrinks_and_expands_the_isr_without_a_new_leader_epoch) {
   EXPECT_EQ(world.log.size(), before) << "an unchanged ISR writes no record";
 }
 
-TEST(AlterPartition, members_that_leave_an_isr_below_the_minimum_stay_eligible) {
+TEST(AlterPartition, replicas_leaving_an_isr_below_min_isr_join_the_elr) {
   IsrWorld world;
   protocol::IncrementalAlterConfigsRequest minimum;
   minimum.resources.push_back({2, "t", {{"min.insync.replicas", 0, "2", {}}}, {}});
@@ -73,7 +73,7 @@ TEST(AlterPartition, members_that_leave_an_isr_below_the_minimum_stay_eligible) 
   EXPECT_EQ(world.partition("t").eligible_leader_replicas, ids({}));
 }
 
-TEST(AlterPartition, a_wrong_request_gets_the_error_that_tells_its_leader_what_to_do) {
+TEST(AlterPartition, invalid_requests_get_specific_error_codes) {
   IsrWorld world;
   const auto error_after = [&](const auto& change) {
     AlterPartitionRequest request = world.proposal({1, 2, 3});
@@ -107,12 +107,12 @@ TEST(AlterPartition, a_wrong_request_gets_the_error_that_tells_its_leader_what_t
   EXPECT_EQ(error_after([](Request&) {}), ErrorCode::none);
 }
 
-TEST(AlterPartition, a_restarted_follower_is_not_in_sync_because_of_what_it_fetched_before) {
+TEST(AlterPartition, follower_with_stale_broker_epoch_is_ineligible) {
   IsrWorld world;
   const int32_t follower = world.follower();
   world.propose(world.proposal({world.leader()}));
   const int64_t epoch_seen = world.image().find_broker(follower)->epoch;
-  world.heartbeat(follower, true);  // fenced, and its process starts again
+  world.heartbeat(follower, true);  // fenced, then restarted
   EXPECT_EQ(world.propose(world.proposal({world.leader(), follower})).error_code, ErrorCode::ineligible_replica);
   world.register_broker(follower);
   world.unfence(follower);
@@ -123,7 +123,7 @@ TEST(AlterPartition, a_restarted_follower_is_not_in_sync_because_of_what_it_fetc
   EXPECT_EQ(world.propose(request).error_code, ErrorCode::none);
 }
 
-TEST(AlterPartition, ends_a_leaders_recovery) {
+TEST(AlterPartition, completes_leader_recovery) {
   IsrWorld world;
   const int32_t leader = world.leader();
   protocol::PartitionChangeRecord unclean;
@@ -135,14 +135,14 @@ TEST(AlterPartition, ends_a_leaders_recovery) {
 
   AlterPartitionRequest request = world.proposal({leader, world.follower()});
   asked_in(request).leader_recovery_state = 1;
-  EXPECT_EQ(world.propose(request).error_code, ErrorCode::invalid_request) << "nobody is in sync during a recovery";
+  EXPECT_EQ(world.propose(request).error_code, ErrorCode::invalid_request) << "no ISR expansion during recovery";
   const auto recovered = world.propose(world.proposal({leader}));
   EXPECT_EQ(recovered.error_code, ErrorCode::none);
   EXPECT_EQ(recovered.leader_recovery_state, 0);
   EXPECT_EQ(world.partition("t").leader_recovery_state, metadata::LeaderRecoveryState::recovered);
 }
 
-TEST(AlterPartition, version_2_names_no_broker_epochs) {
+TEST(AlterPartition, version_2_has_no_broker_epochs) {
   IsrWorld world;
   AlterPartitionRequest request = world.proposal({});
   asked_in(request).new_isr = {world.leader()};

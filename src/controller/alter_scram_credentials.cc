@@ -1,5 +1,5 @@
-// AlterUserScramCredentials (KIP-554). The request has a salted password; the metadata keeps only what follows from it,
-// which does not suffice to log in.
+// AlterUserScramCredentials (KIP-554). The request carries the salted password; the metadata stores only the keys
+// derived from it, which are not enough to authenticate (RFC 5802).
 #include <map>
 #include <optional>
 
@@ -16,7 +16,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-// What a request asks for one user, and what comes of it.
+// The outcome for one user: a record or an error.
 struct UserChange {
   std::optional<metadata::MetadataRecord> record;
   std::optional<ApiError> error;

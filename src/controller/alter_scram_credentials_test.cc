@@ -27,7 +27,7 @@ std::map<std::string, ErrorCode> errors_of(const protocol::AlterUserScramCredent
   return errors;
 }
 
-TEST(AlterScramCredentials, keeps_the_keys_of_a_user_until_it_is_deleted) {
+TEST(AlterScramCredentials, stores_derived_keys_until_deleted) {
   World world;
   AlterUserScramCredentialsRequest request;
   put(request, "alice");
@@ -47,7 +47,7 @@ TEST(AlterScramCredentials, keeps_the_keys_of_a_user_until_it_is_deleted) {
   EXPECT_EQ(errors_of(world.send(deletion).response).at("alice"), ErrorCode::resource_not_found);
 }
 
-TEST(AlterScramCredentials, refuses_user_by_user) {
+TEST(AlterScramCredentials, reports_errors_per_user) {
   World world;
   AlterUserScramCredentialsRequest request;
   put(request, "good");

@@ -26,7 +26,7 @@ Answer<AssignReplicasToDirsResponse> Controller::handle(const AssignReplicasToDi
   for (const auto& asked_directory : request.directories) {
     auto& directory_answer = answer.response.directories.emplace_back();
     directory_answer.id = asked_directory.id;
-    // Reporting a replica in an offline directory resigns the broker's leadership of that partition.
+    // If the directory is offline, the broker leaves the partition's ISR and loses its leadership.
     const bool is_online = broker->has_online_directory(asked_directory.id);
     const PartitionEvent event{.broker_to_remove = is_online ? metadata::no_leader : broker->id,
                                .broker_of_directory = broker->id,

@@ -1,5 +1,5 @@
-// Elections that the controller holds by itself, now and then: leaderships return to the preferred replicas
-// (auto.leader.rebalance.enable), and partitions without a leader get any live one where the topic permits it.
+// Periodic elections: preferred leader election (auto.leader.rebalance.enable), and unclean leader election for
+// leaderless partitions whose topic allows it (unclean.leader.election.enable).
 #include <algorithm>
 
 #include "controller/controller.h"
@@ -13,7 +13,7 @@ using metadata::Partition;
 
 namespace {
 
-// More would burden the brokers with too many changes of role at once. The next call goes on.
+// Limits how many leadership changes the brokers must apply at a time. The next call handles the rest.
 constexpr size_t max_elections = 1000;
 
 bool can_return_to_preferred(const MetadataImage& image, const Partition& partition) {

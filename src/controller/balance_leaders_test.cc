@@ -1,4 +1,4 @@
-// Elections that nobody asks for.
+// Periodic leader elections.
 #include <gtest/gtest.h>
 
 #include "controller/world_for_test.h"
@@ -13,7 +13,7 @@ protocol::PartitionChangeRecord change_of(World& world, int32_t partition) {
   return record;
 }
 
-TEST(LeaderBalance, returns_leaderships_to_preferred_replicas_that_are_in_sync) {
+TEST(LeaderBalance, elects_preferred_replicas_that_are_in_sync) {
   World world(2);
   world.create("t", 4, 2);
   EXPECT_TRUE(world.controller().elect_preferred_leaders().empty());
@@ -21,7 +21,7 @@ TEST(LeaderBalance, returns_leaderships_to_preferred_replicas_that_are_in_sync) 
   EXPECT_TRUE(world.controller().elect_preferred_leaders().empty()) << "broker 2 is fenced";
   world.register_broker(2, world.image().find_broker(2)->epoch);
   world.unfence(2);
-  EXPECT_TRUE(world.controller().elect_preferred_leaders().empty()) << "broker 2 is behind";
+  EXPECT_TRUE(world.controller().elect_preferred_leaders().empty()) << "broker 2 is not in the ISR";
   for (int32_t i = 0; i < 4; ++i) {
     auto in_sync = change_of(world, i);
     in_sync.isr = ids({1, 2});
@@ -31,7 +31,7 @@ TEST(LeaderBalance, returns_leaderships_to_preferred_replicas_that_are_in_sync) 
   for (size_t i = 0; i < 4; ++i) EXPECT_EQ(world.partition("t", i).leader, world.partition("t", i).replicas.front());
 }
 
-TEST(LeaderBalance, elects_a_replica_that_is_behind_only_where_the_topic_permits_it) {
+TEST(LeaderBalance, elects_out_of_sync_replica_only_if_unclean_election_is_enabled) {
   World world(2);
   world.create("t", 1, 2);
   const int32_t leader = world.partition("t").leader;

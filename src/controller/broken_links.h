@@ -1,7 +1,7 @@
-// BrokenLinks: which brokers cannot reach each other, as their heartbeats report it. Kept in memory only, so a new
-// active controller starts without any.
+// BrokenLinks: tracks which brokers cannot reach each other, as reported in their heartbeats. Kept in memory only, so a
+// new active controller starts with no reports.
 //
-// Part of the controller. Times are monotonic milliseconds. It decides nothing: see cut_off_brokers.cc.
+// Owned by the controller. Times are monotonic milliseconds. The fencing policy is in cut_off_brokers.cc.
 #pragma once
 
 #include <cstdint>
@@ -24,11 +24,11 @@ class BrokenLinks {
               int64_t now_ms);
 
   // The active brokers that `broker` cannot reach, or that cannot reach it. A broker without a recent heartbeat has no
-  // broken links: it is probably down, and its session decides.
+  // broken links: it is probably down, and its session timeout handles that.
   [[nodiscard]] std::vector<int32_t> peers_of(const metadata::MetadataImage& image, int32_t broker,
                                               int64_t now_ms) const;
-  // The active brokers with the most broken links. Empty until they have been the same for so long that every broker
-  // has reported: the first report alone does not tell which end is at fault. Call it several times per interval.
+  // The active brokers with the most broken links. Empty until the set has been stable long enough for every broker to
+  // report, because the first report alone does not show which end is at fault. Call several times per interval.
   [[nodiscard]] std::vector<int32_t> worst_connected(const metadata::MetadataImage& image, int64_t now_ms);
 
  private:

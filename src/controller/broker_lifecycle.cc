@@ -1,5 +1,5 @@
-// Heartbeats of brokers, or their absence: fencing, unfencing, controlled shutdown and failed directories, with the
-// leader changes that they cause.
+// Broker heartbeats and session expiration (KIP-631): fencing, unfencing, controlled shutdown and log directory
+// failures, and the resulting leader changes.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -84,12 +84,12 @@ void Controller::add_offline_directories(const metadata::Broker& broker, const s
   records.push_back({std::move(change), change_of_log_dirs});
 }
 
-// A broker that led partitions goes on until every other broker has applied the records that name the new leaders.
-// Otherwise followers and clients would wait for a leader that is gone.
+// A former leader keeps running until every other active broker has applied the leader changes. Otherwise followers and
+// clients would wait for a leader that is gone.
 bool Controller::may_stop(const metadata::Broker& broker, const RequestContext& context) {
   if (!broker_topics_.led_by(broker.id).empty()) return false;
   if (!broker.in_controlled_shutdown || MOLDAU_MUTANT("leader-stops-before-others-know")) return true;
-  // An earlier controller may have begun this shutdown.
+  // A previous controller may have started this controlled shutdown.
   if (!sessions_.resigned_at(broker.id)) sessions_.resign(broker.id, context.next_offset - 1);
   const Offset resigned_at = *sessions_.resigned_at(broker.id);
   return std::ranges::all_of(image()->brokers, [&](const auto& entry) {
@@ -114,8 +114,8 @@ Answer<protocol::BrokerHeartbeatResponse> Controller::handle(const BrokerHeartbe
   // A broker's epoch is the offset of its registration record.
   answer.response.is_caught_up = request.current_metadata_offset >= broker->epoch;
   answer.response.is_fenced = broker->fenced;
-  // A heartbeat can arrive late, when a network works again, even from a process that has ended. It must not unfence a
-  // broker that was fenced after it was sent.
+  // A heartbeat can arrive late after a network partition heals, even from a process that has since exited. It must not
+  // unfence a broker that was fenced after the heartbeat was sent.
   const auto fenced_at = fenced_at_.find(broker->id);
   const bool knows_fencing = fenced_at == fenced_at_.end() || MOLDAU_MUTANT("late-heartbeat-unfences") ||
                              Offset(request.current_metadata_offset) >= fenced_at->second;

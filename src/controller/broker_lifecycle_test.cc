@@ -8,7 +8,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-TEST(BrokerLife, registration_unfencing_and_clean_restart_write_the_same_records_as_kafka) {
+TEST(BrokerLifecycle, registration_unfencing_and_clean_restart_write_the_same_records_as_kafka) {
   World world(0);
   size_t before = world.log.size();
   const int64_t epoch = world.register_broker(1);
@@ -45,7 +45,7 @@ TEST(BrokerLife, registration_unfencing_and_clean_restart_write_the_same_records
   EXPECT_EQ(world.partition("t").leader_recovery_state, metadata::LeaderRecoveryState::recovered);
 }
 
-TEST(BrokerLife, after_a_kill_the_only_replica_leads_again_and_is_marked_recovering) {
+TEST(BrokerLifecycle, only_replica_is_reelected_as_recovering_after_unclean_shutdown) {
   World world;
   world.create("t");
   world.restart();
@@ -61,7 +61,7 @@ TEST(BrokerLife, after_a_kill_the_only_replica_leads_again_and_is_marked_recover
   EXPECT_EQ(world.partition("t").leader_recovery_state, metadata::LeaderRecoveryState::recovering);
 }
 
-TEST(BrokerLife, without_elr_the_last_in_sync_replica_stays_in_the_isr) {
+TEST(BrokerLifecycle, without_elr_the_last_in_sync_replica_stays_in_the_isr) {
   World world;
   protocol::UpdateFeaturesRequest request;
   request.feature_updates.push_back({"eligible.leader.replicas.version", 0, false, 2, {}});
@@ -78,7 +78,7 @@ TEST(BrokerLife, without_elr_the_last_in_sync_replica_stays_in_the_isr) {
   EXPECT_EQ(world.partition("t").leader_recovery_state, metadata::LeaderRecoveryState::recovered);
 }
 
-TEST(BrokerLife, a_returning_broker_becomes_leader_only_if_there_is_none) {
+TEST(BrokerLifecycle, a_returning_broker_becomes_leader_only_if_there_is_none) {
   World world(3);
   world.create("t", 6, 3);
   world.shut_down(2);
@@ -94,7 +94,7 @@ TEST(BrokerLife, a_returning_broker_becomes_leader_only_if_there_is_none) {
   EXPECT_EQ(world.partition("t", 0).isr.size(), 2U) << "only the leader adds a replica to the ISR";
 }
 
-TEST(BrokerLife, invalid_registrations_are_refused_as_in_kafka) {
+TEST(BrokerLifecycle, invalid_registrations_are_rejected_as_in_kafka) {
   World world(2);
   LocalNode node;
   node.node_id = 3;
@@ -129,7 +129,7 @@ TEST(BrokerLife, invalid_registrations_are_refused_as_in_kafka) {
   EXPECT_EQ(code_of(broker_registration(node, -1)), ErrorCode::none);
 }
 
-TEST(BrokerLife, the_same_incarnation_keeps_its_epoch_and_stays_unfenced) {
+TEST(BrokerLifecycle, the_same_incarnation_keeps_its_epoch_and_stays_unfenced) {
   World world;
   const metadata::Broker broker = *world.image().find_broker(1);
   LocalNode node{1, "c", broker.incarnation_id, {{"PLAINTEXT", "elsewhere", 9093, 0}}, {}, {id_of(-1)}};
@@ -139,7 +139,7 @@ TEST(BrokerLife, the_same_incarnation_keeps_its_epoch_and_stays_unfenced) {
   EXPECT_EQ(world.image().find_broker(1)->endpoints.front().host, "elsewhere");
 }
 
-TEST(BrokerLife, a_stale_epoch_is_rejected) {
+TEST(BrokerLifecycle, a_stale_epoch_is_rejected) {
   World world;
   protocol::BrokerHeartbeatRequest stale;
   stale.broker_id = 1;
@@ -147,7 +147,7 @@ TEST(BrokerLife, a_stale_epoch_is_rejected) {
   EXPECT_EQ(world.send(stale).response.error_code, ErrorCode::stale_broker_epoch);
 }
 
-TEST(BrokerLife, a_late_heartbeat_does_not_unfence_a_broker_that_has_left_since) {
+TEST(BrokerLifecycle, a_delayed_heartbeat_does_not_unfence_a_stopped_broker) {
   World world(2);
   protocol::BrokerHeartbeatRequest late;
   late.broker_id = 2;
@@ -155,12 +155,12 @@ TEST(BrokerLife, a_late_heartbeat_does_not_unfence_a_broker_that_has_left_since)
   late.current_metadata_offset = world.end().value() - 1;
   world.shut_down(2);
   EXPECT_TRUE(world.send(late).response.is_fenced);
-  world.restart();  // the next controller does not fall for it either
+  world.restart();  // nor after a controller failover
   EXPECT_TRUE(world.send(late).response.is_fenced);
   world.unfence(2);
 }
 
-TEST(BrokerLife, an_unknown_broker_cannot_be_unregistered) {
+TEST(BrokerLifecycle, an_unknown_broker_cannot_be_unregistered) {
   World world(2);
   world.create("t", 1, 2);
   protocol::UnregisterBrokerRequest request;
@@ -172,11 +172,11 @@ TEST(BrokerLife, an_unknown_broker_cannot_be_unregistered) {
   EXPECT_EQ(world.partition("t").leader, 1);
 }
 
-TEST(UnregisterController, removes_only_another_controller_that_is_registered) {
+TEST(UnregisterController, rejects_the_active_controller_and_unknown_ids) {
   World world;
   protocol::UnregisterControllerRequest request;
   request.controller_id = 1;
-  EXPECT_EQ(world.send(request).response.error_code, ErrorCode::invalid_request) << "the active one";
+  EXPECT_EQ(world.send(request).response.error_code, ErrorCode::invalid_request) << "the active controller";
   request.controller_id = 2;
   EXPECT_EQ(world.send(request).response.error_code, ErrorCode::controller_id_not_registered);
   protocol::ControllerRegistrationRequest registration;
@@ -249,7 +249,7 @@ TEST(LogDirectories, replicas_in_an_offline_directory_do_not_lead) {
   EXPECT_EQ(world.partition("t", 1).leader, 1);
 }
 
-TEST(LogDirectories, unknown_topics_and_partitions_are_refused) {
+TEST(LogDirectories, unknown_topics_and_partitions_are_rejected) {
   World world;
   world.create("t");
   const Uuid topic = world.image().find_topic("t")->id;

@@ -1,4 +1,4 @@
-// Lists of brokers as they stand in the metadata: short, without repeats, and in an order that matters.
+// Helpers for broker id lists, such as replicas and the ISR. The lists are short, ordered and free of duplicates.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Brokers and controllers register, and brokers are unregistered.
+// Broker and controller registration and unregistration (KIP-631, KIP-919).
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -77,12 +77,14 @@ Answer<protocol::BrokerRegistrationResponse> Controller::handle(const BrokerRegi
     return answer;
   };
   if (request.cluster_id != options_.cluster_id) return refuse(ErrorCode::inconsistent_cluster_id);
-  // The node ids of controllers and brokers are of one kind.
+  // Controllers and brokers share one node id space.
   if (!options_.is_broker && request.broker_id == options_.node_id)
     return refuse(ErrorCode::duplicate_broker_registration);
   if (request.is_migrating_zk_broker) return refuse(ErrorCode::broker_id_not_registered);
   const metadata::Broker* existing = now.find_broker(request.broker_id);
   const bool is_same = existing != nullptr && existing->incarnation_id == request.incarnation_id;
+  // Reject a new incarnation while the old one has a live session. Otherwise two processes with the same node.id would
+  // keep displacing each other.
   if (existing != nullptr && !is_same && !existing->fenced && sessions_.is_taken(existing->id, context.now_ms))
     return refuse(ErrorCode::duplicate_broker_registration);
   if (const ErrorCode code = check_directories(now, request); code != ErrorCode::none) return refuse(code);

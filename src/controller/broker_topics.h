@@ -1,7 +1,7 @@
-// BrokerTopics: in which topics a broker has replicas, and in which it leads. An event on one broker then costs what
-// the broker has, not what the cluster has.
+// BrokerTopics: an index of the topics in which each broker has replicas or leads partitions. It makes the cost of a
+// broker event proportional to that broker's topics, not to the whole cluster.
 //
-// Part of the controller, which updates it with every image.
+// Owned by the controller, which updates it with every new image.
 #pragma once
 
 #include <cstdint>
@@ -14,14 +14,14 @@ namespace moldau::controller {
 
 class BrokerTopics {
  public:
-  // Topics by id, with the number of partitions that count.
+  // Topic id -> number of matching partitions.
   using Topics = std::map<Uuid, int32_t>;
 
   explicit BrokerTopics(const metadata::MetadataImage& image);
   void update(const metadata::MetadataImage& before, const metadata::PublishedMetadata& after);
 
   [[nodiscard]] const Topics& with_replicas_on(int32_t broker) const { return find(replicas_, broker); }
-  // metadata::no_leader: the topics with partitions that nobody leads.
+  // Pass metadata::no_leader to get the topics with leaderless partitions.
   [[nodiscard]] const Topics& led_by(int32_t broker) const { return find(leaders_, broker); }
   friend bool operator==(const BrokerTopics&, const BrokerTopics&) = default;
 

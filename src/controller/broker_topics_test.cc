@@ -7,7 +7,7 @@
 namespace moldau::controller::test {
 namespace {
 
-TEST(BrokerTopics, after_every_record_are_what_the_whole_image_says) {
+TEST(BrokerTopics, incremental_updates_match_a_full_rebuild) {
   World world(4);
   world.create("a", 5, 3);
   world.create("b", 2, 2);
@@ -35,7 +35,7 @@ TEST(BrokerTopics, after_every_record_are_what_the_whole_image_says) {
   EXPECT_TRUE(kept.led_by(1).empty());
   EXPECT_FALSE(kept.led_by(3).empty());
   EXPECT_FALSE(kept.with_replicas_on(1).empty());
-  EXPECT_FALSE(kept.led_by(metadata::no_leader).empty()) << "broker 1 had a partition alone";
+  EXPECT_FALSE(kept.led_by(metadata::no_leader).empty()) << "broker 1 had the only replica of a partition";
 }
 
 }  // namespace

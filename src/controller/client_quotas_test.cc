@@ -1,4 +1,4 @@
-// Changes of quotas, and the quota of changes to topics (KIP-546, KIP-599).
+// AlterClientQuotas (KIP-546) and controller mutation quotas (KIP-599).
 #include <gtest/gtest.h>
 
 #include <cmath>
@@ -21,7 +21,7 @@ AlterClientQuotasRequest::EntryData quota_change(const Entity& entity, std::stri
   return entry;
 }
 
-// The error's message, or the number of records.
+// Returns the error message, or the record count on success.
 std::string alter(World& world, const Entity& entity, const std::string& key, std::optional<double> value) {
   AlterClientQuotasRequest request;
   request.entries.push_back(quota_change(entity, key, value));
@@ -31,7 +31,7 @@ std::string alter(World& world, const Entity& entity, const std::string& key, st
   return entry.error_message.value_or(std::to_string(answer.records.size()));
 }
 
-TEST(AlterClientQuotas, sets_and_removes_what_differs) {
+TEST(AlterClientQuotas, writes_records_only_for_actual_changes) {
   World world;
   EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", fallback}}, "producer_byte_rate", 1000), "1");
   EXPECT_EQ(alter(world, {{"user", "ann"}, {"client-id", fallback}}, "producer_byte_rate", 1000), "0");
@@ -44,7 +44,7 @@ TEST(AlterClientQuotas, sets_and_removes_what_differs) {
   EXPECT_EQ(world.image().client_quotas.size(), 1U);
 }
 
-TEST(AlterClientQuotas, refuses_what_makes_no_sense) {
+TEST(AlterClientQuotas, rejects_invalid_entities_and_values) {
   World world;
   const Entity ann{{"user", "ann"}};
   EXPECT_EQ(alter(world, {}, "producer_byte_rate", 1), "Invalid empty client quota entity");
@@ -53,7 +53,7 @@ TEST(AlterClientQuotas, refuses_what_makes_no_sense) {
   EXPECT_EQ(alter(world, {{"ip", "::1"}, {"user", "ann"}}, "connection_creation_rate", 1),
             "Invalid quota entity combination, IP entity should not be combined with User or ClientId");
   EXPECT_EQ(alter(world, {{"ip", "10.0.0.256"}}, "connection_creation_rate", 1),
-            "10.0.0.256 is not a valid IP address. Give the address instead of a name.");
+            "10.0.0.256 is not a valid IP address. Specify an address instead of a host name.");
   EXPECT_EQ(alter(world, ann, "connection_creation_rate", 1), "Invalid configuration key connection_creation_rate");
   EXPECT_EQ(alter(world, ann, "producer_byte_rate", 0), "Quota producer_byte_rate must be greater than 0");
   EXPECT_EQ(alter(world, ann, "request_percentage", std::nan("")), "Quota request_percentage must be a finite number");
@@ -93,8 +93,8 @@ class MutationQuotaTest : public testing::Test {
   const Requester ann_{"ann", "app"};
 };
 
-TEST_F(MutationQuotaTest, refuses_new_clients_and_delays_old_ones) {
-  // Eleven seconds' worth may come at once, and the last request may exceed it.
+TEST_F(MutationQuotaTest, rejects_new_api_versions_and_throttles_old_ones) {
+  // The burst is eleven seconds' worth of quota, and the last request may overdraw it.
   EXPECT_EQ(create("a", 21, 7, &ann_).topics.at(0).error_code, ErrorCode::none);
   EXPECT_EQ(create("b", 5, 7, &ann_).throttle_time_ms, 0);
   const auto refused = create("c", 1, 6, &ann_);
@@ -122,7 +122,7 @@ TEST_F(MutationQuotaTest, counts_new_partitions_and_deleted_topics) {
   EXPECT_EQ(deleted.response.throttle_time_ms, 1000);
 }
 
-TEST_F(MutationQuotaTest, concerns_neither_nodes_nor_other_clients) {
+TEST_F(MutationQuotaTest, does_not_apply_to_nodes_or_other_clients) {
   const Requester bob{"bob", "app"};
   create("a", 100, 7, &ann_);
   EXPECT_EQ(create("b", 100, 7, &bob).throttle_time_ms, 0);

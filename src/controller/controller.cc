@@ -42,7 +42,7 @@ static constexpr size_t voters_of_durable_cluster = 3;
 static constexpr int32_t durable_min_insync_replicas = 2;
 
 MetadataRecords Controller::activate(const MetadataRecords& bootstrap, int64_t now_ms, size_t voters) {
-  // Without a session, a broker that died with the last controller would lead forever.
+  // Without a session, a broker that failed along with the previous controller would remain a leader forever.
   sessions_ = Sessions(options_.node_id, options_.broker_session_timeout_ms);
   broken_links_ = BrokenLinks(options_.broker_session_timeout_ms / 2);
   cut_off_epochs_.clear();
@@ -110,6 +110,8 @@ Answer<protocol::AllocateProducerIdsResponse> Controller::handle(const protocol:
     answer.response.error_code = ErrorCode::unknown_server_error;
     return answer;
   }
+  // The end of the block is committed before the broker receives it, so no later controller can reuse these ids
+  // (KIP-730).
   protocol::ProducerIdsRecord record;
   record.broker_id = request.broker_id;
   record.broker_epoch = request.broker_epoch;

@@ -1,9 +1,10 @@
-// The active controller, without I/O. It turns a request into records and a response; only replaying the records
-// changes its state, so recovery and normal operation run the same code.
+// The active controller's state machine (KIP-631), with no I/O. It turns a request into records and a response. Only
+// replaying the records changes the metadata, so recovery and normal operation run the same code.
 //
 // The owner drives it on one thread. For each request it calls handle(), appends the records to the metadata log as one
-// batch, replays them at their offset, and sends the response once the batch is committed. It may send a response
-// without records at once, but never before the responses to earlier requests.
+// batch, replays them at their offset, and sends the response once the batch is committed. A response without records
+// needs no commit of its own, but must not overtake earlier responses, because it may reflect their uncommitted
+// records.
 #pragma once
 
 #include <cstdint>
@@ -77,32 +78,33 @@ struct Answer {
 
 // The context of a request.
 struct RequestContext {
-  int16_t version = 0;    // of the API
-  int64_t now_ms = 0;     // monotonic; measures broker sessions
+  int16_t version = 0;    // API version
+  int64_t now_ms = 0;     // monotonic; used for broker sessions
   Offset next_offset{0};  // the offset of the next record in the metadata log
-  // What the shards of this process have applied. If it is a broker too, this counts instead of its heartbeats.
+  // The metadata offset that this process's shards have applied. For the local broker of a combined node, it is used
+  // instead of the offset in its heartbeats.
   Offset applied_here{INT64_MAX};
-  const Requester* requester = nullptr;  // the client whose quotas count; null: a node asks
-  std::optional<std::string> obstacle_to_kraft_upgrade = std::nullopt;  // why kraft.version cannot be raised now
+  const Requester* requester = nullptr;  // the client to charge quotas to; null for requests from nodes
+  std::optional<std::string> obstacle_to_kraft_upgrade = std::nullopt;  // why kraft.version cannot be upgraded now
 };
 
-// A broker that sends heartbeats, but has no working connection with some others.
+// A broker that sends heartbeats but is partitioned from some of its peers.
 struct CutOffBroker {
   int32_t id = -1;
   std::vector<int32_t> peers;
-  bool is_fenced = false;  // false: some partitions would stop without it
+  bool is_fenced = false;  // false if fencing it would make a partition unavailable
   friend bool operator==(const CutOffBroker&, const CutOffBroker&) = default;
 };
 
 struct ControllerOptions {
   int32_t node_id = 1;
-  bool is_broker = true;  // the node is a broker too
+  bool is_broker = true;  // combined mode
   std::string cluster_id;
   int32_t default_num_partitions = 1;
-  int16_t default_replication_factor = 1;  // -1: as default_replication_factor() says
+  int16_t default_replication_factor = 1;  // -1: use default_replication_factor()
   bool delete_topic_enable = true;
   int32_t default_min_insync_replicas = 1;              // from the static configuration
-  bool default_unclean_leader_election_enable = false;  // likewise
+  bool default_unclean_leader_election_enable = false;  // from the static configuration
   int64_t broker_session_timeout_ms = 9000;
   // How often the owner calls elect_preferred_leaders() and elect_unclean_leaders(); 0: never.
   int64_t leader_balance_interval_ms = 300'000;
@@ -110,7 +112,7 @@ struct ControllerOptions {
   quotas::Window mutation_quota_window;                           // controller.quota.window.*
   metadata::ConfigContext config;                                 // `fixed` must outlive the controller
   std::function<Uuid()> random_uuid;                              // never a reserved id
-  std::function<uint64_t()> random = [] { return uint64_t{0}; };  // chooses where the placement of replicas starts
+  std::function<uint64_t()> random = [] { return uint64_t{0}; };  // picks the starting points for replica placement
 };
 
 // The maximum number of records for one request (Kafka's MAX_RECORDS_PER_USER_OP).
@@ -130,19 +132,21 @@ class Controller {
 
   // Returns the records to append when this controller becomes active, before the first request. For an empty log,
   // these are the bootstrap records (from bootstrap.checkpoint) in one transaction; otherwise, the abort of an
-  // unfinished transaction, if any. The sessions of all unfenced brokers begin now (`now_ms` is monotonic). A new
-  // cluster of three equal nodes or more starts with min.insync.replicas=2, unless the configuration has another value.
+  // unfinished metadata transaction (KIP-868), if any. Starts a session for every unfenced broker at `now_ms`
+  // (monotonic). A new cluster of three or more combined nodes gets min.insync.replicas=2, unless it is configured
+  // explicitly.
   [[nodiscard]] metadata::MetadataRecords activate(const metadata::MetadataRecords& bootstrap, int64_t now_ms,
                                                    size_t voters = 1);
 
-  // Requests from clients. The caller has already checked access.
+  // Requests from clients. The caller has already authorized them.
   [[nodiscard]] Answer<protocol::CreateTopicsResponse> handle(const protocol::CreateTopicsRequest&,
                                                               const RequestContext&);
   [[nodiscard]] Answer<protocol::DeleteTopicsResponse> handle(const protocol::DeleteTopicsRequest&,
                                                               const RequestContext&);
   [[nodiscard]] Answer<protocol::CreatePartitionsResponse> handle(const protocol::CreatePartitionsRequest&,
                                                                   const RequestContext&);
-  // The node that got these two from the client has checked its own settings, and has applied log levels.
+  // For these two APIs, the node that received the request has already validated its own configs and applied log
+  // levels.
   [[nodiscard]] metadata::AlteredConfigs<protocol::AlterConfigsResponse> handle(const protocol::AlterConfigsRequest&,
                                                                                 const RequestContext&);
   [[nodiscard]] metadata::AlteredConfigs<protocol::IncrementalAlterConfigsResponse> handle(
@@ -179,18 +183,18 @@ class Controller {
   [[nodiscard]] Answer<protocol::ControllerRegistrationResponse> handle(const protocol::ControllerRegistrationRequest&,
                                                                         const RequestContext&);
 
-  // What the owner sees of the brokers' processes, sooner than by their silence.
+  // Early failure detection, ahead of the session timeout: the broker closed its connection, or its process is gone.
   void lose_broker(int32_t id) { sessions_.lose(id); }
   void end_broker(int32_t id);
-  // Fences one broker whose session has ended, and names it. Call it several times per session timeout, and again at
-  // once after it has fenced a broker, so that each election knows of the fenced brokers before it.
+  // Fences one broker whose session has expired, and returns its id. Call several times per session timeout, and again
+  // immediately after each fencing. Fencing one broker at a time lets each election see the previous fencings.
   [[nodiscard]] Answer<std::optional<int32_t>> fence_a_silent_broker(int64_t now_ms);
-  // Names the broker with the most broken links to others, and fences it if no partition needs it. Call it several
-  // times per session timeout.
+  // Returns the broker with the most broken links, and fences it unless a partition depends on it. Call several times
+  // per session timeout.
   [[nodiscard]] Answer<std::optional<CutOffBroker>> fence_a_cut_off_broker(int64_t now_ms);
-  // Gives leaderships back to the preferred replicas that are in sync.
+  // Moves leadership back to preferred replicas that are in the ISR.
   [[nodiscard]] metadata::MetadataRecords elect_preferred_leaders() const;
-  // Elects any live replica where there is no other choice and the topic permits it.
+  // Elects any live replica of a leaderless partition, if the topic allows unclean leader election.
   [[nodiscard]] metadata::MetadataRecords elect_unclean_leaders() const;
 
  private:
@@ -201,9 +205,9 @@ class Controller {
                                metadata::MetadataRecords& records) const;
   [[nodiscard]] bool may_stop(const metadata::Broker& broker, const RequestContext& context);
   [[nodiscard]] bool can_spare(int32_t broker, const std::vector<int32_t>& peers) const;
-  // Empty once a broker that was fenced for its broken links may return.
+  // The peers that a broker fenced for isolation still cannot reach. Empty once it may be unfenced.
   [[nodiscard]] std::vector<int32_t> peers_that_keep_fenced(const metadata::Broker& broker, int64_t now_ms);
-  // `strict_since`: the first version of the API whose clients know THROTTLING_QUOTA_EXCEEDED.
+  // `strict_since`: the first API version that supports THROTTLING_QUOTA_EXCEEDED.
   [[nodiscard]] MutationQuota mutation_quota(const RequestContext& context, int16_t strict_since) {
     return mutation_quotas_.of(context.requester, image()->client_quotas, context.now_ms,
                                context.version >= strict_since);
@@ -214,9 +218,10 @@ class Controller {
   BrokerTopics broker_topics_;
   Sessions sessions_;
   BrokenLinks broken_links_{options_.broker_session_timeout_ms / 2};
-  std::map<int32_t, int64_t> cut_off_epochs_;  // of the brokers that stay fenced while they have broken links
+  std::map<int32_t, int64_t> cut_off_epochs_;  // epochs of brokers that stay fenced while they have broken links
   MutationQuotas mutation_quotas_;
-  std::map<int32_t, Offset> fenced_at_;  // the record that fenced a broker last, if this controller has replayed it
+  // Offset of each broker's latest fencing record, if this controller replayed it.
+  std::map<int32_t, Offset> fenced_at_;
 };
 
 }  // namespace moldau::controller

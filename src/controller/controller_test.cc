@@ -29,7 +29,7 @@ TEST(Bootstrap, an_empty_log_starts_with_kafkas_records) {
   EXPECT_TRUE(world.controller().activate(bootstrap_records(), 0).empty()) << "only once";
 }
 
-TEST(Bootstrap, three_equal_nodes_begin_with_settings_that_lose_nothing) {
+TEST(Bootstrap, three_combined_nodes_default_to_min_isr_2) {
   const auto first_min_insync = [](size_t voters, bool is_broker, const metadata::ConfigMap& fixed) {
     ControllerOptions options;
     options.is_broker = is_broker;
@@ -42,7 +42,7 @@ TEST(Bootstrap, three_equal_nodes_begin_with_settings_that_lose_nothing) {
   };
   EXPECT_EQ(first_min_insync(3, true, {}), "2");
   EXPECT_EQ(first_min_insync(1, true, {}), "1");
-  EXPECT_EQ(first_min_insync(3, false, {}), "1") << "nobody knows how many brokers there will be";
+  EXPECT_EQ(first_min_insync(3, false, {}), "1") << "the number of brokers is unknown";
   EXPECT_EQ(first_min_insync(3, true, {{"min.insync.replicas", "1"}}), "1");
 }
 
@@ -59,7 +59,7 @@ TEST(Bootstrap, an_unfinished_transaction_is_aborted) {
   EXPECT_TRUE(same_content(world.image(), other.image()));
 }
 
-TEST(UpdateFeatures, gives_kafkas_answers) {
+TEST(UpdateFeatures, responses_match_kafka) {
   World world;
   const auto update = [&](const std::string& feature, int16_t level, int8_t type, bool validate_only = false) {
     protocol::UpdateFeaturesRequest request;

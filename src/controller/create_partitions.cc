@@ -21,7 +21,7 @@ using protocol::ErrorCode;
 namespace {
 
 using PartitionsTopic = CreatePartitionsRequest::CreatePartitionsTopic;
-using GrownTopics = std::map<std::string_view, int32_t>;  // the counts that a request has been granted so far
+using GrownTopics = std::map<std::string_view, int32_t>;  // partition counts accepted so far in this request
 
 const metadata::Topic* find_target(const MetadataImage& image, std::string_view topic) {
   return image.find_topic(metadata::schedule_target(image.find_configs(metadata::ResourceType::topic, topic)));
@@ -73,8 +73,8 @@ result<std::vector<metadata::Partition>, ApiError> new_partitions(const Metadata
                                      request.name, present, request.count)});
   if (protocol::is_internal_topic(request.name))
     return fail(ApiError{ErrorCode::invalid_topic_exception,
-                         fmt::format("The number of partitions of {} cannot change: "
-                                     "groups and transactions would move to coordinators that do not have their state.",
+                         fmt::format("The partition count of {} cannot change: groups and transactions would move to "
+                                     "coordinators that do not have their state.",
                                      request.name)});
   if (auto error = check_room_in_target(image, request, grown)) return fail(std::move(*error));
   const int32_t additional = request.count - present;

@@ -144,7 +144,7 @@ MetadataRecords records_of(const MetadataImage& image, const std::string& name, 
   topic.name = name;
   topic.topic_id = id;
   records.push_back({std::move(topic), 0});
-  // Configs precede the partitions, so that no broker creates a log with other settings.
+  // Config records precede the partition records, so that no broker creates a log with the wrong config.
   for (const auto& [key, value] : configs) {
     protocol::ConfigRecord record;
     record.resource_type = static_cast<int8_t>(metadata::ResourceType::topic);

@@ -1,6 +1,6 @@
-// Brokers that reach the controller, but not each other. As long as both lead partitions, neither can verify
-// transactions or write markers for the other. So one of them is fenced until the link works again. Apache Kafka has no
-// such rule.
+// Handles brokers that can reach the controller but not each other. While both lead partitions, neither can verify
+// transactions with the other or send it transaction markers, so one is fenced until the link recovers. Apache Kafka
+// has no such rule.
 #include <algorithm>
 #include <tuple>
 #include <utility>
@@ -25,7 +25,8 @@ bool is_only_possible_leader(const MetadataImage& image, const Partition& partit
   return has_all_records(broker) && std::ranges::none_of(partition.replicas, can_take_over);
 }
 
-// Whether acks=all works with this broker, which is cut off from `peers`, but not without it.
+// Whether the partition can meet min.insync.replicas with this broker, which is isolated from `peers`, but not without
+// it.
 bool completes_min_isr(const MetadataImage& image, const Partition& partition, int32_t broker, const Brokers& peers,
                        int32_t min_insync_replicas) {
   const auto required = std::min<int64_t>(min_insync_replicas, std::ssize(partition.replicas));
@@ -37,7 +38,7 @@ bool completes_min_isr(const MetadataImage& image, const Partition& partition, i
 
 }  // namespace
 
-// Fencing must not stop a partition that works.
+// Fencing must not make an available partition unavailable.
 bool Controller::can_spare(int32_t broker, const Brokers& peers) const {
   const MetadataImage& now = *image();
   for (const auto& [id, count] : broker_topics_.with_replicas_on(broker)) {
@@ -74,7 +75,8 @@ Answer<std::optional<CutOffBroker>> Controller::fence_a_cut_off_broker(int64_t n
   return answer;
 }
 
-// Its port refuses connections. If the process sends another heartbeat all the same, a firewall rejects them.
+// The broker's port refuses connections. If it still sends heartbeats, a firewall must be rejecting them, so treat it
+// as isolated to keep it from flapping.
 void Controller::end_broker(int32_t id) {
   sessions_.end(id);
   if (const metadata::Broker* broker = image()->find_broker(id);

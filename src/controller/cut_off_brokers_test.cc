@@ -17,8 +17,8 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
 // Three brokers, each of which leads a partition with three replicas.
-struct CutOffBrokers : ::testing::Test {
-  CutOffBrokers() { world.create("t", 3, 3); }
+struct IsolatedBrokers : ::testing::Test {
+  IsolatedBrokers() { world.create("t", 3, 3); }
 
   void create_on(const std::string& name, std::vector<int32_t> replicas) {
     protocol::CreateTopicsRequest request;
@@ -26,7 +26,7 @@ struct CutOffBrokers : ::testing::Test {
     ASSERT_EQ(world.send(request).response.topics.at(0).error_code, protocol::ErrorCode::none);
   }
 
-  // Each second has a heartbeat of every running broker, and a check.
+  // Each second, every running broker sends a heartbeat and the controller runs its check.
   void pass_seconds(int seconds) {
     for (int second = 0; second < seconds; ++second) {
       world.now_ms += 1000;
@@ -48,12 +48,12 @@ struct CutOffBrokers : ::testing::Test {
   World world{3, 100};
   std::set<int32_t> running{1, 2, 3};
   std::map<int32_t, std::vector<int32_t>> unreachable;  // what each broker reports
-  std::map<int32_t, std::vector<int32_t>> told;         // and what the controller responds
-  std::optional<CutOffBroker> named;                    // by the last check
-  std::vector<int32_t> fenced;                          // by all checks
+  std::map<int32_t, std::vector<int32_t>> told;         // the peers listed in each heartbeat response
+  std::optional<CutOffBroker> named;                    // result of the last check
+  std::vector<int32_t> fenced;                          // brokers fenced so far
 };
 
-TEST_F(CutOffBrokers, one_of_two_is_fenced_until_the_link_works) {
+TEST_F(IsolatedBrokers, one_end_is_fenced_until_the_link_recovers) {
   unreachable = {{1, {2}}, {2, {1}}};
   pass_seconds(30);
   EXPECT_THAT(fenced, ElementsAre(2));
@@ -67,7 +67,7 @@ TEST_F(CutOffBrokers, one_of_two_is_fenced_until_the_link_works) {
   EXPECT_THAT(told[2], IsEmpty());
 }
 
-TEST_F(CutOffBrokers, the_one_that_nobody_reaches_is_fenced) {
+TEST_F(IsolatedBrokers, broker_with_most_broken_links_is_fenced) {
   unreachable[3] = {1};
   pass_seconds(3);
   unreachable[2] = {1};
@@ -75,14 +75,14 @@ TEST_F(CutOffBrokers, the_one_that_nobody_reaches_is_fenced) {
   EXPECT_THAT(fenced, ElementsAre(1));
 }
 
-TEST_F(CutOffBrokers, of_two_the_one_with_fewer_leaderships_is_fenced) {
+TEST_F(IsolatedBrokers, tie_fences_the_broker_with_fewer_leaders) {
   create_on("more", {2, 1, 3});
   unreachable[1] = {2};
   pass_seconds(30);
   EXPECT_THAT(fenced, ElementsAre(1));
 }
 
-TEST_F(CutOffBrokers, a_silent_broker_is_left_to_its_session) {
+TEST_F(IsolatedBrokers, broker_without_heartbeats_is_left_to_the_session_timeout) {
   pass_seconds(1);
   running.erase(1);
   unreachable[3] = {1};
@@ -90,15 +90,15 @@ TEST_F(CutOffBrokers, a_silent_broker_is_left_to_its_session) {
   EXPECT_THAT(fenced, IsEmpty());
 }
 
-TEST_F(CutOffBrokers, the_only_replica_of_a_partition_is_not_fenced) {
+TEST_F(IsolatedBrokers, the_only_replica_of_a_partition_is_not_fenced) {
   create_on("only", {1});
   unreachable = {{2, {1}}, {3, {1}}};
   pass_seconds(30);
-  EXPECT_THAT(fenced, IsEmpty()) << "nor are the two sound ones";
+  EXPECT_THAT(fenced, IsEmpty()) << "the two healthy brokers are not fenced either";
   EXPECT_EQ(named, (CutOffBroker{.id = 1, .peers = {2, 3}, .is_fenced = false}));
 }
 
-TEST_F(CutOffBrokers, a_partition_that_works_keeps_its_min_isr) {
+TEST_F(IsolatedBrokers, fencing_preserves_min_isr) {
   world.append({cluster_min_insync_record(2)});
   create_on("pair", {3, 2});
   unreachable = {{1, {2}}, {2, {1}}};
@@ -106,7 +106,7 @@ TEST_F(CutOffBrokers, a_partition_that_works_keeps_its_min_isr) {
   EXPECT_THAT(fenced, ElementsAre(1));
 }
 
-TEST_F(CutOffBrokers, a_fenced_one_returns_when_a_partition_needs_it) {
+TEST_F(IsolatedBrokers, broker_is_unfenced_when_a_partition_needs_it) {
   world.append({cluster_min_insync_record(2)});
   unreachable = {{1, {2}}, {2, {1}}};
   pass_seconds(10);
@@ -116,7 +116,7 @@ TEST_F(CutOffBrokers, a_fenced_one_returns_when_a_partition_needs_it) {
   EXPECT_TRUE(world.image().is_active(2));
 }
 
-TEST_F(CutOffBrokers, reports_of_itself_or_of_unknown_brokers_are_ignored) {
+TEST_F(IsolatedBrokers, self_reports_and_unknown_brokers_are_ignored) {
   unreachable[1] = {1, -1, 77};
   pass_seconds(30);
   EXPECT_EQ(named, std::nullopt);

@@ -15,10 +15,10 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr int16_t first_level_with_tokens = 14;  // 3.6-IV2
-constexpr size_t longest_name = 1000;            // of a principal
+constexpr size_t longest_name = 1000;            // of a principal name
 constexpr size_t most_renewers = 100;
 
-// Both are at least 0.
+// Both arguments must be non-negative.
 int64_t later_by(int64_t now_ms, int64_t duration_ms) {
   return duration_ms > INT64_MAX - now_ms ? INT64_MAX : now_ms + duration_ms;
 }
@@ -44,7 +44,7 @@ protocol::DelegationTokenRecord record_of(const DelegationToken& token, int64_t 
           .unknown_tagged_fields = {}};
 }
 
-// Both requests name a token by its secret, which its owner and its renewers have.
+// Renew and expire requests identify a token by its HMAC. Only its owner and its renewers may send them.
 result<const DelegationToken*, ErrorCode> find_token(const MetadataImage& image, ByteView hmac,
                                                      const TokenCaller& caller, const TokenRules& rules) {
   if (const ErrorCode error = reason_against_tokens(image, rules); error != ErrorCode::none) return fail(error);
@@ -87,7 +87,7 @@ Answer<protocol::CreateDelegationTokenResponse> create_token(const MetadataImage
   auto refused = refuse_token<protocol::CreateDelegationTokenResponse>(reason_against_tokens(image, rules));
   if (refused.response.error_code != ErrorCode::none) return refused;
 
-  // A token is a record of the metadata, which every node keeps in memory.
+  // Tokens are metadata records, which every node keeps in memory, so their size is limited.
   const auto is_too_long = [](const std::string& name) { return name.size() > longest_name; };
   if (request.renewers.size() > most_renewers || is_too_long(request.owner_principal_name.value_or("")) ||
       std::ranges::any_of(request.renewers, is_too_long,
@@ -104,7 +104,7 @@ Answer<protocol::CreateDelegationTokenResponse> create_token(const MetadataImage
                         .expiration_timestamp_ms = 0,
                         .token_id = new_id.to_string()};
   if (request.owner_principal_name && !request.owner_principal_name->empty()) {
-    // Whoever logs in with the token is a user, whatever type the request names.
+    // Token authentication always yields a User principal, so the owner must be one.
     if (request.owner_principal_type != "User") {
       refused.response.error_code = ErrorCode::invalid_principal_type;
       return refused;
@@ -157,7 +157,7 @@ Answer<protocol::ExpireDelegationTokenResponse> expire_token(const MetadataImage
   const auto token = find_token(image, request.hmac, caller, rules);
   if (!token) return refuse_token<Response>(token.error());
   Answer<Response> answer;
-  if (request.expiry_time_period_ms < 0) {  // at once
+  if (request.expiry_time_period_ms < 0) {  // expire immediately
     answer.response.expiry_timestamp_ms = caller.now_ms;
     answer.records.push_back({protocol::RemoveDelegationTokenRecord{(*token)->token_id, {}}, 0});
     return answer;

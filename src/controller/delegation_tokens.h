@@ -1,6 +1,6 @@
-// Delegation tokens (KIP-48): requests become records and responses, as in Kafka's DelegationTokenControlManager.
+// Delegation tokens (KIP-48): turns requests into records and responses, like Kafka's DelegationTokenControlManager.
 //
-// Free functions without state: the tokens are in the image. Principals are texts such as "User:alice", as in the
+// Stateless free functions: the tokens are stored in the image. Principals are strings such as "User:alice", as in the
 // records.
 #pragma once
 
@@ -19,22 +19,23 @@
 
 namespace moldau::controller {
 
-// From the keys delegation.token.*.
+// The delegation.token.* configs.
 struct TokenRules {
-  std::string secret_key;  // empty: there are no tokens
+  std::string secret_key;  // empty: tokens are disabled
   int64_t max_lifetime_ms = 604'800'000;
   int64_t expiry_time_ms = 86'400'000;
-  // Of all tokens. Creating one needs no ACL, so an owner gets only a quarter. Beyond either: POLICY_VIOLATION.
+  // Limit on the total size of all tokens. Creating a token needs no ACL, so each owner may use only a quarter of it.
+  // Exceeding either limit returns POLICY_VIOLATION.
   int64_t max_bytes = INT64_MAX;
 };
 [[nodiscard]] TokenRules token_rules(const metadata::ConfigMap& given);
 
 struct TokenCaller {
   std::string principal;
-  int64_t now_ms = 0;  // by the wall clock
+  int64_t now_ms = 0;  // wall-clock time
 };
 
-// The request names the owner and the renewers; the caller is the owner if it names none.
+// The request specifies the owner and the renewers. The owner defaults to the caller.
 [[nodiscard]] Answer<protocol::CreateDelegationTokenResponse> create_token(
     const metadata::MetadataImage& image, const protocol::CreateDelegationTokenRequest& request,
     const TokenCaller& caller, const TokenRules& rules, const Uuid& new_id);
@@ -45,7 +46,7 @@ struct TokenCaller {
     const metadata::MetadataImage& image, const protocol::ExpireDelegationTokenRequest& request,
     const TokenCaller& caller, const TokenRules& rules);
 
-// Removes what has expired.
+// Returns records that remove expired tokens, at most max_records_per_request per call.
 [[nodiscard]] metadata::MetadataRecords remove_expired_tokens(const metadata::MetadataImage& image, int64_t now_ms);
 
 }  // namespace moldau::controller

@@ -31,7 +31,7 @@ struct DelegationTokens : testing::Test {
     ASSERT_EQ(created.error_code, ErrorCode::none);
     hmac = created.hmac;
   }
-  // The error, or how many milliseconds from now the token expires.
+  // Returns the error code and the token's expiry time relative to now_ms.
   std::pair<ErrorCode, int64_t> renew(const std::string& who, int64_t period_ms, int64_t at_ms = now_ms) {
     protocol::RenewDelegationTokenRequest request;
     request.hmac = hmac;
@@ -50,7 +50,7 @@ struct DelegationTokens : testing::Test {
   }
 };
 
-TEST_F(DelegationTokens, are_kept_without_their_secret) {
+TEST_F(DelegationTokens, are_stored_without_their_hmac) {
   ASSERT_EQ(image().delegation_tokens.size(), 1);
   const metadata::DelegationToken& token = image().delegation_tokens.begin()->second;
   EXPECT_EQ(token.owner, "User:alice");
@@ -60,7 +60,7 @@ TEST_F(DelegationTokens, are_kept_without_their_secret) {
   EXPECT_EQ(hmac.size(), 64);
 }
 
-TEST_F(DelegationTokens, may_belong_to_another_and_live_shorter) {
+TEST_F(DelegationTokens, support_a_different_owner_and_a_shorter_lifetime) {
   protocol::CreateDelegationTokenRequest request;
   request.owner_principal_type = "User";
   request.owner_principal_name = "carol";
@@ -79,7 +79,7 @@ TEST_F(DelegationTokens, may_belong_to_another_and_live_shorter) {
   EXPECT_EQ(create(request).error_code, ErrorCode::invalid_principal_type);
 }
 
-TEST_F(DelegationTokens, are_renewed_by_owner_and_renewers_until_their_end) {
+TEST_F(DelegationTokens, are_renewable_by_owner_and_renewers_until_max_lifetime) {
   EXPECT_EQ(renew("User:alice", -1, now_ms + 50), std::pair(ErrorCode::none, int64_t{150}));
   EXPECT_EQ(renew("User:bob", 20, now_ms + 150), std::pair(ErrorCode::none, int64_t{170}));
   EXPECT_EQ(renew("User:carol", -1).first, ErrorCode::delegation_token_owner_mismatch);
@@ -90,7 +90,7 @@ TEST_F(DelegationTokens, are_renewed_by_owner_and_renewers_until_their_end) {
   EXPECT_EQ(renew("User:alice", -1).first, ErrorCode::delegation_token_not_found);
 }
 
-TEST_F(DelegationTokens, end_when_they_are_told_to) {
+TEST_F(DelegationTokens, can_be_expired_on_request) {
   EXPECT_EQ(expire("User:carol", -1), ErrorCode::delegation_token_owner_mismatch);
   EXPECT_EQ(expire("User:alice", 10), ErrorCode::none);
   EXPECT_EQ(expire("User:alice", 10, now_ms + 11), ErrorCode::delegation_token_expired);
@@ -111,7 +111,7 @@ TEST_F(DelegationTokens, need_a_secret_key) {
   EXPECT_EQ(expire("User:alice", -1), ErrorCode::delegation_token_auth_disabled);
 }
 
-TEST_F(DelegationTokens, are_small_records) {
+TEST_F(DelegationTokens, oversized_requests_are_rejected) {
   protocol::CreateDelegationTokenRequest long_name;
   long_name.renewers.push_back({"User", std::string(32'765, 'a'), {}});
   EXPECT_EQ(create(long_name).error_code, ErrorCode::invalid_request);
@@ -120,7 +120,7 @@ TEST_F(DelegationTokens, are_small_records) {
   EXPECT_EQ(create(many).error_code, ErrorCode::invalid_request);
 }
 
-TEST_F(DelegationTokens, are_limited_for_each_owner_and_for_all) {
+TEST_F(DelegationTokens, are_limited_per_owner_and_in_total) {
   rules.max_bytes = 10'000;
   const auto create_all = [&](const std::string& owner) {
     int created = 0;

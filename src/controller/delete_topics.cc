@@ -15,7 +15,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-// The names and ids that occur once in a request. Duplicates have already been answered.
+// The topic names and ids in a request, before duplicates are rejected.
 struct TopicsGiven {
   std::vector<std::string> names;
   std::vector<Uuid> ids;

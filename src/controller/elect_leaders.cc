@@ -1,4 +1,4 @@
-// ElectLeaders: an election that an operator asks for, partition by partition (KIP-183, KIP-460).
+// ElectLeaders: operator-requested preferred and unclean elections (KIP-183, KIP-460).
 #include <fmt/format.h>
 
 #include "controller/controller.h"
@@ -24,7 +24,7 @@ bool has_wanted_leader(const metadata::Partition& partition, ElectionType type) 
                                          : partition.leader != metadata::no_leader;
 }
 
-// One request's elections: their results and the records that make them.
+// Runs one request's elections and collects their records.
 class Elections {
  public:
   Elections(const metadata::MetadataImage& image, const ControllerOptions& options, ElectionType type)

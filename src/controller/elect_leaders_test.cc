@@ -1,4 +1,4 @@
-// Elections that an operator asks for with kafka-leader-election.
+// Elections requested with kafka-leader-election.
 #include <gtest/gtest.h>
 
 #include "controller/world_for_test.h"
@@ -22,7 +22,7 @@ ErrorCode result_of(World& world, int8_t type, const std::string& topic, int32_t
   return response.replica_election_results.at(0).partition_result.at(0).error_code;
 }
 
-TEST(ElectLeaders, needs_nothing_where_the_wanted_leader_leads) {
+TEST(ElectLeaders, reports_unneeded_and_invalid_elections) {
   World world;
   world.create("t", 2);
   EXPECT_EQ(result_of(world, preferred, "t"), ErrorCode::election_not_needed);
@@ -39,7 +39,7 @@ TEST(ElectLeaders, needs_nothing_where_the_wanted_leader_leads) {
   EXPECT_TRUE(answer.response.replica_election_results[0].partition_result.empty());
 }
 
-TEST(ElectLeaders, gives_a_partition_back_to_its_preferred_replica) {
+TEST(ElectLeaders, elects_the_preferred_replica) {
   World world(2);
   world.create("t", 1, 2);
   const int32_t first = world.partition("t").replicas.front();
@@ -59,8 +59,8 @@ TEST(ElectLeaders, gives_a_partition_back_to_its_preferred_replica) {
   EXPECT_EQ(world.partition("t").isr, ids({1, 2}));
 }
 
-// What is left of a cluster whose other brokers never come back.
-TEST(ElectLeaders, takes_a_replica_that_is_not_in_sync_only_when_asked_for_an_unclean_election) {
+// The recovery path when the in-sync replicas are permanently lost.
+TEST(ElectLeaders, elects_out_of_sync_replica_only_in_unclean_election) {
   World world(2);
   world.create("t", 1, 2);
   const int32_t leader = world.partition("t").leader;

@@ -1,5 +1,5 @@
-// What a combined node tells its own controller: its registrations, with the features it supports, and the bootstrap
-// records of a new cluster. Plain values.
+// Builds the requests that a combined node sends to its own controller to register itself and its supported features,
+// and the bootstrap records of a new cluster.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace moldau::controller {
 struct LocalNode {
   int32_t node_id = 1;
   std::string cluster_id;
-  Uuid incarnation_id;                        // new for each start of the process
+  Uuid incarnation_id;                        // unique per process start
   std::vector<metadata::Endpoint> endpoints;  // advertised listeners of the broker or the controller
   std::optional<std::string> rack;
   std::vector<Uuid> log_dirs;

@@ -13,8 +13,8 @@ namespace moldau::controller {
 // The topic's own value, else the cluster's dynamic default, else `fallback` (from the static configuration).
 [[nodiscard]] int32_t effective_min_insync_replicas(const metadata::MetadataImage& image, std::string_view topic,
                                                     int32_t fallback);
-// The replicas of a new topic if nobody says how many: one more than acks=all needs, so that it survives the loss of a
-// broker, as far as there are so many brokers.
+// The replication factor of a new topic if none is specified: min.insync.replicas + 1, so that acks=all survives the
+// loss of a broker, capped at the broker count. Returns 1 if min.insync.replicas is 1.
 [[nodiscard]] int16_t default_replication_factor(const metadata::MetadataImage& image, int32_t min_insync_fallback);
 [[nodiscard]] bool effective_unclean_leader_election(const metadata::MetadataImage& image, std::string_view topic,
                                                      bool fallback);

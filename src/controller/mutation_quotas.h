@@ -1,6 +1,6 @@
-// MutationQuotas: how many partitions a client may create and delete in a second (KIP-599).
+// MutationQuotas: limits how many partitions a client may create and delete per second (KIP-599).
 //
-// Owned by the controller. The buckets are not in the metadata log: a new controller begins with full ones.
+// Owned by the controller. The token buckets are not persisted, so a new controller starts with full buckets.
 #pragma once
 
 #include <memory>
@@ -12,23 +12,23 @@
 
 namespace moldau::controller {
 
-// The client for whom a request is made.
+// The client on whose behalf a request is made.
 struct Requester {
-  std::string user;  // the name of its principal
+  std::string user;  // principal name
   std::string client_id;
 };
 
-// The quota during one request.
+// The quota as applied to one request.
 class MutationQuota {
  public:
   MutationQuota() = default;  // no limit
   MutationQuota(std::shared_ptr<quotas::Bucket> bucket, quotas::Terms terms, int64_t now_us, bool is_strict)
       : bucket_(std::move(bucket)), terms_(terms), now_us_(now_us), is_strict_(is_strict) {}
 
-  // Records that partitions are created or deleted. Clients that know the error get THROTTLING_QUOTA_EXCEEDED once the
-  // quota is exhausted, and nothing may change. Others only have to wait afterwards.
+  // Charges for created or deleted partitions. In strict mode, returns THROTTLING_QUOTA_EXCEEDED once the quota is
+  // exhausted, and the caller must not make the change. Older clients are only throttled afterwards.
   [[nodiscard]] std::optional<metadata::ApiError> charge(size_t partitions);
-  // For the response.
+  // The throttle time to return in the response.
   [[nodiscard]] int32_t throttle_time_ms() const { return throttle_time_ms_; }
 
  private:

@@ -22,7 +22,7 @@ bool is_cordoned(const metadata::Broker& broker, const Uuid& directory) {
          std::ranges::find(*broker.cordoned_log_dirs, directory) != broker.cordoned_log_dirs->end();
 }
 
-// A broker with all its directories cordoned takes no new replicas (KIP-1066).
+// A broker whose directories are all cordoned gets no new replicas (KIP-1066).
 bool is_usable(const metadata::Broker& broker) {
   return broker.log_dirs.empty() ||
          !std::ranges::all_of(broker.log_dirs, [&](const Uuid& directory) { return is_cordoned(broker, directory); });
@@ -91,8 +91,8 @@ result<std::vector<metadata::Partition>, ApiError> placed_partitions(const Metad
     return fail(ApiError{ErrorCode::invalid_replication_factor, std::move(why)});
   };
   std::vector<UsableBroker> brokers;
-  // A broker that is stopping or has stopped is the last choice, but a choice: a rolling restart must not prevent
-  // topics that need every broker.
+  // Fenced and shutting-down brokers are used as a last resort, so that a rolling restart does not block the creation
+  // of topics that need every broker.
   for (const auto& [id, broker] : image.brokers)
     if (is_usable(*broker)) brokers.push_back({id, broker->rack, !image.is_active(id)});
   const size_t unfit = std::erase_if(brokers, [&](const UsableBroker& broker) {
@@ -100,8 +100,8 @@ result<std::vector<metadata::Partition>, ApiError> placed_partitions(const Metad
   });
   if (unfit > 0 && std::cmp_less(brokers.size(), replication_factor))
     return cannot(
-        fmt::format("Only {} broker(s) can hold a schedule topic; {} run Apache Kafka or an earlier Moldau. Lower the "
-                    "replication factor, or add Moldau brokers.",
+        fmt::format("Only {} broker(s) can host a schedule topic; {} run Apache Kafka or an older Moldau version. "
+                    "Lower the replication factor, or add Moldau brokers.",
                     brokers.size(), unfit));
   auto placed = place_replicas(brokers, count, replication_factor, random);
   if (!placed) return cannot(placed.error());

@@ -21,17 +21,17 @@ namespace moldau::controller {
 [[nodiscard]] std::optional<metadata::Partition> new_partition(const metadata::MetadataImage& image, int32_t index,
                                                                std::vector<int32_t> replicas);
 
-// Checks a client's list of replicas: not empty, only registered brokers, no duplicates, the same length as the others.
-// A broker whose directories are all cordoned may be named only if it is among the partition's `current` replicas.
-// So may a broker of Apache Kafka for a schedule topic.
+// Validates a manual replica assignment: non-empty, only registered brokers, no duplicates, and the expected
+// replication factor. A fully cordoned broker, or an Apache Kafka broker for a schedule topic, is allowed only if it is
+// already among the partition's `current` replicas.
 [[nodiscard]] std::optional<metadata::ApiError> check_manual_assignment(const metadata::MetadataImage& image,
                                                                         const std::vector<int32_t>& replicas,
                                                                         std::optional<size_t> replication_factor,
                                                                         bool is_schedule,
                                                                         const std::vector<int32_t>& current = {});
 
-// Places `count` partitions, starting at `first_index`, with the striped placer; those of a schedule topic only on
-// Moldau's brokers.
+// Places `count` partitions, starting at `first_index`, with the striped placer. Schedule topics are placed only on
+// Moldau brokers.
 [[nodiscard]] result<std::vector<metadata::Partition>, metadata::ApiError> placed_partitions(
     const metadata::MetadataImage& image, int32_t first_index, int32_t count, int16_t replication_factor,
     bool is_schedule, const std::function<uint64_t()>& random);

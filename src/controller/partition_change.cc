@@ -24,8 +24,9 @@ struct Target {
   bool is_unclean = false;
 };
 
-// A reassignment ends once the added replicas are in sync, so a dead replica that stays does not hold it up
-// (KAFKA-19975). One that lowers the replication factor could shrink the ISR, and waits for all that stay.
+// A reassignment completes once the adding replicas are in the ISR, so an offline retained replica does not block it
+// (KAFKA-19975). If it lowers the replication factor, completing could shrink the ISR, so it waits for all target
+// replicas.
 void complete_reassignment(Target& target) {
   const Assignment& now = target.assignment;
   if (now.adding.empty() && now.removing.empty()) return;
@@ -37,8 +38,9 @@ void complete_reassignment(Target& target) {
   target.isr = std::move(isr);
 }
 
-// While the ISR is smaller than min.insync.replicas, brokers that leave it stay eligible, because the high watermark
-// cannot advance without them (KIP-966). A broker that shut down uncleanly does not.
+// KIP-966: while the ISR is below min.insync.replicas the high watermark cannot advance, so replicas that leave the ISR
+// still have every committed record and join the ELR. A broker that shut down uncleanly is excluded, because it may
+// have lost unflushed records.
 Brokers next_elr(const Partition& partition, const Target& target, const PartitionEvent& event,
                  const PartitionRules& rules) {
   const Brokers& replicas = target.assignment.replicas;
@@ -84,6 +86,7 @@ void elect(const Partition& partition, const PartitionEvent& event, const Partit
     return has_its_log(broker) && broker != event.broker_to_remove && broker != event.broker_shut_down_uncleanly &&
            (broker == event.broker_to_add || rules.is_active(broker));
   };
+  // Only ISR and ELR members are known to have every committed record. Electing any other replica may lose data.
   const auto is_clean_choice = [&](int32_t broker) {
     return (contains(target.isr, broker) || (target.isr.empty() && contains(target.elr, broker))) && may_lead(broker);
   };
@@ -99,7 +102,8 @@ void elect(const Partition& partition, const PartitionEvent& event, const Partit
     target.leader = *found;
     return;
   }
-  // If the ISR and the ELR are empty, the last known leader has the most complete log.
+  // If the ISR and the ELR are both empty, the last known leader most likely has the most complete log. It may still
+  // have lost records, so the election counts as unclean.
   if (rules.eligible_leader_replicas && target.isr.empty() && target.elr.empty() &&
       partition.last_known_elr.size() == 1 && may_lead(partition.last_known_elr.front())) {
     target.leader = partition.last_known_elr.front();
@@ -118,10 +122,10 @@ void elect(const Partition& partition, const PartitionEvent& event, const Partit
   target.is_unclean = true;
 }
 
-// Also takes the new leader out of the target's ELR.
+// Also removes the new leader from the target ELR.
 void write_leader(const Partition& partition, Target& target, protocol::PartitionChangeRecord& record) {
   if (target.leader == partition.leader) {
-    // Naming the leader raises its epoch, so that no removed replica is taken for a follower.
+    // Setting the leader bumps the leader epoch, which fences fetches from the removed replicas.
     if (!contains_all(target.assignment.replicas, partition.replicas)) record.leader = partition.leader;
     return;
   }
@@ -170,7 +174,8 @@ std::optional<metadata::MetadataRecord> partition_change(const Uuid& topic_id, c
   write_leader(partition, target, record);
   write_assignment(partition, target, rules, record);
   if (target.elr != partition.eligible_leader_replicas) record.eligible_leader_replicas = target.elr;
-  // Without the ELR feature, the last member stays in the ISR even when it no longer leads.
+  // Without the ELR feature, the last member stays in the ISR even when it is offline. Otherwise no replica would
+  // qualify for a clean election later.
   if (!record.isr && target.isr != partition.isr && (!target.isr.empty() || rules.eligible_leader_replicas))
     record.isr = target.isr;
   if (rules.version->is_leader_epoch_bumped_on_isr_shrink() && record.leader == no_change.leader && record.isr &&

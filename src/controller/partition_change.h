@@ -1,5 +1,5 @@
-// How an event changes one partition: its replicas, leader, ISR and eligible leader replicas (ELR, KIP-966). A pure
-// function from a partition and an event to a record. It follows Kafka's PartitionChangeBuilder.
+// Computes how an event changes a partition's replicas, leader, ISR and eligible leader replicas (ELR, KIP-966). A pure
+// function from a partition and an event to a record, modeled on Kafka's PartitionChangeBuilder.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,7 @@
 
 namespace moldau::controller {
 
-// The replicas of a partition. While it moves to other brokers (KIP-455), `adding` and `removing` are not empty, and
-// `replicas` contains both.
+// A partition's replicas. During a reassignment (KIP-455), `replicas` includes both `adding` and `removing`.
 struct Assignment {
   std::vector<int32_t> replicas;
   std::vector<int32_t> adding;
@@ -26,17 +25,17 @@ struct PartitionEvent {
   int32_t broker_shut_down_uncleanly = metadata::no_leader;  // leaves ISR and ELR, because it may have lost records
   int32_t broker_of_directory = metadata::no_leader;         // now has its replica in `directory`
   Uuid directory = metadata::unassigned_directory;
-  bool elects_preferred = false;            // the first replica leads if it is in sync, whoever does now
-  bool accepts_lost_log = false;            // as a last resort, a broker leads whose log is damaged or gone
-  std::optional<std::vector<int32_t>> isr;  // as the leader proposes it
-  std::optional<metadata::LeaderRecoveryState> recovery_state;  // likewise
-  std::optional<Assignment> assignment;                         // a reassignment begins or is cancelled
+  bool elects_preferred = false;            // elect the preferred replica if it is in sync
+  bool accepts_lost_log = false;            // as a last resort, elect a broker whose log is corrupt or lost
+  std::optional<std::vector<int32_t>> isr;  // proposed by the leader
+  std::optional<metadata::LeaderRecoveryState> recovery_state;  // proposed by the leader
+  std::optional<Assignment> assignment;                         // starts or cancels a reassignment
 };
 
 struct PartitionRules {
-  std::function<bool(int32_t)> is_active;                          // according to the image, the broker may lead
+  std::function<bool(int32_t)> is_active;                          // neither fenced nor in controlled shutdown
   std::function<bool(int32_t, const Uuid&)> has_online_directory;  // for registered brokers
-  std::function<Uuid(int32_t)> default_directory;                  // of a broker's new replica
+  std::function<Uuid(int32_t)> default_directory;                  // for a new replica on the broker
   const metadata::MetadataVersion* version = nullptr;
   int32_t min_insync_replicas = 1;
   bool eligible_leader_replicas = true;  // whether the feature is enabled

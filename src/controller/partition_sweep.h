@@ -12,7 +12,7 @@
 
 namespace moldau::controller {
 
-// The partitions with this broker in their ISR.
+// Matches the partitions with this broker in their ISR.
 [[nodiscard]] inline auto in_isr(int32_t broker) {
   return [broker](const metadata::Partition& partition) { return contains(partition.isr, broker); };
 }
@@ -30,7 +30,7 @@ class PartitionSweep {
     rules_.version = &image.metadata_version();
     rules_.eligible_leader_replicas = image.feature_level(metadata::eligible_leader_replicas_feature) > 0;
   }
-  // Applies one event to every partition of these topics for which `concerns` is true.
+  // Applies one event to every partition of these topics that matches `filter`.
   void add_changes(const PartitionEvent& event, const BrokerTopics::Topics& topics, const auto& concerns,
                    metadata::MetadataRecords& records) {
     for (const auto& [id, partitions] : topics) {
@@ -50,8 +50,8 @@ class PartitionSweep {
     take_rules_of(topic);
     return partition_change(topic.id, partition, event, rules_);
   }
-  // An election without a cause: of the preferred leader, or of any replica that is left, whatever records it lacks.
-  // An operator may also accept a replica whose log is lost. Null if the partition would not get another leader.
+  // Runs a preferred or an unclean election. With `accepts_lost_log`, which only operators request, a replica whose log
+  // is lost also qualifies. Null if no new leader would be elected.
   [[nodiscard]] std::optional<metadata::MetadataRecord> election(const metadata::Topic& topic,
                                                                  const metadata::Partition& partition, bool preferred,
                                                                  bool accepts_lost_log = false) {

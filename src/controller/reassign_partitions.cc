@@ -1,7 +1,7 @@
-// AlterPartitionReassignments (KIP-455, KIP-860): partitions move to other brokers, and moves are cancelled.
+// AlterPartitionReassignments (KIP-455, KIP-860): starts and cancels partition reassignments.
 //
-// A moving partition has its old and its new replicas. partition_change.cc drops the old ones once the new ones are in
-// sync.
+// During a reassignment, a partition has both its old and new replicas. partition_change.cc removes the old ones once
+// the new ones are in sync.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -30,7 +30,7 @@ result<PartitionEvent, ApiError> cancellation(const std::string& topic, const Pa
   PartitionEvent event{.isr = without(partition.isr, partition.adding_replicas),
                        .assignment = Assignment{without(partition.replicas, partition.adding_replicas), {}, {}}};
   if (!event.isr->empty()) return event;
-  // None of the old replicas is in sync, so going back may lose records.
+  // None of the original replicas is in sync, so reverting may lose records.
   if (!may_elect_uncleanly || event.assignment->replicas.empty())
     return fail(ApiError{ErrorCode::invalid_replica_assignment,
                          fmt::format("Unable to revert partition assignment for {}:{} because it would require an "

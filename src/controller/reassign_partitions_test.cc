@@ -1,4 +1,4 @@
-// Partitions move between brokers (KIP-455).
+// Partition reassignment (KIP-455).
 #include <gtest/gtest.h>
 
 #include "controller/world_for_test.h"
@@ -39,7 +39,7 @@ class MoveWorld : public World {
   }
 };
 
-TEST(Reassignment, ends_when_the_new_replicas_are_in_sync) {
+TEST(Reassignment, completes_when_adding_replicas_are_in_sync) {
   MoveWorld world;
   EXPECT_EQ(world.move(ids({3, 4})), ErrorCode::none);
   EXPECT_EQ(world.partition("t").replicas, ids({3, 4, 1, 2}));
@@ -48,7 +48,7 @@ TEST(Reassignment, ends_when_the_new_replicas_are_in_sync) {
   EXPECT_EQ(world.partition("t").directories.size(), 4U);
   EXPECT_EQ(world.partition("t").leader, 1);
   EXPECT_EQ(world.propose({1, 2, 3}), ErrorCode::none);
-  EXPECT_EQ(world.partition("t").replicas.size(), 4U) << "broker 4 is still behind";
+  EXPECT_EQ(world.partition("t").replicas.size(), 4U) << "broker 4 has not caught up";
 
   EXPECT_EQ(world.propose({1, 2, 3, 4}), ErrorCode::new_leader_elected);
   EXPECT_EQ(world.partition("t").replicas, ids({3, 4}));
@@ -59,7 +59,7 @@ TEST(Reassignment, ends_when_the_new_replicas_are_in_sync) {
   EXPECT_EQ(world.partition("t").leader, 3);
 }
 
-TEST(Reassignment, ends_although_a_replica_that_stays_is_dead) {
+TEST(Reassignment, completes_although_a_retained_replica_is_offline) {
   MoveWorld world;
   world.shut_down(2);
   EXPECT_EQ(world.move(ids({3, 2})), ErrorCode::none);
@@ -69,7 +69,7 @@ TEST(Reassignment, ends_although_a_replica_that_stays_is_dead) {
   EXPECT_EQ(world.partition("t").isr, ids({3}));
 }
 
-TEST(Reassignment, to_fewer_replicas_waits_for_all_that_stay) {
+TEST(Reassignment, lowering_replication_factor_waits_for_all_target_replicas) {
   MoveWorld world;
   EXPECT_EQ(world.move(ids({1, 2, 3})), ErrorCode::none);
   EXPECT_EQ(world.propose({1, 2, 3}), ErrorCode::none);
@@ -78,11 +78,11 @@ TEST(Reassignment, to_fewer_replicas_waits_for_all_that_stay) {
   EXPECT_EQ(world.partition("t").removing_replicas, ids({3})) << "the ISR would shrink to one";
 }
 
-TEST(Reassignment, raises_the_leader_epoch_when_a_replica_goes_and_the_leader_stays) {
+TEST(Reassignment, bumps_leader_epoch_when_a_follower_is_removed) {
   MoveWorld world;
   const int32_t epoch = world.partition("t").leader_epoch;
   EXPECT_EQ(world.move(ids({1})), ErrorCode::none);
-  EXPECT_EQ(world.partition("t").replicas, ids({1})) << "nothing is to be copied";
+  EXPECT_EQ(world.partition("t").replicas, ids({1})) << "there is nothing to replicate";
   EXPECT_EQ(world.partition("t").leader, 1);
   EXPECT_EQ(world.partition("t").leader_epoch, epoch + 1);
 }
@@ -100,7 +100,7 @@ TEST(Reassignment, can_be_cancelled_and_replaced) {
   EXPECT_FALSE(world.partition("t").has_replica(4));
 }
 
-TEST(Reassignment, adds_no_cordoned_broker_but_may_keep_one) {
+TEST(Reassignment, cordoned_broker_can_be_kept_but_not_added) {
   MoveWorld world;
   for (const int32_t id : {2, 3}) {
     protocol::BrokerHeartbeatRequest request;
@@ -113,7 +113,7 @@ TEST(Reassignment, adds_no_cordoned_broker_but_may_keep_one) {
   EXPECT_EQ(world.move(ids({4, 2})), ErrorCode::none);
 }
 
-TEST(Reassignment, refuses_unknown_brokers_and_another_replication_factor) {
+TEST(Reassignment, rejects_invalid_assignments_and_replication_factor_change) {
   MoveWorld world;
   EXPECT_EQ(world.move(ids({1, 9})), ErrorCode::invalid_replica_assignment);
   EXPECT_EQ(world.move(ids({1, 1})), ErrorCode::invalid_replica_assignment);

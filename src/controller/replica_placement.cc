@@ -16,7 +16,7 @@ void shuffle(auto& values, const Random& random) {
   for (size_t i = values.size(); i > 1; --i) std::swap(values[i - 1], values[random() % i]);
 }
 
-// Hands out brokers round-robin, each at most once per turn; each turn starts one broker further.
+// Returns brokers round-robin, each at most once per round. Each round starts one broker later.
 class Ring {
  public:
   void add(int32_t broker) { brokers_.push_back(broker); }

@@ -98,7 +98,7 @@ class ScheduleTopics : public ::testing::Test {
   test::World world{3};
 };
 
-TEST_F(ScheduleTopics, every_request_refuses_wrong_settings) {
+TEST_F(ScheduleTopics, all_apis_reject_invalid_configs) {
   world.create("small", 1);
   const std::vector<std::pair<Settings, const char*>> cases = {
       {{{target, "missing"}}, "does not exist"},
@@ -143,7 +143,7 @@ TEST_F(ScheduleTopics, are_created_and_grow_together_with_their_targets) {
   EXPECT_EQ(world.image().find_topic("s")->partitions.size(), 2U);
 }
 
-TEST_F(ScheduleTopics, become_durable_after_their_targets) {
+TEST_F(ScheduleTopics, durable_acks_require_a_durable_target) {
   const Settings durable{{"moldau.durable.acks", "true"}};
   expect_ok(create("s", {{target, "t"}}));
   expect_refused(alter("s", durable), "durable");
@@ -171,7 +171,7 @@ TEST_F(ScheduleTopics, keep_the_implied_settings) {
   EXPECT_EQ(stored("s"), with_implied({{target, "t"}, {delay, "5"}, {"retention.bytes", "9"}}));
 }
 
-TEST_F(ScheduleTopics, are_paused_until_the_mark_is_removed_too) {
+TEST_F(ScheduleTopics, stay_paused_until_the_marker_config_is_removed) {
   expect_ok(create("s", {{target, "t"}, {delay, "5"}}));
   expect_ok(alter("s", {{target, std::nullopt}}));
   expect_ok(replace("s", {}));
@@ -181,7 +181,7 @@ TEST_F(ScheduleTopics, are_paused_until_the_mark_is_removed_too) {
   EXPECT_FALSE(metadata::is_schedule_topic(stored("s")));
 }
 
-TEST_F(ScheduleTopics, get_no_replica_on_kafka) {
+TEST_F(ScheduleTopics, are_not_placed_on_kafka_brokers) {
   hand_to_kafka(3);
   expect_ok(create("wide", {}, 9, 3));
   expect_refused(create("s", {{target, "wide"}}, 4, 3), "Only 2 broker(s)", ErrorCode::invalid_replication_factor);
@@ -207,7 +207,7 @@ TEST_F(ScheduleTopics, can_be_managed_after_kafka_has_taken_over_a_replica) {
   expect_ok(reassign("s", {1, 2}));
 }
 
-TEST_F(ScheduleTopics, moldaus_settings_are_described_as_read_only) {
+TEST_F(ScheduleTopics, moldau_configs_are_described_as_read_only) {
   const auto created =
       world.send(creation("s", {{target, "t"}, {"moldau.durable.acks", "false"}})).response.topics.at(0);
   for (const auto& config : created.configs.value())
@@ -215,7 +215,7 @@ TEST_F(ScheduleTopics, moldaus_settings_are_described_as_read_only) {
   EXPECT_EQ(described_read_only("s"), (metadata::ConfigMap{{target, "t"}, {"moldau.durable.acks", "false"}}));
 }
 
-TEST_F(ScheduleTopics, retired_settings_are_refused_reported_and_removable) {
+TEST_F(ScheduleTopics, retired_configs_are_rejected_reported_and_removable) {
   const std::string key = "moldau.delivery.delay.ms";
   expect_refused(create("s", {{key, "5"}}), "--deliver-to");
   expect_refused(alter("t", {{"moldau.delivery.priorities", "5"}}), "--deliver-to");

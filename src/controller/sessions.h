@@ -1,7 +1,7 @@
-// Sessions: when the active controller last heard from each broker, and how much of the metadata that broker had
-// applied (KIP-631). Kept in memory only, so a new active controller starts anew.
+// Sessions: tracks each broker's last heartbeat and applied metadata offset (KIP-631). Kept in memory only, so a new
+// active controller starts fresh sessions.
 //
-// Part of the controller. Times are monotonic milliseconds.
+// Owned by the controller. Times are monotonic milliseconds.
 #pragma once
 
 #include <cstdint>
@@ -14,31 +14,31 @@ namespace moldau::controller {
 
 class Sessions {
  public:
-  // `own_broker` is a broker in this process. Once it has registered, its session lasts as long as the controller.
+  // `local_broker` is the broker in this process. Once it has registered, its session never expires.
   Sessions(int32_t own_broker, int64_t timeout_ms) : own_broker_(own_broker), timeout_ms_(timeout_ms) {}
 
-  // Gives a full session to a broker that an earlier controller has unfenced.
+  // Starts a full session for a broker that a previous controller unfenced.
   void begin(int32_t broker, int64_t now_ms);
-  // The broker's process registered: the session of an earlier one is over.
+  // The broker registered. Replaces the session of any previous incarnation.
   void registered(int32_t broker, int64_t now_ms);
   void heartbeat(int32_t broker, int64_t now_ms, Offset applied);
 
-  // The broker has closed its connection. Another process may register in its place until it sends a heartbeat.
+  // The broker closed its connection. Until its next heartbeat, another incarnation may register with its id.
   void lose(int32_t broker);
   // The broker's process is gone.
   void end(int32_t broker);
 
   [[nodiscard]] bool has_ended(int32_t broker, int64_t now_ms) const;
-  // Whether another process may not register as this broker yet. The own broker's predecessor died with this process's,
-  // so nothing is left to wait for.
+  // Whether a live session prevents another incarnation from registering with this id. The local broker's previous
+  // incarnation is known to be dead, so there is no need to wait for its session.
   [[nodiscard]] bool is_taken(int32_t broker, int64_t now_ms) const;
-  // To be called before has_ended(), several times per session timeout. If the last call is too long ago, this process
-  // stood still and could not hear anybody: then every session starts anew.
+  // Call before has_expired(), several times per session timeout. A long gap between calls means that this process
+  // stalled and could not receive heartbeats. All sessions are then reset, so that healthy brokers are not fenced.
   void note_check(int64_t now_ms);
 
-  // The metadata that the broker has applied; no_offset if it has not sent a heartbeat yet.
+  // The metadata offset that the broker has applied; no_offset before its first heartbeat.
   [[nodiscard]] Offset applied(int32_t broker) const;
-  // For a broker in controlled shutdown: the last offset of the records that took its leaderships away.
+  // For a broker in controlled shutdown: the last offset of the records that moved leadership away from it.
   void resign(int32_t broker, Offset last_offset) { sessions_[broker].resigned_at = last_offset; }
   [[nodiscard]] std::optional<Offset> resigned_at(int32_t broker) const;
 

@@ -1,4 +1,4 @@
-// Brokers that fall silent, and what a controlled shutdown waits for. Broker 1 is in the controller's own process.
+// Session expiration and controlled shutdown. Broker 1 runs in the controller's process.
 #include "controller/sessions.h"
 
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 namespace moldau::controller::test {
 namespace {
 
-TEST(Sessions, a_silent_broker_is_fenced_and_loses_its_leaderships) {
+TEST(Sessions, an_expired_broker_is_fenced_and_loses_leadership) {
   World world(3);
   world.create("t", 6, 2);
   EXPECT_EQ(world.pass_ms(5000), ids({}));
@@ -30,38 +30,38 @@ TEST(Sessions, a_new_controller_gives_every_unfenced_broker_a_full_session) {
   EXPECT_EQ(world.pass_ms(1), ids({1, 2, 3})) << "broker 1 has not registered with this process";
 }
 
-TEST(Sessions, begin_anew_after_the_controller_stood_still) {
+TEST(Sessions, are_reset_after_a_controller_stall) {
   World world(2);
   EXPECT_EQ(world.pass_ms(1000), ids({}));
-  world.now_ms += 60'000;  // nobody could be heard
+  world.now_ms += 60'000;  // no heartbeats could be received
   EXPECT_EQ(world.pass_ms(1000), ids({}));
   EXPECT_EQ(world.pass_ms(8999), ids({}));
   EXPECT_EQ(world.pass_ms(1), ids({2}));
 }
 
-TEST(Sessions, another_process_cannot_register_in_the_place_of_a_live_broker) {
+TEST(Sessions, a_live_session_blocks_duplicate_registration) {
   Sessions sessions(1, 9000);
   sessions.begin(1, 0);
   sessions.begin(2, 0);
-  EXPECT_FALSE(sessions.is_taken(1, 0)) << "the last process of this node is gone";
+  EXPECT_FALSE(sessions.is_taken(1, 0)) << "the local broker's previous incarnation is gone";
   EXPECT_TRUE(sessions.is_taken(2, 8999));
   EXPECT_FALSE(sessions.is_taken(2, 9000));
   sessions.registered(1, 0);
   EXPECT_TRUE(sessions.is_taken(1, 1'000'000));
 }
 
-TEST(ControlledShutdown, waits_until_the_others_know_the_new_leaders) {
+TEST(ControlledShutdown, waits_until_other_brokers_apply_the_leader_changes) {
   World world(3);
   world.create("t", 3, 3);
   EXPECT_FALSE(world.heartbeat(2, false, true).should_shut_down);
   for (size_t i = 0; i < 3; ++i) EXPECT_NE(world.partition("t", i).leader, 2);
-  EXPECT_FALSE(world.heartbeat(2, false, true).should_shut_down) << "broker 3 may still take broker 2 for a leader";
+  EXPECT_FALSE(world.heartbeat(2, false, true).should_shut_down) << "broker 3 may still consider broker 2 a leader";
   world.heartbeat(3, false);
   EXPECT_TRUE(world.heartbeat(2, false, true).should_shut_down);
   EXPECT_TRUE(world.image().find_broker(2)->fenced);
 }
 
-TEST(ControlledShutdown, goes_on_under_a_new_controller) {
+TEST(ControlledShutdown, continues_after_controller_failover) {
   World world(3);
   world.create("t", 3, 3);
   EXPECT_FALSE(world.heartbeat(2, false, true).should_shut_down);
@@ -71,7 +71,7 @@ TEST(ControlledShutdown, goes_on_under_a_new_controller) {
   EXPECT_TRUE(world.heartbeat(2, false, true).should_shut_down);
 }
 
-TEST(ControlledShutdown, is_granted_at_once_to_a_broker_that_leads_nothing_or_asks_to_be_fenced) {
+TEST(ControlledShutdown, is_immediate_without_leaderships_or_with_want_fence) {
   World world(3);
   EXPECT_TRUE(world.heartbeat(2, false, true).should_shut_down);
   world.create("t", 4, 2);

@@ -77,7 +77,7 @@ TEST(CreateTopics, invalid_requests_get_kafkas_error_codes) {
   EXPECT_EQ(code_of({"t", 1, 1, {}, {}, {}}), ErrorCode::invalid_replication_factor) << "the broker is fenced";
 }
 
-TEST(CreateTopics, a_duplicate_name_is_refused_once_and_other_topics_are_created) {
+TEST(CreateTopics, a_duplicate_name_is_rejected_once_and_other_topics_are_created) {
   World world;
   protocol::CreateTopicsRequest request;
   for (const auto* name : {"twice", "fine", "twice"}) request.topics.push_back({name, 1, 1, {}, {}, {}});
@@ -89,7 +89,7 @@ TEST(CreateTopics, a_duplicate_name_is_refused_once_and_other_topics_are_created
   EXPECT_EQ(world.image().find_topic("twice"), nullptr);
 }
 
-TEST(DeleteTopics, deletes_by_name_or_id_and_refuses_invalid_requests) {
+TEST(DeleteTopics, deletes_by_name_or_id_and_rejects_invalid_requests) {
   World world;
   for (const auto* name : {"a", "b", "c", "d"}) world.create(name);
   const auto id = [&](const char* name) { return world.image().find_topic(name)->id; };
@@ -117,7 +117,7 @@ TEST(DeleteTopics, deletes_by_name_or_id_and_refuses_invalid_requests) {
   EXPECT_NE(world.image().find_topic("c"), nullptr);
 }
 
-TEST(DeleteTopics, is_refused_when_disabled) {
+TEST(DeleteTopics, is_rejected_when_disabled) {
   World world;
   world.create("a");
   ControllerOptions options = world.options_now();
@@ -131,7 +131,7 @@ TEST(DeleteTopics, is_refused_when_disabled) {
             ErrorCode::topic_deletion_disabled);
 }
 
-TEST(CreatePartitions, appends_partitions_and_refuses_a_count_that_is_not_larger) {
+TEST(CreatePartitions, appends_partitions_and_rejects_a_count_that_is_not_larger) {
   World world;
   world.create("t", 2);
   const auto code_of = [&](const std::string& name, int32_t count,
@@ -183,7 +183,7 @@ TEST(Placement, a_fenced_broker_never_leads) {
   EXPECT_FALSE(place_replicas(brokers, 1, 4, [] { return uint64_t{0}; }));
 }
 
-TEST(Placement, a_broker_that_stops_in_order_still_gets_replicas) {
+TEST(Placement, a_broker_in_controlled_shutdown_still_gets_replicas) {
   World world(3);
   ASSERT_EQ(world.create("led", 3, 3).error_code, ErrorCode::none);
   ASSERT_FALSE(world.heartbeat(3, false, true).should_shut_down);
@@ -198,7 +198,7 @@ TEST(Placement, a_broker_that_stops_in_order_still_gets_replicas) {
     }
     ASSERT_EQ(world.create(name + "-2", 6, 2).error_code, ErrorCode::none);
     for (const metadata::Partition& partition : world.image().find_topic(name + "-2")->partitions)
-      EXPECT_FALSE(partition.has_replica(3)) << "the others suffice";
+      EXPECT_FALSE(partition.has_replica(3)) << "there are enough active brokers";
     world.shut_down(3);
   }
 }

@@ -89,7 +89,7 @@ class World {
     return send(request).response;
   }
   void unfence(int32_t id) { EXPECT_FALSE(heartbeat(id, false).is_fenced); }
-  // Every active broker tells that it has applied all metadata.
+  // Sends a caught-up heartbeat from every active broker.
   void heartbeats_of_all() {
     const metadata::MetadataImagePtr now = controller_->image();
     for (const auto& [id, broker] : now->brokers)
@@ -104,7 +104,7 @@ class World {
     }
     EXPECT_LE(heartbeats, 2);
   }
-  // Lets time pass, and returns the brokers that were fenced meanwhile.
+  // Advances time and returns the brokers fenced during that period.
   std::vector<int32_t> pass_ms(int64_t duration_ms) {
     std::vector<int32_t> fenced;
     for (const int64_t end_ms = now_ms + duration_ms; now_ms < end_ms;) {
