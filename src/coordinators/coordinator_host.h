@@ -1,13 +1,13 @@
-// CoordinatorHost: does the I/O of a coordinator for one partition of its topic, during one leader epoch.
+// CoordinatorHost: performs a coordinator's I/O for one partition of its internal topic, during one leader epoch.
 //
-// The coordinator itself, the Machine, is a state machine without I/O: groups::CoordinatorShard says how it is used.
-// The host loads the log into it, passes requests to it, writes its records, reports what became of them, delivers its
-// replies, and runs its timer.
+// The coordinator itself (Machine) is a state machine without I/O; groups::CoordinatorShard documents the interface.
+// The host replays the log into it, passes it requests, appends its records, reports the append results, delivers its
+// responses, and runs its timer.
 //
-// A host ends with its epoch. From then on all requests get NOT_COORDINATOR, and nothing is written. The next epoch has
-// a host of its own, which reads the log anew.
+// A host is unloaded when its leader epoch ends. All further requests get NOT_COORDINATOR, and nothing more is written.
+// The next epoch gets a new host, which reloads the log, because another leader may have written to it in between.
 //
-// Runs on the partition's home shard.
+// Runs on the partition's owning shard.
 #pragma once
 
 #include <algorithm>
@@ -29,14 +29,14 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
   using Request = typename Machine::Request;
   using Response = typename Machine::Response;
   using Output = typename Machine::Output;
-  // Makes the batch for the log.
+  // Encodes an append as a record batch.
   using Encode = EpochAppends::Batch (*)(const typename Machine::Append& append, int64_t now_ms);
   // An event that is not a request, such as a deleted topic.
   using Event = std::function<Output(Machine&, int64_t now_ms)>;
-  // Does what an output asks for besides appends and replies. Its results come back as events.
+  // Performs an output's side effects other than appends and responses. Their results come back as events.
   using Perform = std::function<void(Output& output)>;
 
-  // `make` returns a new machine, for each attempt to load the log.
+  // `factory` creates a fresh state machine for each load attempt.
   CoordinatorHost(runtime::Environment& environment, replicas::Partition& partition, int64_t commit_timeout_ms,
                   Encode encode, std::function<Machine()> make, Perform perform = nullptr)
       : environment_(environment),
@@ -53,15 +53,14 @@ class CoordinatorHost final : private EpochAppends::Listener, private ReplayTarg
     if (timer_ != runtime::no_timer) runtime::Shard::current().cancel(timer_);
   }
 
-  // Loads the log in the background, and tries again if that fails. Until it has succeeded, requests get
-  // COORDINATOR_LOAD_IN_PROGRESS.
+  // Loads the log in the background, retrying on failure. Until then, requests get COORDINATOR_LOAD_IN_PROGRESS.
   void start() { background_.spawn(load()); }
-  // Answers all waiting requests and ends the background work. Do not call ask() or handle() afterwards.
+  // Completes all pending requests and stops the background work. Do not call submit() or handle() afterward.
   [[nodiscard]] runtime::task<void> stop();
 
-  // Passes a request to the machine and waits for the reply, which may take as long as a rebalance.
+  // Passes a request to the state machine and waits for the response, which may take as long as a rebalance.
   [[nodiscard]] runtime::task<Response> ask(Call call, Request request);
-  // Passes an event to the machine, once it is loaded.
+  // Passes an event to the state machine, deferring it until loading completes.
   void handle(Event event);
 
   [[nodiscard]] const Machine& machine() const { return machine_; }
@@ -132,11 +131,11 @@ runtime::task<void> CoordinatorHost<Machine>::load() {
     if (is_over_) co_return;
     if (replayed) {
       if (replayed->records > 0)
-        log_info("loaded {} records of {}-{} in {} ms", replayed->records, partition_.topic(), partition_.index(),
+        log_info("loaded {} records from {}-{} in {} ms", replayed->records, partition_.topic(), partition_.index(),
                  (shard.now_us() - from_us) / 1000);
       co_return finish_loading(*replayed);
     }
-    log_error("cannot load {}-{}: {}. Trying again in {} ms", partition_.topic(), partition_.index(),
+    log_error("cannot load {}-{}: {}. Retrying in {} ms", partition_.topic(), partition_.index(),
               replayed.error().message, backoff_ms);
     machine_ = make_();
     loaded_uncommitted_.reset();
@@ -154,7 +153,7 @@ void CoordinatorHost<Machine>::finish_loading(const ReplayedLog& replayed) {
 
 template <class Machine>
 runtime::task<typename Machine::Response> CoordinatorHost<Machine>::ask(Call call, Request request) {
-  (void)appends_.is_current();  // if not, the machine is unloaded now, and says so
+  (void)appends_.is_current();  // unloads a deposed coordinator, which then rejects the request
   call.token = next_token_++;
   Waiter waiter;
   waiting_.emplace(call.token, &waiter);
@@ -189,7 +188,7 @@ template <class Machine>
 void CoordinatorHost<Machine>::take(Output output) {
   for (auto& reply : output.replies) {
     const auto waiter = waiting_.find(reply.token);
-    MOLDAU_ASSERT_MSG(waiter != waiting_.end(), "the coordinator answered a request twice");
+    MOLDAU_ASSERT_MSG(waiter != waiting_.end(), "the coordinator responded to a request twice");
     waiter->second->response = std::move(reply.response);
     waiter->second->answered.notify_all();
     waiting_.erase(waiter);
@@ -219,7 +218,8 @@ template <class Machine>
 void CoordinatorHost<Machine>::on_timer() {
   constexpr int64_t late_ms = 500;
   timer_ = runtime::no_timer;
-  // If the process stood still, the heartbeats of that time still wait to be read. They come before the sessions' end.
+  // If the process stalled, heartbeats may still be unread in the sockets. Allow time to process them before expiring
+  // sessions.
   const bool is_late = now_ms() - timer_deadline_ms_ > late_ms;
   if (is_late && !std::exchange(was_late_, true)) {
     runtime::Shard& shard = runtime::Shard::current();

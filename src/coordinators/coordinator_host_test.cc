@@ -1,4 +1,4 @@
-// A host with a coordinator that only repeats what it is told, on a partition that can be kept from committing.
+// Tests the host with a trivial echo coordinator, on a partition whose high watermark can be stalled.
 #include "coordinators/coordinator_host.h"
 
 #include <gmock/gmock.h>
@@ -22,12 +22,12 @@ using server::TestBroker;
 using ::testing::ElementsAre;
 
 struct Seen {
-  int machines = 0;                  // one for each attempt to load
-  std::vector<std::string> records;  // replayed; a "?" follows those that are not committed
+  int machines = 0;                  // one per load attempt
+  std::vector<std::string> records;  // replayed keys; uncommitted keys end in "?"
   int committed = 0;                 // appends
 };
 
-// Writes each word of a request as a batch of its own, and answers once the last is committed.
+// Appends each key of a request as a separate batch, and responds once the last is committed.
 class Echo {
  public:
   struct Call {
@@ -99,7 +99,7 @@ class Echo {
   Seen* seen_;
   std::string refusal_ = "loading";
   uint64_t last_ = 0;
-  std::map<uint64_t, uint64_t> waiting_;  // append to token
+  std::map<uint64_t, uint64_t> waiting_;  // append id to request token
 };
 
 using EchoHost = CoordinatorHost<Echo>;
@@ -140,7 +140,7 @@ struct HostWorld {
     ++described.partition_epoch;
     EXPECT_EQ(partition.take_state(described), Partition::Change::became_leader);
   }
-  // While held, the high watermark stands still, because a second replica is missing.
+  // Stalls the high watermark by requiring a second in-sync replica that does not exist.
   void hold() {
     described.replicas = {1, 2};
     ++described.partition_epoch;
@@ -174,7 +174,7 @@ void with_partition(Story story) {
   server::with_broker([story](TestBroker& broker) { return tell(broker, story); }, 1);
 }
 
-TEST(CoordinatorHost, writes_on_while_earlier_appends_are_not_committed) {
+TEST(CoordinatorHost, pipelines_uncommitted_appends) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
     world.hold();
@@ -190,7 +190,7 @@ TEST(CoordinatorHost, writes_on_while_earlier_appends_are_not_committed) {
   });
 }
 
-TEST(CoordinatorHost, tells_of_appends_that_are_not_committed_in_time) {
+TEST(CoordinatorHost, reports_commit_timeouts) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
     world.hold();
@@ -202,7 +202,7 @@ TEST(CoordinatorHost, tells_of_appends_that_are_not_committed_in_time) {
   });
 }
 
-TEST(CoordinatorHost, a_failed_append_fails_those_behind_it) {
+TEST(CoordinatorHost, failed_append_fails_all_later_appends) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
     world.ask({"a", std::string(500'000, 'x'), "b"});
@@ -211,7 +211,7 @@ TEST(CoordinatorHost, a_failed_append_fails_those_behind_it) {
     world.ask({"c"});
     co_await world.clients.join();
     EXPECT_EQ(world.answers.back(), "committed");
-    EXPECT_EQ(world.end(), 2) << "\"b\" builds on a word that is not in the log";
+    EXPECT_EQ(world.end(), 2) << "\"b\" depends on a record that is not in the log";
   });
 }
 
@@ -227,7 +227,7 @@ TEST(CoordinatorHost, an_append_that_cannot_be_encoded_fails) {
   });
 }
 
-TEST(CoordinatorHost, ends_with_its_leader_epoch) {
+TEST(CoordinatorHost, unloads_when_its_leader_epoch_ends) {
   with_partition([](HostWorld& world) -> task<void> {
     world.start();
     world.hold();
@@ -241,7 +241,7 @@ TEST(CoordinatorHost, ends_with_its_leader_epoch) {
   });
 }
 
-TEST(CoordinatorHost, tells_committed_records_from_others_when_it_loads) {
+TEST(CoordinatorHost, distinguishes_uncommitted_records_during_load) {
   with_partition([](HostWorld& world) -> task<void> {
     const LeaderEpoch epoch(world.partition.leader_epoch());
     Bytes first = batch_of("first"), second = batch_of("second");
@@ -257,8 +257,8 @@ TEST(CoordinatorHost, tells_committed_records_from_others_when_it_loads) {
   });
 }
 
-// Deleting records while they are read makes the first attempt fail.
-TEST(CoordinatorHost, tries_again_to_load) {
+// Deleting records during the load makes the first attempt fail.
+TEST(CoordinatorHost, retries_a_failed_load) {
   with_partition([](HostWorld& world) -> task<void> {
     const LeaderEpoch epoch(world.partition.leader_epoch());
     Offset end{0};
@@ -282,7 +282,7 @@ TEST(CoordinatorHost, tries_again_to_load) {
   });
 }
 
-TEST(CoordinatorHost, can_be_stopped_while_it_loads) {
+TEST(CoordinatorHost, can_be_stopped_while_loading) {
   with_partition([](HostWorld& world) -> task<void> {
     Bytes large = batch_of(std::string(300'000, 'x'));
     EXPECT_TRUE(co_await world.partition.append_own(large, LeaderEpoch(world.partition.leader_epoch())));
@@ -294,8 +294,8 @@ TEST(CoordinatorHost, can_be_stopped_while_it_loads) {
   });
 }
 
-// Kafkas before 0.11 wrote them, but none that we can upgrade from kept groups in them.
-TEST(CoordinatorHost, skips_messages_of_older_formats) {
+// Kafka wrote these formats before 0.11. They must not block loading.
+TEST(CoordinatorHost, loads_past_legacy_messages) {
   with_partition([](HostWorld& world) -> task<void> {
     const std::string value(100'000, 'x');
     const LeaderEpoch epoch(world.partition.leader_epoch());

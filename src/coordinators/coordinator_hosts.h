@@ -1,5 +1,5 @@
-// CoordinatorHosts: the coordinators on this node for the partitions of one topic, such as __consumer_offsets, and the
-// way to them from any shard.
+// CoordinatorHosts: this node's coordinators for one internal topic, such as __consumer_offsets. Routes requests to
+// them from any shard.
 //
 // A coordinator starts when this node becomes the leader of its partition, and stops when the leader epoch ends.
 #pragma once
@@ -32,11 +32,11 @@ class CoordinatorHosts {
         topic_(topic),
         hosts_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<ByPartition>(); }) {}
 
-  // --- on the partition's home shard ---
+  // --- on the partition's owning shard ---
   void start(std::unique_ptr<Host> host) {
     Host& started = *host;
     const bool is_new = here().emplace(started.partition().index(), std::move(host)).second;
-    MOLDAU_ASSERT_MSG(is_new, "the coordinator of the leader epoch before was not stopped");
+    MOLDAU_ASSERT_MSG(is_new, "the coordinator of the previous leader epoch was not stopped");
     started.start();
   }
   [[nodiscard]] runtime::task<void> stop(int32_t partition) {
@@ -47,8 +47,8 @@ class CoordinatorHosts {
     const auto host = here().find(partition);
     return host == here().end() ? nullptr : host->second.get();
   }
-  // Why this partition has no coordinator here. The metadata names the new leader, and FindCoordinator its address,
-  // before the log is open: clients must wait for it, not look for another node.
+  // The error for a partition without a local coordinator. The metadata, and thus FindCoordinator, names the new leader
+  // before its log is open; clients must then retry here rather than rediscover the coordinator.
   [[nodiscard]] protocol::ErrorCode reason_for_absence(int32_t partition) const {
     const metadata::Topic* topic = replicas_.shards.of(runtime::Shard::current()).image->find_topic(topic_);
     const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(partition);
@@ -56,7 +56,7 @@ class CoordinatorHosts {
                ? protocol::ErrorCode::coordinator_load_in_progress
                : protocol::ErrorCode::not_coordinator;
   }
-  // NOT_COORDINATOR if this node does not lead the partition, or cannot be sure of it.
+  // Fails with NOT_COORDINATOR if this node is not, or may no longer be, the partition leader.
   [[nodiscard]] runtime::task<Answer> ask_here(int32_t partition, Call call, Request request) const {
     Host* host = find(partition);
     if (host == nullptr) co_return fail(reason_for_absence(partition));
@@ -65,7 +65,7 @@ class CoordinatorHosts {
   }
 
   // --- on any shard ---
-  // Calls `work()` on the home shard of this partition. It returns a task<Answer>.
+  // Calls `work()`, which returns a task<Result>, on the partition's owning shard.
   template <class Work>
   [[nodiscard]] runtime::task<Answer> at_home(const metadata::MetadataImage& image, int32_t partition,
                                               Work work) const {
@@ -73,16 +73,16 @@ class CoordinatorHosts {
     runtime::Shard& home = replicas_.home_of(image.find_topic(topic_)->id, partition).shard;
     co_return co_await runtime::call_on(home, std::move(work));
   }
-  // Asks the coordinator of a group or transactional id.
+  // Submits a request to the coordinator of a group or transactional id.
   [[nodiscard]] runtime::task<Answer> ask(std::string_view id, Call call, Request request) const {
     const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
     const int32_t partition = coordinator_partition_of(*image, topic_, id);
     co_return co_await at_home(*image, partition,
                                [&] { return ask_here(partition, std::move(call), std::move(request)); });
   }
-  // Reads a list from each coordinator on this node, in the order of their partitions. `take` gets each page on the
-  // calling shard, and returns the request for the next one of that coordinator, null after its last, or an error that
-  // ends the listing.
+  // Pages through a listing from each local coordinator, in partition order. `on_page` runs on the calling shard and
+  // returns the request for that coordinator's next page, null after its last page, or an error that aborts the
+  // listing.
   using NextPage = result<std::optional<Request>, protocol::ErrorCode>;
   using TakePage = std::function<runtime::task<NextPage>(Response)>;
   [[nodiscard]] runtime::task<protocol::ErrorCode> list(Request first, TakePage take) const {
@@ -101,7 +101,7 @@ class CoordinatorHosts {
     }
     co_return protocol::ErrorCode::none;
   }
-  // Answers all waiting requests and stops every coordinator.
+  // Completes all pending requests and stops every coordinator.
   [[nodiscard]] runtime::task<void> stop_all() { return hosts_.on_all(stop_each); }
 
   [[nodiscard]] const ByPartition& of(const runtime::Shard& shard) const { return hosts_.of(shard); }

@@ -35,7 +35,8 @@ const metadata::EffectiveConfig& effective_config(const replicas::Replicas& repl
   return replicas.shards.of(runtime::Shard::current()).config;
 }
 
-// Where the group's letters go, or what is wrong with its settings. Kafka loses the records in all these cases.
+// Resolves the group's dead-letter partition, or returns a configuration error. Kafka drops the records in all these
+// error cases.
 result<Destination, std::string> destination(const replicas::Replicas& replicas, const std::string& group,
                                              int32_t source) {
   const metadata::MetadataImagePtr image = replicas.shards.of(runtime::Shard::current()).image;
@@ -58,7 +59,7 @@ result<Destination, std::string> destination(const replicas::Replicas& replicas,
   const auto enabled = configs.find("errors.deadletterqueue.group.enable");
   if (enabled == configs.end() || enabled->second != "true")
     return fail(
-        fmt::format("topic {0} takes no dead letters. Allow it: moldau topic alter {0} --set "
+        fmt::format("topic {0} does not accept dead letters. Enable them: moldau topic alter {0} --set "
                     "errors.deadletterqueue.group.enable=true",
                     topic));
   const metadata::Partition& partition = found->partitions[static_cast<size_t>(source) % found->partitions.size()];
@@ -122,13 +123,14 @@ protocol::HeadersBuilder letter_headers(const std::string& group, const replicas
   add("__dlq.errors.delivery.count", std::to_string(records.delivery_count));
   add("__dlq.errors.message",
       was_rejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.");
-  // No header of Kafka's: a topic of the same name may have other records at this offset later.
+  // A Moldau extension: a recreated topic with the same name may have a different record at this offset.
   add("__dlq.errors.topic.id", source.topic_id().to_string());
   return headers;
 }
 
-// Letters for the records from `at` on that `bytes` has, about `max_bytes` of them. Moves `at` behind the last one.
-// Their timestamp is `now_ms`: with that of an old record, retention would delete a letter at once.
+// Builds about `max_bytes` of dead letters for the records in `bytes`, starting at `next_offset`, and advances
+// `next_offset` past the last. They are stamped with `now_ms`, because with an old record's timestamp, retention could
+// delete them immediately.
 result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const Destination& to,
                                                          const std::string& group, const replicas::Partition& source,
                                                          const share::StateBatch& records, bool was_rejected,
@@ -148,7 +150,7 @@ result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const D
       converted = protocol::convert_legacy_batch((*batch)->bytes, static_cast<size_t>(max_record_bytes));
     if (!converted) return unreadable(converted.error());
     const ByteView content = header.magic < 2 ? ByteView(*converted) : (*batch)->bytes;
-    // A letter that has no copy needs nothing of its record, however large that is.
+    // Unless records are copied, only their offsets are needed, so the record size does not matter.
     protocol::RecordIterator whole(content, protocol::decompressed_max_bytes, max_record_bytes);
     protocol::RecordPlaces places(content);
     const auto next = [&]() -> result<std::optional<protocol::Record>, protocol::BatchError> {
@@ -169,7 +171,7 @@ result<protocol::BatchBuilder, std::string> make_letters(ByteView bytes, const D
       if (letters.count() > 0 && letters.uncompressed_size_bytes() >= max_bytes) return letters;
       at = offset + 1;
       protocol::HeadersBuilder headers = letter_headers(group, source, records, was_rejected, offset);
-      // A letter must not expire before anybody has seen it.
+      // Drop the expiry headers, so that a dead letter cannot expire before it is inspected.
       for (const RecordHeader& own : letter.headers)
         if (own.key != delivery::expire_after_header && own.key != delivery::expire_at_header) headers.add(own);
       letter.offset = letters.next_offset();
@@ -194,7 +196,7 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
       co_await partition->read(Offset(records.first_offset), {.max_bytes = read_bytes, .at_least_one = true});
   const int64_t log_start = partition->log().log_start_offset().value();
   if (read.error == ErrorCode::offset_out_of_range && records.first_offset < log_start)
-    co_return std::min(log_start, records.last_offset + 1);  // they have been deleted
+    co_return std::min(log_start, records.last_offset + 1);  // the records were deleted
   if (read.error != ErrorCode::none || read.size_bytes == 0)
     co_return fail(fmt::format("cannot read {}-{} at offset {}: {}", partition->topic(), partition->index(),
                                records.first_offset, protocol::error_name(read.error)));
@@ -212,13 +214,14 @@ task<result<int64_t, std::string>> write_dead_letters(const replicas::Replicas& 
     if (next == records.first_offset) co_return fail(std::string("the records cannot be read"));
     next = std::min(next, records.last_offset + 1);
     const int count = static_cast<int>(letters.count());
-    if (count == 0) co_return next;  // compaction has removed them
+    if (count == 0) co_return next;  // the records were compacted away
     Bytes batch;
     co_await replicas.environment.run_off_shard([&] { batch = letters.finish(); });
     const ErrorCode error = co_await produce(replicas, peers, to, std::move(batch));
     if (error == ErrorCode::none) co_return next;
     if (error == ErrorCode::message_too_large && count > 1) continue;
-    // Its own topic may have taken the record only because it was compressed. Every client reads gzip.
+    // The record may have fit in its source topic only because it was compressed. Retry with gzip, which every client
+    // supports.
     if (error == ErrorCode::message_too_large &&
         std::exchange(to.codec, protocol::Codec::gzip) == protocol::Codec::none)
       continue;

@@ -1,4 +1,5 @@
-// Dead letters of share groups (KIP-1191): copies of records that a group has given up, in a topic of its choice.
+// Dead-letter queues for share groups (KIP-1191): writes records that were rejected or reached the delivery limit to
+// the group's dead-letter topic.
 #pragma once
 
 #include <functional>
@@ -14,12 +15,12 @@ namespace moldau::coordinators {
 // Creates a topic that the coordinators need, unless it exists. Called on any shard.
 using CreateTopic = std::function<runtime::task<void>(std::string name)>;
 
-// Writes letters for the first of `records`, which are in `partition`, and returns once these are committed: the offset
-// behind them, where to go on. A letter's headers say where the record is and why it was given up; with
-// errors.deadletterqueue.copy.record.enable it also has the record's key, value and headers. Returns what an operator
-// must do if it cannot write. With errors.deadletterqueue.auto.create.topics.enable, it creates the topic.
+// Writes dead letters for a prefix of `records`, an offset range of `partition`. Once they are committed, returns the
+// offset to continue from. A dead letter's headers identify the source record and the cause; with
+// errors.deadletterqueue.copy.record.enable, it also has the record's key, value and headers. On failure, returns a
+// message with advice for the operator. Creates the topic if errors.deadletterqueue.auto.create.topics.enable is set.
 //
-// On the partition's home shard. After a failure the letters may be there already; they are written again.
+// Call on the partition's owning shard. Writes are at-least-once: a retry after a failure may produce duplicates.
 [[nodiscard]] runtime::task<result<int64_t, std::string>> write_dead_letters(
     const replicas::Replicas& replicas, PeerConnections& peers, const CreateTopic& create_topic, std::string group,
     std::shared_ptr<replicas::Partition> partition, share::StateBatch records, bool was_rejected);

@@ -10,7 +10,7 @@ namespace moldau::coordinators {
 using protocol::ErrorCode;
 using runtime::task;
 
-// How often a batch that is not committed is checked for its deadline and for a stop.
+// How often a commit wait checks for timeouts and shutdown.
 static constexpr int64_t check_interval_us = 500'000;
 
 static int64_t now_us() { return runtime::Shard::current().now_us(); }
@@ -64,7 +64,7 @@ task<void> EpochAppends::wait_for_commits() {
       listener_.committed(first.id);
     } else if (error == ErrorCode::not_leader_or_follower || partition_.log().is_offline()) {
       depose();
-    } else {  // a flush has failed that may succeed later, or the followers are slow
+    } else {  // a transient flush failure, or slow followers
       tell_timeouts();
     }
   }
@@ -72,7 +72,7 @@ task<void> EpochAppends::wait_for_commits() {
 }
 
 void EpochAppends::tell_timeouts() {
-  // By index, because the listener may write more.
+  // Iterate by index, because the listener may append more batches.
   for (size_t i = 0; i < uncommitted_.size(); ++i) {
     if (uncommitted_[i].deadline_us > now_us()) continue;
     uncommitted_[i].deadline_us = INT64_MAX;

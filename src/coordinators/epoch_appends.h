@@ -1,11 +1,9 @@
-// EpochAppends: writes a coordinator's batches to the log of its partition, in one leader epoch, and tells what becomes
-// of them.
+// EpochAppends: appends a coordinator's batches to its partition during one leader epoch, and reports each outcome.
 //
-// Each batch builds on those before it. So they are written one after the other, and if one cannot be written, none
-// behind it is. Their commits overlap: a batch is written once the one before it is in the log, however long the
-// followers take.
+// Each batch depends on its predecessors, so batches are appended in order, and a failed append also fails all queued
+// batches. Replication is pipelined: a batch is appended as soon as the previous batch is in the local log.
 //
-// Owned by a CoordinatorHost, on the partition's home shard.
+// Owned by a CoordinatorHost, on the partition's owning shard.
 #pragma once
 
 #include <deque>
@@ -18,45 +16,45 @@ namespace moldau::coordinators {
 
 class EpochAppends {
  public:
-  using Id = uint64_t;  // given by the coordinator; later batches have higher ids
+  using Id = uint64_t;  // assigned by the coordinator in increasing order
   struct Batch {
     Id id = 0;
-    Bytes bytes;  // empty: its records cannot be encoded, so it fails with MESSAGE_TOO_LARGE
+    Bytes bytes;  // empty if encoding failed; the append then fails with MESSAGE_TOO_LARGE
     replicas::OwnAppendTerms terms;
   };
 
-  // Learns the outcome of each batch, in order. May write further batches at once.
+  // Receives the outcome of each batch, in order. Callbacks may call write().
   class Listener {
    public:
     virtual void committed(Id id) = 0;
     // Neither this batch nor a later one was written.
     virtual void failed(Id id, protocol::ErrorCode error) = 0;
-    // The batch is in the log, but not yet committed, although the time for it is over.
+    // The batch is in the log but was not committed within the timeout. It may still be committed later.
     virtual void timed_out(Id id) = 0;
-    // This node no longer leads the partition in this epoch. Nothing more is written or told.
+    // This node no longer leads the partition in this epoch. No further writes or callbacks follow.
     virtual void deposed() = 0;
 
    protected:
     ~Listener() = default;
   };
 
-  // The epoch is the partition's current one.
+  // Binds to the partition's current leader epoch.
   EpochAppends(replicas::Partition& partition, Listener& listener, int64_t commit_timeout_ms);
 
-  // The listener may hear of the first batches before this returns.
+  // The listener may be called before this returns.
   void write(std::vector<Batch> batches);
-  // Tells when the log is committed up to `end`, for records that were in it before this epoch.
+  // Notifies the listener once the log is committed up to `end`. Used for records from earlier epochs.
   void expect_commit(Id id, Offset end);
-  // Whether this node still leads the partition in this epoch. If not, the listener knows when this returns.
+  // Whether this node still leads the partition in this epoch. If not, the listener is notified before this returns.
   [[nodiscard]] bool is_current();
-  // Returns within a second, whatever the followers do. The listener hears nothing more.
+  // Returns within a second, even if followers are stalled. The listener is not called again.
   [[nodiscard]] runtime::task<void> stop();
 
  private:
   struct Uncommitted {
     Id id = 0;
     Offset end;
-    int64_t deadline_us = 0;  // INT64_MAX once the listener knows that it has passed
+    int64_t deadline_us = 0;  // INT64_MAX once the timeout has been reported
   };
 
   runtime::task<void> write_all();

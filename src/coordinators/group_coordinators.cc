@@ -43,7 +43,7 @@ static EpochAppends::Batch encode(const groups::Append& append, int64_t now_ms) 
   if (append.producer) {
     options.producer_id = append.producer->id;
     options.producer_epoch = append.producer->epoch;
-    options.base_sequence = 0;  // as Kafka, for every batch: nobody checks it
+    options.base_sequence = 0;  // always 0, as in Kafka: coordinator sequences are not validated
     options.is_transactional = true;
     verification_guard = append.producer->verification_guard;
   }
@@ -58,7 +58,7 @@ GroupCoordinators::GroupCoordinators(replicas::Replicas& replicas, TransactionVe
       hosts_(replicas, protocol::offsets_topic),
       working_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<Working>(); }) {}
 
-// --- changes of partitions ---
+// --- leadership changes ---
 
 task<void> GroupCoordinators::became_leader(ReplicaShard&, Partition& partition) {
   if (partition.topic() != protocol::offsets_topic || is_stopped_) return runtime::ready();
@@ -94,7 +94,7 @@ void GroupCoordinators::topics_deleted(ReplicaShard& shard, std::span<const meta
 }
 
 task<void> GroupCoordinators::stop() {
-  is_stopped_ = true;  // metadata may still make this node a leader
+  is_stopped_ = true;  // a metadata update may still make this node a leader
   co_await hosts_.stop_all();
   co_await working_.on_all([](Working& working) { return working.tasks.join(); });
 }
@@ -127,7 +127,7 @@ task<void> GroupCoordinators::for_each_share(const std::string& group, const gro
 task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked) {
   Working& working = working_.of(runtime::Shard::current());
   const auto [entry, is_first] = working.initializing.emplace(asked.group, epoch);
-  if (!is_first) co_return;  // the group asks again later
+  if (!is_first) co_return;  // the group retries later
   const auto find_host = [&] {
     Hosts::Host* const host = hosts_.find(partition);
     return host != nullptr && host->partition().leader_epoch() == epoch.value() ? host : nullptr;
@@ -138,15 +138,15 @@ task<void> GroupCoordinators::initialize(int32_t partition, LeaderEpoch epoch, g
     const share::InitializeState request{key, 0,
                                          asked.known_topics.contains(key.topic_id) ? 0 : share::no_start_offset};
     share::StateAnswer answer = co_await shares_.ask(request);
-    if (answer.error == ErrorCode::fenced_state_epoch) {  // left over from a deleted group of this name
+    if (answer.error == ErrorCode::fenced_state_epoch) {  // stale state from a deleted group with the same name
       (void)co_await shares_.ask(share::DeleteState{key});
       answer = co_await shares_.ask(request);
     }
     if (answer.error == ErrorCode::none)
       initialized[key.topic_id].push_back(key.partition);
     else
-      log_warning("share group {}: cannot create its state: {} {}", key.group, protocol::error_name(answer.error),
-                  answer.message);
+      log_warning("share group {}: cannot initialize share-partition state: {} {}", key.group,
+                  protocol::error_name(answer.error), answer.message);
   };
   co_await for_each_share(asked.group, asked.partitions, initialize_one);
   working.initializing.erase(entry);
@@ -202,7 +202,7 @@ task<Answer> GroupCoordinators::verify_and_ask(int32_t partition, groups::Call c
                                                   .producer_epoch = ProducerEpoch(commit.request.producer_epoch),
                                                   .client = support_of_offset_commit(call.version)},
                                                  storage::no_sequence);
-  // Old clients do not expect a network's error here, and this one makes them try again.
+  // Old clients do not expect NETWORK_EXCEPTION here; COORDINATOR_LOAD_IN_PROGRESS makes them retry.
   if (!guard)
     co_return fail(guard.error() == ErrorCode::network_exception ? ErrorCode::coordinator_load_in_progress
                                                                  : guard.error());
@@ -233,7 +233,7 @@ task<std::vector<GroupCoordinators::Part>> GroupCoordinators::ask_for_groups(
     MakeRequest make) {
   const metadata::MetadataImagePtr image = replicas_.shards.of(runtime::Shard::current()).image;
   std::map<int32_t, Part> parts;
-  std::set<std::string_view> seen;  // a group that is named a thousand times must not be answered as often
+  std::set<std::string_view> seen;  // deduplicate, so that repeated group ids cannot inflate the response
   for (const std::string& group : groups) {
     if (!seen.insert(group).second) continue;
     parts

@@ -20,13 +20,13 @@ namespace moldau::coordinators {
 
 class GroupCoordinators final : public replicas::Subscriber {
  public:
-  // All must outlive the coordinators.
+  // All arguments must outlive this object.
   GroupCoordinators(replicas::Replicas& replicas, TransactionVerifier& verifier, ShareCoordinators& shares);
 
   runtime::task<void> became_leader(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
-  // Answers all waiting requests and stops every coordinator.
+  // Completes all pending requests and stops every coordinator.
   [[nodiscard]] runtime::task<void> stop();
 
   // Sends a request to the coordinator of the group that `access` names. Fails with NOT_COORDINATOR if
@@ -34,18 +34,18 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> ask(security::Authorized access,
                                                                                  groups::Call call,
                                                                                  groups::Request request);
-  // The same for this node's own purposes.
+  // Like submit(), for internal offset fetches, which need no authorization.
   [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> fetch_offsets(
       groups::OffsetFetchGroup request);
-  // The same for offsets that a producer commits in a transaction. Verifies the transaction first.
+  // Like submit(), for TxnOffsetCommit. Verifies the transaction first (KIP-890).
   [[nodiscard]] runtime::task<result<groups::Response, protocol::ErrorCode>> commit_in_transaction(
       security::Authorized access, groups::Call call, protocol::TxnOffsetCommitRequest request);
-  // Ends a transaction in a partition of __consumer_offsets: writes the marker, which makes the offsets effective or
-  // drops them. On the partition's home shard. Returns once the marker is committed.
+  // Writes a transaction marker to a partition of __consumer_offsets, which applies or discards the pending offsets.
+  // Call on the partition's owning shard. Returns once the marker is committed.
   [[nodiscard]] runtime::task<protocol::ErrorCode> end_transaction(int32_t partition,
                                                                    protocol::TransactionMarker marker);
-  // Sends requests about many groups, all of which `access` covers. Each coordinator gets one for all of its groups,
-  // which `make` creates; so a client that asks for thousands waits for a few.
+  // Fans out a request for many groups, all covered by `access`. `make_request` builds one request per coordinator, so
+  // thousands of groups need only a few calls.
   struct Part {
     std::vector<std::string> groups;
     result<groups::Response, protocol::ErrorCode> answer;
@@ -56,7 +56,7 @@ class GroupCoordinators final : public replicas::Subscriber {
                                                                 MakeRequest make);
 
   using Hosts = CoordinatorHosts<groups::CoordinatorShard>;
-  // See CoordinatorHosts::list. The caller must filter the groups by access.
+  // See CoordinatorHosts::list. The caller must filter out unauthorized groups.
   [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::TakePage take);
 
   // The coordinators on one shard, by partition of __consumer_offsets.
@@ -66,13 +66,13 @@ class GroupCoordinators final : public replicas::Subscriber {
   [[nodiscard]] runtime::task<Hosts::Answer> verify_and_ask(int32_t partition, groups::Call call,
                                                             groups::TransactionalCommit commit);
 
-  // Waits until the state of a deleted group of this name is gone, whose deletion would remove the new offsets.
+  // First waits for any pending state deletion of a former group with this name, which would delete the new offsets.
   [[nodiscard]] runtime::task<Hosts::Answer> add_shared_topics(groups::Call call, groups::SharedTopicsRequest request);
 
-  // Has the share coordinators create a group's state, and tells the coordinator of __consumer_offsets-`partition`.
+  // Initializes a group's state on the share coordinators, then notifies the group coordinator of `partition`.
   runtime::task<void> initialize(int32_t partition, LeaderEpoch epoch, groups::InitializeShareState asked);
   runtime::task<void> erase(groups::DeleteShareState asked);
-  // Calls `work` for all these partitions, for a few hundred of a shard at once and in the order of the calls.
+  // Calls `work` for each partition, in FIFO order, with at most a few hundred calls in flight per shard.
   runtime::task<void> for_each_share(const std::string& group, const groups::Partitions& partitions,
                                      std::function<runtime::task<void>(share::StateKey)> work);
 
@@ -80,7 +80,7 @@ class GroupCoordinators final : public replicas::Subscriber {
   TransactionVerifier& verifier_;
   ShareCoordinators& shares_;
   Hosts hosts_;
-  // On the state of share groups.
+  // A shard's in-flight operations on share group state.
   struct Working {
     runtime::Scope tasks;
     runtime::Mutex queue;

@@ -1,4 +1,4 @@
-// Consumer groups on a node, as clients and clocks see them.
+// Node-level consumer group tests for client and timing behavior.
 #include "coordinators/group_coordinators.h"
 
 #include "protocol/messages/consumer_group_heartbeat_request.h"
@@ -24,7 +24,7 @@ task<protocol::FindCoordinatorResponse> find_coordinator(TestBroker& broker, std
   return broker.ask<protocol::FindCoordinatorResponse>(request);
 }
 
-// Waits until the coordinator has loaded its log. Clients give up on any other error, so none may come.
+// Retries until the coordinator has loaded. No other error may occur, because clients treat it as fatal.
 task<ConsumerGroupHeartbeatResponse> join(TestBroker& broker, ConsumerGroupHeartbeatRequest request) {
   (void)co_await find_coordinator(broker, request.group_id);
   while (true) {
@@ -34,8 +34,8 @@ task<ConsumerGroupHeartbeatResponse> join(TestBroker& broker, ConsumerGroupHeart
   }
 }
 
-// Another client may learn the coordinator's address while the first one's question still has the logs created.
-TEST(GroupCoordinators, let_clients_wait_while_the_logs_of_the_offsets_are_created) {
+// A second client may discover the coordinator while the first client's FindCoordinator is still creating the logs.
+TEST(GroupCoordinators, return_load_in_progress_while_offsets_logs_are_created) {
   Machine machine;
   machine.run([](TestBroker& broker) -> task<void> {
     TestBroker other(broker.broker());
@@ -52,8 +52,8 @@ TEST(GroupCoordinators, let_clients_wait_while_the_logs_of_the_offsets_are_creat
   });
 }
 
-// A virtual machine may stand still for a minute. Its clients' heartbeats wait in the sockets meanwhile.
-TEST(GroupCoordinators, a_pause_of_the_node_removes_no_member) {
+// A virtual machine may stall for a minute, while its clients' heartbeats queue up in the sockets.
+TEST(GroupCoordinators, node_pause_does_not_expire_members) {
   Machine machine;
   machine.run([&machine](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);

@@ -11,7 +11,7 @@ using protocol::ControlRecordType;
 using protocol::ErrorCode;
 using runtime::task;
 
-// A new leader of several partitions reads all of them at the same time.
+// Kept small, because a new leader loads all its partitions concurrently.
 static constexpr uint32_t replay_read_bytes = 256 << 10;
 
 static void replay_marker(const protocol::RecordBatchHeader& header, const protocol::Record& record,
@@ -73,7 +73,7 @@ task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& par
                                       fmt::format("the batch before offset {}: {}", next, converted.error().what)));
     }
     if (next == before)
-      co_return fail(storage::Error(ErrorCode::corrupt_message, fmt::format("no whole batch at offset {}", next)));
+      co_return fail(storage::Error(ErrorCode::corrupt_message, fmt::format("no complete batch at offset {}", next)));
     co_await runtime::yield();
   }
   co_return replayed;

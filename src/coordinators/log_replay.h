@@ -1,4 +1,4 @@
-// Reads the log of a coordinator's partition from its start, after this node has become the leader.
+// Replays a coordinator partition from its log start offset after this node becomes the leader.
 #pragma once
 
 #include <optional>
@@ -7,13 +7,13 @@
 
 namespace moldau::coordinators {
 
-// Takes the records, in the order of the log.
+// Receives the records in log order.
 class ReplayTarget {
  public:
-  // `producer_id`: of the transaction that the record belongs to; -1: none.
+  // `producer_id` identifies the record's transaction; -1 if it is not transactional.
   virtual void replay(ByteView key, std::optional<ByteView> value, int64_t producer_id) = 0;
   virtual void replay_marker(int64_t producer_id, bool is_commit) = 0;
-  // All further records are above the high watermark: a follower may lack them, and another leader may drop them.
+  // All further records are above the high watermark: followers may lack them, and a later leader may truncate them.
   virtual void begin_uncommitted() = 0;
 
  protected:
@@ -25,7 +25,7 @@ struct ReplayedLog {
   Offset end{0};
 };
 
-// Replays everything up to the current log end. Once `is_over` is true, it returns without another call to `target`.
+// Replays up to the current log end offset. Once `is_canceled` is true, returns without calling `target` again.
 runtime::task<storage::log_result<ReplayedLog>> replay_log(const replicas::Partition& partition, ReplayTarget& target,
                                                            const bool& is_over);
 

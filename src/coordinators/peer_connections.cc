@@ -19,8 +19,9 @@ task<result<std::shared_ptr<client::BrokerConnection>, std::string>> PeerConnect
   const std::optional<runtime::Address> address = inter_broker_address(replicas_, broker);
   if (!address) co_return fail(fmt::format("broker {} has no address", broker));
   Connections& here = connections_.of(runtime::Shard::current());
-  const auto turn = co_await here.connecting.lock(broker);  // a broker that is down must not hold up the others
-  if (is_stopped_) co_return fail(std::string("the node is stopping"));
+  // Per broker, so that an unreachable broker does not block others.
+  const auto turn = co_await here.connecting.lock(broker);
+  if (is_stopped_) co_return fail(std::string("the node is shutting down"));
   const auto known = here.by_address.find(address->to_string());
   if (known != here.by_address.end() && known->second.connection->is_open()) co_return known->second.connection;
   auto opened = co_await client::BrokerConnection::open(replicas_.environment, here.tasks, *address, options_);

@@ -1,5 +1,4 @@
-// PeerConnections: the connections over which this node's coordinators ask other brokers, one for each broker and
-// shard.
+// PeerConnections: the coordinators' inter-broker connections, one per broker and shard.
 //
 // Call stop() before it is destroyed.
 #pragma once
@@ -22,7 +21,7 @@ class PeerConnections {
  public:
   PeerConnections(const replicas::Replicas& replicas, client::ConnectionOptions options);
 
-  // Sends a request to this broker and returns its response, or why there is none. `extra_timeout_ms`: see
+  // Sends a request to a broker and returns the response or an error message. For `extra_timeout_ms`, see
   // client::BrokerConnection::call.
   template <class Response>
   [[nodiscard]] runtime::task<result<Response, std::string>> ask(int32_t broker, client::AnyRequest request,
@@ -34,10 +33,10 @@ class PeerConnections {
   }
   // For a caller that must know whether its request was sent, or needs the records of a response.
   [[nodiscard]] runtime::task<result<std::shared_ptr<client::BrokerConnection>, std::string>> connect(int32_t broker);
-  // Takes the result for a partition or key from a response of this broker. If it keeps saying that it is not the
-  // leader or coordinator, the next request opens a new connection.
+  // Records a per-partition or per-key error code from this broker. After repeated not-leader or not-coordinator
+  // errors, the next request reconnects.
   void note_result(int32_t broker, protocol::ErrorCode error);
-  // Closes the connections. Requests under way fail, and so do later ones.
+  // Closes the connections. In-flight and later requests fail.
   [[nodiscard]] runtime::task<void> stop();
 
  private:

@@ -1,4 +1,4 @@
-// Turns the records of a coordinator into a batch for its log.
+// Encodes a coordinator's records as a record batch.
 #pragma once
 
 #include <vector>

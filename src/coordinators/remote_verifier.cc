@@ -16,12 +16,12 @@ using protocol::AddPartitionsToTxnResponse;
 using protocol::ErrorCode;
 using runtime::task;
 
-static constexpr int16_t first_version_of_brokers = 4;  // older ones are for clients (KIP-890)
+static constexpr int16_t first_version_of_brokers = 4;  // earlier versions are for clients (KIP-890)
 
 namespace {
 
-// Adds a question to the request. False if it must wait for the next one, because a request names each transactional id
-// once, with one producer.
+// Adds a verification to the request. Returns false if it must wait for the next request, because each transactional id
+// may appear only once, with one producer id and epoch.
 bool add_to(AddPartitionsToTxnRequest& request, const Participation& asked) {
   const bool verify_only = asked.client != TransactionSupport::adds_partition;
   auto transaction = std::ranges::find(request.transactions, asked.transactional_id,
@@ -48,7 +48,7 @@ bool add_to(AddPartitionsToTxnRequest& request, const Participation& asked) {
 }
 
 ErrorCode error_of(const AddPartitionsToTxnResponse& response, const Participation& asked) {
-  // This one concerns the broker, not its client.
+  // This error is about the broker's permissions, not the client's.
   if (response.error_code == ErrorCode::cluster_authorization_failed) return ErrorCode::invalid_txn_state;
   if (response.error_code != ErrorCode::none) return response.error_code;
   for (const auto& transaction : response.results_by_transaction) {
@@ -64,7 +64,7 @@ ErrorCode error_of(const AddPartitionsToTxnResponse& response, const Participati
 
 }  // namespace
 
-// The questions of one shard to one broker.
+// One shard's verification queue for one broker.
 class RemoteVerifier::Peer {
  public:
   Peer(runtime::Environment& environment, runtime::Address address, const client::ConnectionOptions& options)
@@ -112,7 +112,7 @@ class RemoteVerifier::Peer {
 task<void> RemoteVerifier::Peer::send_all() {
   is_sending_ = true;
   while (!waiting_.empty()) {
-    co_await runtime::yield();  // the partitions of one Produce request ask at the same time
+    co_await runtime::yield();  // batch all partitions of one Produce request
     AddPartitionsToTxnRequest request;
     Questions asked, later;
     for (Question* question : std::exchange(waiting_, {}))
@@ -122,7 +122,7 @@ task<void> RemoteVerifier::Peer::send_all() {
     for (Question* question : asked) {
       if (response)
         question->answer = error_of(response->message, question->asked);
-      else  // a broker that cannot verify need not be asked
+      else  // skip verification if the coordinator does not support it
         question->answer =
             response.error().kind == client::Error::Kind::unsupported ? ErrorCode::none : ErrorCode::network_exception;
       wrong_peer_.note(*question->answer, runtime::Shard::current().now_ms());
@@ -155,7 +155,7 @@ void RemoteVerifier::Peer::note_reachable(const client::client_result<Response>&
   if (is_over_ || response.has_value() == is_reachable_) return;
   is_reachable_ = response.has_value();
   if (is_reachable_)
-    log_info("the transaction coordinator at {} answers again", address_.to_string());
+    log_info("the transaction coordinator at {} is reachable again", address_.to_string());
   else
     log_warning("cannot verify transactions: {}", response.error().message);
 }

@@ -1,7 +1,8 @@
-// RemoteVerifier: a TransactionVerifier that asks the brokers which coordinate transactions, with AddPartitionsToTxn.
+// RemoteVerifier: a TransactionVerifier that sends AddPartitionsToTxn to transaction coordinators on other brokers
+// (KIP-890).
 //
-// Each shard has its own connections. While a request to a broker is under way, further questions to it wait, and the
-// next request takes all of them.
+// Each shard has its own connections, with one request in flight per broker. Verifications that arrive meanwhile are
+// batched into the next request.
 //
 // Owned by the node. Call stop() before it is destroyed.
 #pragma once
@@ -20,15 +21,14 @@ namespace moldau::coordinators {
 
 class RemoteVerifier final : public TransactionVerifier {
  public:
-  // Returns the address of the broker that coordinates this transactional id; null if none does now. Called on any
-  // shard.
+  // Returns the address of a transactional id's coordinator; null if there is none. Called on any shard.
   using Locate = std::function<std::optional<runtime::Address>(std::string_view transactional_id)>;
 
   RemoteVerifier(runtime::Environment& environment, Locate locate, client::ConnectionOptions options = {});
   ~RemoteVerifier() override;
 
   [[nodiscard]] runtime::task<protocol::ErrorCode> verify(Participation participation) override;
-  // Closes the connections. Verifications under way fail, and so do later ones.
+  // Closes the connections. In-flight and later verifications fail.
   [[nodiscard]] runtime::task<void> stop();
 
  private:

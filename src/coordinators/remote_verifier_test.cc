@@ -84,7 +84,7 @@ task<void> ask_all(runtime::Environment& environment, const Questions& questions
   co_await verifier.stop();
 }
 
-// Asks all questions at the same time.
+// Runs all verifications concurrently.
 Errors verify(Script& script, const Questions& questions) {
   client::ScriptedEnvironment environment(
       [&](ScriptedConnection& connection, const ScriptedRequest& request) { script(connection, request); });
@@ -93,7 +93,7 @@ Errors verify(Script& script, const Questions& questions) {
   return answers;
 }
 
-TEST(RemoteVerifier, asks_for_all_partitions_at_once) {
+TEST(RemoteVerifier, batches_concurrent_verifications) {
   Script script;
   EXPECT_EQ(verify(script, {asking("a", 0), asking("a", 1), asking("b", 0), asking("a", 0)}),
             Errors(4, ErrorCode::none));
@@ -106,7 +106,7 @@ TEST(RemoteVerifier, asks_for_all_partitions_at_once) {
   EXPECT_THAT(first.topics[0].partitions, ElementsAre(0, 1));
 }
 
-TEST(RemoteVerifier, names_a_transactional_id_once_in_a_request) {
+TEST(RemoteVerifier, includes_each_transactional_id_once_per_request) {
   Script script;
   verify(script, {asking("a", 0, 0), asking("a", 0, 1), asking("a", 1, 0)});
   ASSERT_EQ(script.requests.size(), 2U);
@@ -114,7 +114,7 @@ TEST(RemoteVerifier, names_a_transactional_id_once_in_a_request) {
   EXPECT_EQ(script.requests[1].transactions.at(0).producer_epoch, 1);
 }
 
-TEST(RemoteVerifier, reconnects_if_the_peer_keeps_denying_that_it_is_the_coordinator) {
+TEST(RemoteVerifier, reconnects_after_repeated_not_coordinator_errors) {
   Script script;
   client::ScriptedEnvironment environment(
       [&](ScriptedConnection& connection, const ScriptedRequest& request) { script(connection, request); });
@@ -132,13 +132,13 @@ TEST(RemoteVerifier, reconnects_if_the_peer_keeps_denying_that_it_is_the_coordin
   EXPECT_EQ(environment.connections, 2);
 }
 
-TEST(RemoteVerifier, adds_the_partition_for_clients_that_do_not) {
+TEST(RemoteVerifier, adds_the_partition_for_transaction_v2_clients) {
   Script script;
   verify(script, {asking("a", 0, 0, TransactionSupport::adds_partition)});
   EXPECT_FALSE(script.requests.at(0).transactions.at(0).verify_only);
 }
 
-TEST(RemoteVerifier, gives_errors_that_the_client_knows) {
+TEST(RemoteVerifier, maps_errors_to_codes_the_client_supports) {
   const Questions both{asking("a", 0, 0, TransactionSupport::basic), asking("b", 0)};
   Script abortable{.verdict = ErrorCode::transaction_abortable};
   EXPECT_EQ(verify(abortable, both), (Errors{ErrorCode::invalid_txn_state, ErrorCode::transaction_abortable}));
@@ -150,17 +150,18 @@ TEST(RemoteVerifier, gives_errors_that_the_client_knows) {
   EXPECT_EQ(verify(loading, both), Errors(2, ErrorCode::coordinator_load_in_progress));
 }
 
-TEST(RemoteVerifier, does_without_a_coordinator_that_cannot_verify) {
+TEST(RemoteVerifier, skips_verification_if_the_coordinator_does_not_support_it) {
   Script old{.newest_version = 3};
   EXPECT_EQ(verify(old, {asking("a", 0)}), Errors{ErrorCode::none});
   EXPECT_TRUE(old.requests.empty());
 }
 
-TEST(RemoteVerifier, does_not_know_without_an_answer) {
+TEST(RemoteVerifier, fails_without_a_coordinator_or_response) {
   Script script;
   EXPECT_EQ(verify(script, {asking("lost", 0)}), Errors{ErrorCode::coordinator_not_available});
   Script silent{.is_silent = true};
-  EXPECT_EQ(verify(silent, {asking("a", 0)}), Errors{ErrorCode::network_exception}) << "a stop does not wait for it";
+  EXPECT_EQ(verify(silent, {asking("a", 0)}), Errors{ErrorCode::network_exception})
+      << "stop() must not wait for the response";
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ static StateAnswer refusal_of_state(ErrorCode error, std::string message = "") {
   return {.error = error, .message = std::move(message), .state = {}};
 }
 
-// A coordinator answers within share.coordinator.write.timeout.ms. After that it is frozen or cut off.
+// A coordinator that does not respond within share.coordinator.write.timeout.ms is stalled or isolated.
 static client::ConnectionOptions with_short_timeout(client::ConnectionOptions options, int32_t write_timeout_ms) {
   constexpr int64_t travel_ms = 1'000;
   options.request_timeout_ms = write_timeout_ms + travel_ms;
@@ -56,12 +56,13 @@ ShareCoordinators::ShareCoordinators(replicas::Replicas& replicas, CreateTopic c
       background_(replicas.environment.shards(),
                   [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
 
-// --- changes of partitions ---
+// --- leadership changes ---
 
 static task<void> delete_superfluous(std::shared_ptr<Partition> partition, int64_t before) {
   const auto deleted = co_await partition->delete_records_before(Offset(before));
   if (!deleted)
-    log_warning("cannot shorten {}-{}: {}", partition->topic(), partition->index(), deleted.error().message);
+    log_warning("cannot prune redundant records from {}-{}: {}", partition->topic(), partition->index(),
+                deleted.error().message);
 }
 
 task<void> ShareCoordinators::became_leader(ReplicaShard&, Partition& partition) {
@@ -95,7 +96,7 @@ void ShareCoordinators::topics_deleted(ReplicaShard& shard, std::span<const meta
 }
 
 task<void> ShareCoordinators::stop() {
-  is_stopped_ = true;  // metadata may still make this node a leader
+  is_stopped_ = true;  // a metadata update may still make this node a leader
   co_await hosts_.stop_all();
   co_await peers_.stop();
   co_await background_.on_all([](runtime::Scope& tasks) { return tasks.join(); });
@@ -112,7 +113,7 @@ task<StateAnswer> ShareCoordinators::ask_here(security::Authorized, StateRequest
 
 namespace {
 
-// Asks another broker's coordinator.
+// Sends a request to a share coordinator on another broker.
 struct AskPeer {
   PeerConnections& peers;
   int32_t broker;
@@ -156,7 +157,7 @@ struct AskPeer {
   }
 };
 
-// Whether another try may succeed: the coordinator moves or starts, or cannot be reached now.
+// Whether a retry may succeed: the coordinator is moving, loading or unreachable.
 bool passes(ErrorCode error) {
   switch (error) {
     case ErrorCode::not_coordinator:
@@ -199,14 +200,14 @@ task<std::optional<int64_t>> ShareCoordinators::end_offset(std::string name, int
   co_return answer.error_code == ErrorCode::none ? std::optional(answer.offset) : std::nullopt;
 }
 
-// There is no request for this, but a leader loads the group's state for any acknowledgement. This one is without
-// effect, because its member has no record.
+// There is no API for this, but any acknowledgement makes the leader load the share-partition state. This
+// acknowledgement is a no-op, because its member has acquired no records.
 static task<void> wake_remotely(PeerConnections& peers, int32_t leader, share::StateKey key) {
   protocol::ShareFetchRequest open;
   open.group_id = key.group;
   open.member_id = "dead-letters";
   open.share_session_epoch = 0;
-  open.is_renew_ack = true;  // asks for no records
+  open.is_renew_ack = true;  // fetches no records
   const auto opened = co_await peers.ask<protocol::ShareFetchResponse>(leader, std::move(open));
   if (!opened || opened->error_code != ErrorCode::none) co_return;
   protocol::ShareAcknowledgeRequest close;

@@ -1,5 +1,5 @@
-// ShareCoordinators: the share coordinators of this node, one for each partition of __share_group_state that it leads,
-// and the way to those of other brokers.
+// ShareCoordinators: this node's share coordinators (KIP-932), one for each partition of __share_group_state that it
+// leads. Also routes requests to share coordinators on other brokers.
 //
 // Owned by the node. Call stop() before it is destroyed.
 #pragma once
@@ -25,10 +25,10 @@ class ShareCoordinators final : public replicas::Subscriber {
   void topics_deleted(replicas::ReplicaShard& shard, std::span<const metadata::TopicPtr> topics) override;
   [[nodiscard]] runtime::task<void> stop();
 
-  // For this node's own purposes: asks the coordinator of the request's group and partition, wherever it is. Waits for
-  // one, and tries again after errors that pass, for as long as share.coordinator.write.timeout.ms.
+  // For internal callers: sends the request to the share-partition's coordinator, local or remote. Retries on retriable
+  // errors for up to share.coordinator.write.timeout.ms.
   [[nodiscard]] runtime::task<share::StateAnswer> ask(share::StateRequest request);
-  // For another broker. NOT_COORDINATOR if the coordinator is not here.
+  // Handles a request from another broker. Returns NOT_COORDINATOR if the coordinator is not local.
   [[nodiscard]] runtime::task<share::StateAnswer> ask_here(security::Authorized access, share::StateRequest request);
 
   // See dead_letters.h.
@@ -37,10 +37,10 @@ class ShareCoordinators final : public replicas::Subscriber {
     return write_dead_letters(replicas_, peers_, create_topic_, std::move(group), std::move(partition), records,
                               was_rejected);
   }
-  // The end of a partition as consumers see it, from its leader; null if that cannot be asked now.
+  // A partition's high watermark, obtained from its leader; null if the leader is unavailable.
   [[nodiscard]] runtime::task<std::optional<int64_t>> end_offset(std::string topic, int32_t partition);
 
-  // Has the leader of a group's partition, if that is here, write the dead letters that wait. Set by ShareReaders.
+  // Triggers a local share-partition leader to write its pending dead letters. Set by ShareReaders.
   std::function<runtime::task<void>(share::StateKey)> wake_reader;
 
   // The coordinators on one shard, by partition of __share_group_state.
@@ -54,7 +54,7 @@ class ShareCoordinators final : public replicas::Subscriber {
   CreateTopic create_topic_;
   Hosts hosts_;
   PeerConnections peers_;
-  runtime::PerShard<runtime::Scope> background_;  // deletes the superfluous part of each log, and wakes leaders
+  runtime::PerShard<runtime::Scope> background_;  // prunes the state logs and wakes share-partition leaders
   std::atomic<bool> is_stopped_{false};
 };
 

@@ -18,7 +18,7 @@ uint64_t hash_of_key(ByteView key) {
   return std::max<uint64_t>(hasher(key).high, share::no_key + 1);
 }
 
-// Of one read. A small compressed batch may have millions of records.
+// Per read. A small compressed batch may contain millions of records.
 static constexpr int64_t max_examined_records = 50'000;
 
 // The records from `first` to `last` of a batch.
@@ -40,7 +40,7 @@ static std::vector<share::ReadRecord> records_in(const protocol::RecordBatchHead
       if (offset.value() >= first) records.push_back({offset.value(), key ? hash_of_key(*key) : 0});
     }
   }
-  // Damaged or too large: the members must see it, in any order.
+  // The batch is corrupt or too large. Deliver it anyway, without key ordering.
   records.clear();
   for (int64_t at = first; at <= last; ++at) records.push_back({at, 0});
   return records;
@@ -54,8 +54,8 @@ struct OffsetRun {
 };
 }  // namespace
 
-// Divides the offsets of a batch that a schedule topic has delivered into those that have expired since and the others.
-// What cannot be parsed is readable: a member will notice.
+// Splits the offsets of a batch delivered by a schedule topic into expired and unexpired runs. Unparsable records count
+// as readable, so that a member sees the error.
 static std::vector<OffsetRun> runs_by_expiry(ByteView batch, int64_t now_ms, size_t max_bytes) {
   protocol::RecordIterator records(batch, max_bytes);
   const int64_t last = records.header().last_offset().value();
@@ -76,8 +76,8 @@ static std::vector<OffsetRun> runs_by_expiry(ByteView batch, int64_t now_ms, siz
   return runs;
 }
 
-// Adds what a group must know of a batch. `whole` has its offsets and place, and says whether it was aborted.
-// `expiry_now_ms`: null if its records cannot expire.
+// Adds a batch's metadata to `batches`. `entry` holds its offsets, file position and aborted flag. `expiry_now_ms` is
+// null if its records cannot expire.
 static void examine_batch(const protocol::RecordBatchHeader& header, ByteView bytes, share::ReadBatch whole,
                           const SharedLogQuestion& question, std::optional<int64_t> expiry_now_ms,
                           size_t max_record_bytes, std::vector<share::ReadBatch>& batches) {
@@ -126,7 +126,7 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
   SharedLogPart part{.error = read.error, .batches = {}, .file = read.file};
   if (read.error != protocol::ErrorCode::none || read.size_bytes == 0) co_return part;
   std::ranges::sort(read.aborted, {}, &storage::AbortedRange::first_offset);
-  std::vector<ProducerId> aborting;  // whose transactions are open here and will be aborted
+  std::vector<ProducerId> aborting;  // producers with an aborted transaction at the scan position
   auto next_aborted = read.aborted.begin();
   storage::BatchScanner scanner(read.file, read.position, read.position + read.size_bytes,
                                 question.needs_keys ? storage::ScanDepth::whole_batches : storage::ScanDepth::headers);
@@ -145,7 +145,7 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
       aborting.push_back(next_aborted->producer_id);
     const auto found = std::ranges::find(aborting, header.producer_id);
     const bool is_aborted = header.is_transactional() && found != aborting.end();
-    if (is_aborted && header.is_control()) aborting.erase(found);  // the marker that ends it
+    if (is_aborted && header.is_control()) aborting.erase(found);  // the abort marker
     const bool is_compressed = header.codec() != protocol::Codec::none;
     ByteView bytes = question.needs_keys ? scanner.bytes() : ByteView();
     std::optional<int64_t> expiry_now_ms;
@@ -181,10 +181,10 @@ task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQue
   co_return part;
 }
 
-// --- what members get ---
+// --- response batches ---
 
-// Adds a batch of the records of `batch` that are in `acquired`. Returns false, and adds nothing, if it is of before
-// Kafka 0.11, is damaged, or decompresses to more than `left_bytes`, which it reduces.
+// Appends a batch that holds only the acquired records of `batch`, and charges `budget_bytes`. Returns false, appending
+// nothing, if the batch predates magic 2, is corrupt, or decompresses to more than the budget.
 static bool copy_records(ByteView batch, std::span<const share::AcquiredRange> acquired, size_t& left_bytes,
                          Bytes& to) {
   const protocol::RecordBatchHeader header = protocol::read_header_of_any_magic(batch);
@@ -220,7 +220,7 @@ uint64_t SharedBatches::range_bytes() const {
 }
 
 void SharedBatches::add(const SharedLogPart& part, std::span<const share::AcquiredRange> acquired) {
-  size_t left_bytes = 4 << 20;  // this runs on the shard
+  size_t left_bytes = 4 << 20;  // bounded, because this runs on the shard
   for (const share::ReadBatch& batch : part.batches) {
     while (!acquired.empty() && acquired.front().last_offset < batch.first_offset) acquired = acquired.subspan(1);
     int64_t count = 0;
@@ -235,7 +235,7 @@ void SharedBatches::add(const SharedLogPart& part, std::span<const share::Acquir
                      left_bytes, made))
       continue;
     FileRange* const before = ranges.empty() ? nullptr : &ranges.back();
-    // Of a batch that some records keep from being read as a whole, another part is there already.
+    // The batch was split into several runs, and an earlier run has already added it.
     if (before != nullptr && before->file == part.file && before->position + before->size_bytes == batch.end_position)
       continue;
     if (before != nullptr && before->file == part.file && before->after_bytes == made.size() &&

@@ -1,4 +1,4 @@
-// What share groups read of a partition's log.
+// Log reads for share groups.
 #pragma once
 
 #include <vector>
@@ -8,30 +8,30 @@
 
 namespace moldau::coordinators {
 
-// Stored states depend on it, so it must never change: see share::ReadRecord.
+// This hash is persisted in share-partition state, so it must never change. See share::ReadRecord.
 [[nodiscard]] uint64_t hash_of_key(ByteView key);
 
 struct SharedLogPart {
   protocol::ErrorCode error = protocol::ErrorCode::none;
-  std::vector<share::ReadBatch> batches;  // none at the end of the log
+  std::vector<share::ReadBatch> batches;  // empty at the log end
   runtime::FilePtr file;
-  Bytes bytes;  // of the batches, if their keys were needed
+  Bytes bytes;  // the batch bytes, if needs_keys was set
 };
 struct SharedLogQuestion {
   int64_t from = 0;  // offset
   uint64_t max_bytes = 0;
-  int64_t max_records = INT64_MAX;  // about; a client may ask for megabytes, but want a few hundred records of them
-  bool reads_committed = false;     // notes which batches belong to aborted transactions
-  bool needs_keys = false;          // and the records of each batch, which costs decompressing them
+  int64_t max_records = INT64_MAX;  // approximate; a client may request megabytes but only a few hundred records
+  bool reads_committed = false;     // marks the batches of aborted transactions
+  bool needs_keys = false;          // also lists each batch's records, which requires decompression
 };
-// What this leaves out of the log from `from` to the end of the last batch, no member ever gets.
+// Any offset between `from` and the end of the last batch that the result omits is never delivered.
 [[nodiscard]] runtime::task<SharedLogPart> read_shared_log(replicas::Partition& partition, SharedLogQuestion question);
 
-// What a member gets: whole record batches, of which it may process the acquired records. Parts of files lie between
-// the bytes of batches that were made for it.
+// The record batches sent to a member, which may process only the acquired records in them. File ranges are interleaved
+// with batches that were rebuilt for this member.
 struct SharedBatches {
   struct FileRange {
-    size_t after_bytes = 0;  // of `made`
+    size_t after_bytes = 0;  // position in `rebuilt`
     runtime::FilePtr file;
     uint64_t position = 0;
     uint64_t size_bytes = 0;
@@ -41,8 +41,8 @@ struct SharedBatches {
 
   [[nodiscard]] uint64_t range_bytes() const;
   [[nodiscard]] uint64_t size_bytes() const { return made.size() + range_bytes(); }
-  // Adds the batches of `part` that have any of these records. One of which few records are acquired is made anew from
-  // those, because it would else be sent once for each of its records.
+  // Adds the batches of `part` that contain acquired records. A batch with few acquired records is rebuilt from just
+  // those; otherwise the whole batch might be sent once per record.
   void add(const SharedLogPart& part, std::span<const share::AcquiredRange> acquired);
 };
 

@@ -7,12 +7,10 @@
 namespace moldau::coordinators {
 namespace {
 
-TEST(ShareLog, the_hash_of_a_key_stays_the_same_forever) {
-  EXPECT_EQ(hash_of_key(as_bytes("order 4711")), 0x2412050884ccf9aaU);
-}
+TEST(ShareLog, key_hash_is_stable) { EXPECT_EQ(hash_of_key(as_bytes("order 4711")), 0x2412050884ccf9aaU); }
 
-// Else a batch with many records of one key would be sent as often as it has records.
-TEST(ShareLog, members_get_few_records_of_a_large_batch_without_the_others) {
+// Otherwise a batch with many records for one key would be sent once per record.
+TEST(ShareLog, rebuilds_a_batch_with_few_acquired_records) {
   protocol::BatchBuilder builder({.codec = protocol::Codec::lz4, .base_offset = Offset(100)});
   for (int i = 0; i < 10; ++i)
     builder.append(1'000 + i, as_bytes("key"), as_bytes(std::string(1, static_cast<char>('a' + i))));

@@ -11,9 +11,9 @@ using protocol::ErrorCode;
 using runtime::task;
 using share::Refusal;
 
-// Of the log, between two looks at what may go out now.
+// Log bytes scanned between two checks for deliverable records.
 static constexpr uint64_t examined_bytes = 128 << 10;
-static constexpr int most_fruitless = 8;  // looks, before a member gets what was found
+static constexpr int most_fruitless = 8;  // before returning the records acquired so far
 
 static int64_t shard_now_ms() { return runtime::Shard::current().now_us() / 1000; }
 
@@ -29,7 +29,7 @@ ShareReader::~ShareReader() { MOLDAU_ASSERT(waiting_.empty() && timer_ == runtim
 
 // --- state ---
 
-// Where a group begins that has read nothing here yet.
+// The initial share-partition start offset, according to share.auto.offset.reset.
 task<result<int64_t, ErrorCode>> ShareReader::first_offset(const std::string& reset_to) {
   const std::shared_ptr<storage::Log> log = partition_->shared_log();
   if (reset_to == "earliest") co_return log->log_start_offset().value();
@@ -50,7 +50,7 @@ task<Refusal> ShareReader::load() {
   if (alarm == AlarmLevel::no_growth && loads_ == 0) co_return Refusal{ErrorCode::coordinator_not_available, {}};
   share::StateAnswer answer = co_await coordinators_.ask(share::ReadState{key(), leader_epoch_});
   if (answer.error == ErrorCode::invalid_request) {
-    // The group's coordinator should have created the state before it assigned the partition.
+    // The group coordinator should have initialized the state before assigning the partition.
     if (alarm >= AlarmLevel::no_new_ids) co_return Refusal{ErrorCode::coordinator_not_available, {}};
     answer = co_await coordinators_.ask(share::InitializeState{key(), 0, share::no_start_offset});
     if (answer.error == ErrorCode::none) answer = co_await coordinators_.ask(share::ReadState{key(), leader_epoch_});
@@ -59,7 +59,7 @@ task<Refusal> ShareReader::load() {
   if (answer.error == ErrorCode::none && state.start_offset < 0) {
     const auto first = co_await first_offset(settings_().reset_to);
     if (!first) co_return Refusal{first.error(), {}};
-    // Before a record is delivered: after a crash, the group would begin elsewhere.
+    // Persist the start offset before delivering any record, or the group could start elsewhere after a crash.
     state.start_offset = *first;
     answer = co_await coordinators_.ask(share::WriteState{
         .key = key(),
@@ -69,9 +69,9 @@ task<Refusal> ShareReader::load() {
   }
   if (is_over_) co_return Refusal{ErrorCode::not_leader_or_follower, {}};
   if (answer.error != ErrorCode::none) {
-    log_warning("share group {}: cannot load its state in {}-{}: {} {}", group_, partition_->topic(),
+    log_warning("share group {}: cannot load share-partition state for {}-{}: {} {}", group_, partition_->topic(),
                 partition_->index(), protocol::error_name(answer.error), answer.message);
-    // Another leader has read it: clients look for it.
+    // A newer leader has read the state, so make clients refresh their metadata.
     const bool is_deposed = answer.error == ErrorCode::fenced_leader_epoch;
     co_return Refusal{is_deposed ? ErrorCode::not_leader_or_follower : ErrorCode::coordinator_not_available,
                       std::move(answer.message)};
@@ -86,7 +86,7 @@ task<Refusal> ShareReader::load() {
   co_return Refusal{};
 }
 
-// The group's offsets were set anew, or another leader has taken over: locks and acknowledgements are void.
+// The offsets were reset or another leader took over, which invalidates all locks and pending acknowledgements.
 void ShareReader::forget_state() {
   records_.reset();
   for (const auto& [id, waiter] : std::exchange(waiting_, {})) {
@@ -125,7 +125,7 @@ task<void> ShareReader::store_all() {
     if (!records_) break;
     const bool is_stored = answer.error == ErrorCode::none;
     if (!is_stored)
-      log_warning("share group {}: cannot store its state in {}-{}: {} {}", group_, partition_->topic(),
+      log_warning("share group {}: cannot persist share-partition state for {}-{}: {} {}", group_, partition_->topic(),
                   partition_->index(), protocol::error_name(answer.error), answer.message);
     if (answer.error == ErrorCode::fenced_state_epoch || answer.error == ErrorCode::fenced_leader_epoch ||
         answer.error == ErrorCode::invalid_request) {
@@ -141,7 +141,8 @@ task<void> ShareReader::store_all() {
   is_storing_ = false;
 }
 
-// Records that the group has given up stay in flight until their letters are written, whatever is wrong with the topic.
+// Archiving records stay in flight until their dead letters are written, so that a broken dead-letter topic loses
+// nothing.
 task<void> ShareReader::send_dead_letters() {
   constexpr int64_t shortest_pause_ms = 100, longest_pause_ms = 30'000;
   is_sending_letters_ = true;
@@ -149,7 +150,7 @@ task<void> ShareReader::send_dead_letters() {
     const std::vector<share::StateBatch> letters = records_->dead_letters();
     if (letters.empty()) break;
     const share::StateBatch next = letters.front();
-    if (!settings_().limits.has_dead_letters) {  // any more
+    if (!settings_().limits.has_dead_letters) {  // the dead-letter queue has since been disabled
       records_->dead_lettered(next.first_offset, next.last_offset);
       store();
       continue;
@@ -163,7 +164,7 @@ task<void> ShareReader::send_dead_letters() {
       pause_ms = shortest_pause_ms;
       continue;
     }
-    log_warning("share group {}: its dead letters wait, from offset {} of {}-{} on: {}", group_, next.first_offset,
+    log_warning("share group {}: dead-letter writes are blocked at offset {} of {}-{}: {}", group_, next.first_offset,
                 partition_->topic(), partition_->index(), written.error());
     (void)co_await over_.wait_until(runtime::Shard::current().now_us() + pause_ms * 1000);
     pause_ms = std::min(pause_ms * 4, longest_pause_ms);
@@ -180,7 +181,7 @@ void ShareReader::fire_watches() {
 task<ShareRead> ShareReader::read(share::HolderPtr holder, share::Wish wish, uint64_t max_bytes,
                                   std::shared_ptr<replicas::FetchWatch> watch) {
   if (Refusal refusal = co_await load(); refusal.error != ErrorCode::none) {
-    // Java's consumer does not survive this error; it asks again if there are no records.
+    // This error is fatal for the Java consumer, whereas an empty response makes it fetch again.
     if (refusal.error == ErrorCode::coordinator_not_available) co_return ShareRead{};
     co_return ShareRead{.error = refusal.error, .message = std::move(refusal.message)};
   }
@@ -197,7 +198,7 @@ task<ShareRead> ShareReader::read(share::HolderPtr holder, share::Wish wish, uin
     const Settings settings = settings_();
     const int64_t load = loads_;
     if (records_->forget_before(partition_->log().log_start_offset().value())) {
-      store();  // records that waited for those that are gone go out once that is stored
+      store();  // records blocked by the deleted records become available once this is persisted
       continue;
     }
     const bool needs_keys = records_->needs_keys(settings.limits);
@@ -210,13 +211,13 @@ task<ShareRead> ShareReader::read(share::HolderPtr holder, share::Wish wish, uin
                       .reads_committed = settings.reads_committed,
                       .needs_keys = needs_keys});
     if (!records_ || is_over_) break;
-    if (load != loads_) {  // the group's offsets were set anew meanwhile, so its locks are void
+    if (load != loads_) {  // the state was reloaded during the read, which invalidates the acquired locks
       result = {};
       least = 0;
       continue;
     }
     if (part.error == ErrorCode::offset_out_of_range && *from < partition_->log().log_start_offset().value()) continue;
-    // The group's offset is beyond the end of the log, until that has grown.
+    // Not an error if the group's offset is past the log end offset: wait for the log to grow.
     if (part.error != ErrorCode::none && part.error != ErrorCode::offset_out_of_range && result.acquired.empty())
       result.error = part.error;
     if (part.error != ErrorCode::none || part.batches.empty()) co_return result;
@@ -224,12 +225,12 @@ task<ShareRead> ShareReader::read(share::HolderPtr holder, share::Wish wish, uin
     if (!needs_keys) {
       records_->skip_missing(*from, part.batches);
       result.acquired = records_->acquire(holder, part.batches, wish, settings.limits, shard_now_ms());
-      store();  // what was skipped
+      store();  // the skipped offsets
       result.batches.add(part, result.acquired);
       if (!result.acquired.empty() || records_->next_offset(settings.limits) == from) co_return result;
       continue;
     }
-    // Records that may go out now can be far apart.
+    // Deliverable records can be far apart.
     const bool may_have_more =
         records_->acquire_in_order(holder, *from, part.batches, wish, settings.limits, shard_now_ms(), result.acquired);
     store();
@@ -273,7 +274,7 @@ void ShareReader::release_connection(uint64_t connection, bool was_sent) {
   store();
 }
 
-// --- time ---
+// --- timers ---
 
 void ShareReader::arm_timer() {
   runtime::Shard& shard = runtime::Shard::current();
@@ -288,7 +289,7 @@ void ShareReader::arm_timer() {
 void ShareReader::on_timer() {
   timer_ = runtime::no_timer;
   if (records_) records_->tick(settings_().limits, shard_now_ms());
-  fire_watches();  // the pause of a record may have ended
+  fire_watches();  // a record's retry backoff may have elapsed
   store();
 }
 

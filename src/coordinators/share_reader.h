@@ -1,8 +1,8 @@
-// ShareReader: a share group's reading of one partition that this node leads (KIP-932).
+// ShareReader: serves one share group's fetches and acknowledgements for one partition that this node leads (KIP-932).
 //
-// It does the I/O of a share::SharePartition: reads the log for members, stores the group's state at the share
-// coordinator, and ends locks in time. It lives on the partition's home shard, for one leader epoch. Whoever calls it
-// shares ownership, because the epoch may end meanwhile.
+// It performs the I/O for a share::SharePartition: it reads the log for members, persists the state through the share
+// coordinator, and expires acquisition locks. It lives on the partition's owning shard for one leader epoch. Callers
+// must hold a shared_ptr, because the epoch may end during a call.
 #pragma once
 
 #include <functional>
@@ -29,7 +29,7 @@ struct ShareRead {
 
 class ShareReader {
  public:
-  // A group's settings, from the newest metadata.
+  // The group's configs, from the latest metadata.
   struct Settings {
     share::Limits limits;
     bool reads_committed = false;     // share.isolation.level
@@ -39,27 +39,27 @@ class ShareReader {
               std::function<Settings()> settings);
   ~ShareReader();
 
-  // Locks records for a member and returns them; nothing if there are none now. `watch`, if not null, fires when there
-  // may be some.
+  // Acquires records for a member and returns them; empty if none are available. `watch`, if set, fires when records
+  // may have become available.
   [[nodiscard]] runtime::task<ShareRead> read(share::HolderPtr holder, share::Wish wish, uint64_t max_bytes,
                                               std::shared_ptr<replicas::FetchWatch> watch);
-  // Returns once the acknowledgements are stored.
+  // Returns once the acknowledgements are persisted.
   [[nodiscard]] runtime::task<share::Refusal> acknowledge(share::HolderPtr holder,
                                                           std::vector<share::Acknowledgement> batches);
-  // Somebody begins to read. While the group was empty, its offsets may have been set anew, so the state is loaded
-  // again.
+  // Called when a member starts fetching. Reloads the state, because the offsets may have been reset while the group
+  // was empty.
   void member_arrives();
-  // Ends the locks of a member, or of a broken connection.
+  // Release the acquisition locks of a member or of a closed connection.
   void release_member(const std::string& member);
   void release_connection(uint64_t connection, bool was_sent);
-  // Loads the state, if need be, and so writes the dead letters that wait.
+  // Loads the state if necessary, which resumes pending dead-letter writes.
   [[nodiscard]] runtime::task<void> wake() { (void)co_await load(); }
 
-  // Answers all that wait, and ends the background work. Later calls get NOT_LEADER_OR_FOLLOWER.
+  // Completes all pending requests and stops the background work. Later calls get NOT_LEADER_OR_FOLLOWER.
   [[nodiscard]] runtime::task<void> stop();
 
   [[nodiscard]] replicas::Partition& partition() const { return *partition_; }
-  // Whether a new reader can take over without loss. Nobody else may share this one.
+  // Whether this reader can be evicted without losing state. The caller must hold the only reference.
   [[nodiscard]] bool is_idle() const {
     return (!records_ || records_->is_at_rest()) && !is_storing_ && !is_sending_letters_ && waiting_.empty();
   }
@@ -90,11 +90,11 @@ class ShareReader {
   ShareCoordinators& coordinators_;
   const std::function<Settings()> settings_;
   std::optional<share::SharePartition> records_;
-  std::optional<share::SharePartition> before_;  // while the state is to be loaded again
-  int64_t loads_ = 0;                            // how often `records_` was made anew
+  std::optional<share::SharePartition> before_;  // kept while a reload is pending
+  int64_t loads_ = 0;                            // number of times `state_` was loaded
   int32_t state_epoch_ = 0;
   runtime::Mutex loading_;
-  runtime::Mutex reading_;  // several members at once would read the same records
+  runtime::Mutex reading_;  // concurrent fetches would read the same records
   std::multimap<share::WriteId, Waiter*> waiting_;
   std::vector<std::shared_ptr<replicas::FetchWatch>> watches_;
   bool is_storing_ = false;

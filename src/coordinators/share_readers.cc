@@ -62,7 +62,7 @@ task<void> ShareReaders::stop() {
   });
 }
 
-// Of groups that no longer exist, for example.
+// Evicts idle readers, such as those of deleted groups.
 void ShareReaders::remove_idle(Here& here) {
   for (auto at = here.readers.begin(); at != here.readers.end();) {
     if (at->second.use_count() > 1 || !at->second->is_idle()) {
@@ -141,7 +141,7 @@ task<std::vector<MetricFamily>> ShareReaders::describe() {
       const share::SharePartition* const records = reader->records();
       if (records == nullptr) continue;
       replicas::Partition& partition = reader->partition();
-      // Two samples, which are copied several times on their way into text.
+      // Two samples, each copied several times during serialization.
       bytes += 2 * (1000 + 4 * (key.group.size() + partition.topic().size()));
       if (bytes > max_bytes) break;
       found.push_back(
@@ -152,11 +152,11 @@ task<std::vector<MetricFamily>> ShareReaders::describe() {
     return found;
   });
   std::vector<MetricFamily> families{{.name = "moldau_share_group_in_flight_records",
-                                      .help = "Records that members have, or that wait for another delivery.",
+                                      .help = "Records that are acquired by members or awaiting redelivery.",
                                       .kind = MetricKind::gauge,
                                       .samples = {}},
                                      {.name = "moldau_share_group_lag_records",
-                                      .help = "Records that are not done, those in flight among them.",
+                                      .help = "Records whose delivery is not complete, including in-flight records.",
                                       .kind = MetricKind::gauge,
                                       .samples = {}}};
   for (const auto& shard : of_shards) {

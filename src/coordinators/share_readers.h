@@ -1,5 +1,5 @@
-// ShareReaders: what share groups read in the partitions that this node leads (KIP-932), one ShareReader for each group
-// and partition, from its first request on.
+// ShareReaders: manages the share-partitions that this node leads (KIP-932). There is one ShareReader per group and
+// partition, created on first use.
 //
 // Owned by the node. Call stop() before it is destroyed.
 #pragma once
@@ -28,20 +28,21 @@ class ShareReaders final : public replicas::Subscriber {
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   [[nodiscard]] runtime::task<void> stop();
 
-  // On the partition's home shard, which this node leads.
+  // Call on the owning shard of a partition that this node leads.
   [[nodiscard]] std::shared_ptr<ShareReader> open(const std::string& group, replicas::Partition& partition);
-  // On the partition's home shard. Null unless a reader has loaded the group's state. Valid until the next suspension.
+  // Call on the partition's owning shard. Null unless a reader has loaded the group's state. Valid until the next
+  // suspension.
   [[nodiscard]] const share::SharePartition* records_of(const std::string& group,
                                                         const replicas::Partition& partition) const;
-  // From any shard: somebody begins to read.
+  // Call from any shard when a member starts fetching.
   [[nodiscard]] runtime::task<void> member_arrives(std::string group);
-  // Ends the locks of a member that leaves.
+  // Releases the acquisition locks of a departing member.
   [[nodiscard]] runtime::task<void> release_member(std::string group, std::string member);
-  // The same, in the background, for all that members got over a connection that is gone. `was_sent`: whether they may
-  // have seen it.
+  // Releases, in the background, all records acquired over a closed connection. `was_sent` is whether members may have
+  // received them.
   void connection_closed(uint64_t connection, bool was_sent = true);
 
-  // For a scrape.
+  // Collects metrics for a scrape.
   [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
 
   // The readers on one shard, by partition and group.
@@ -57,8 +58,8 @@ class ShareReaders final : public replicas::Subscriber {
  private:
   struct Here {
     ByKey readers;
-    size_t most_readers = 1'000;  // with more, those that idle are removed
-    runtime::Scope ending;        // readers of former epochs, which must not delay a change of the metadata; and locks
+    size_t most_readers = 1'000;  // above this, idle readers are evicted
+    runtime::Scope ending;        // stops old readers without delaying metadata updates, and releases locks
   };
   static void remove_idle(Here& here);
   [[nodiscard]] runtime::task<void> release_connection(uint64_t connection, bool was_sent);

@@ -1,4 +1,4 @@
-// Share groups of a single node, from a member's first heartbeat to what is left after a power cut.
+// Single-node share group tests, from a member's first heartbeat to recovery after a power loss.
 #include "coordinators/share_readers.h"
 
 #include <gmock/gmock.h>
@@ -45,7 +45,7 @@ const std::vector<std::string> few_partitions = {"share.coordinator.state.topic.
                                                  "moldau.durable.acks=true"};
 constexpr int8_t accept = 1, release = 2, reject = 3;
 
-// With `keys`, the records have so many different ones, in turns.
+// If `keys` is positive, the records cycle through that many distinct keys.
 task<void> write(TestBroker& broker, int records, int keys = 0, std::string value = "value") {
   BatchBuilder builder({.codec = keys > 0 ? Codec::zstd : Codec::none});
   for (int i = 0; i < records; ++i) {
@@ -91,7 +91,7 @@ struct Member {
       co_await runtime::sleep_ms(50);
     }
   }
-  // Returns the first and last offset, and the delivery count of each range.
+  // Returns the first offset, last offset and delivery count of each acquired range.
   task<std::vector<std::vector<int64_t>>> fetch(int32_t max_wait_ms = 200) {
     ShareFetchRequest request;
     request.group_id = "g";
@@ -153,7 +153,7 @@ task<void> begin_at_first(TestBroker& broker, const std::string& dead_letters = 
   EXPECT_EQ(response.responses.at(0).error_code, ErrorCode::none);
 }
 
-TEST(ShareReaders, give_records_to_members_until_they_are_accepted) {
+TEST(ShareReaders, deliver_records_until_they_are_accepted) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await begin_at_first(broker);
@@ -161,12 +161,12 @@ TEST(ShareReaders, give_records_to_members_until_they_are_accepted) {
     Member member{broker};
     co_await member.join();
     EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(0, 9, 1)));
-    EXPECT_THAT(co_await member.fetch(), IsEmpty()) << "all are locked";
+    EXPECT_THAT(co_await member.fetch(), IsEmpty()) << "all records are acquired";
     EXPECT_EQ(co_await member.acknowledge(0, 4, accept), ErrorCode::none);
-    EXPECT_EQ(co_await member.acknowledge(0, 4, accept), ErrorCode::none) << "that is done already";
+    EXPECT_EQ(co_await member.acknowledge(0, 4, accept), ErrorCode::none) << "already acknowledged";
     EXPECT_EQ(co_await member.acknowledge(5, 9, release), ErrorCode::none);
     EXPECT_THAT(co_await member.fetch(), ElementsAre(ElementsAre(5, 9, 2)));
-    // A broken connection ends the locks at once.
+    // Closing the connection releases its locks immediately.
     broker.client().watch->close();
     broker.client().watch = std::make_shared<broker::ConnectionWatch>();
     Member other{broker, "n"};
@@ -175,7 +175,7 @@ TEST(ShareReaders, give_records_to_members_until_they_are_accepted) {
     co_await write(broker, 2);
     const std::vector<MetricFamily> metrics = co_await broker.broker().share_readers.describe();
     EXPECT_EQ(metrics.at(0).samples.at(0).value, 5) << "in flight";
-    EXPECT_EQ(metrics.at(1).samples.at(0).value, 7) << "not done";
+    EXPECT_EQ(metrics.at(1).samples.at(0).value, 7) << "lag";
     EXPECT_EQ(metrics.at(1).samples.at(0).labels.at(0).second, "g");
   };
   server::with_broker(story, 2, few_partitions);
@@ -188,7 +188,7 @@ task<DescribeProducersResponse::PartitionResponse> in_flight_of(TestBroker& brok
   co_return (co_await broker.ask<DescribeProducersResponse>(request)).topics.at(0).partitions.at(0);
 }
 
-TEST(ShareReaders, tell_what_is_in_flight_to_those_who_may_describe_the_group) {
+TEST(ShareReaders, report_in_flight_records_to_authorized_clients) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await begin_at_first(broker);
@@ -221,7 +221,7 @@ TEST(ShareReaders, tell_what_is_in_flight_to_those_who_may_describe_the_group) {
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, a_member_that_waits_gets_new_records_and_released_ones) {
+TEST(ShareReaders, delayed_fetch_receives_new_and_released_records) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     Member member{broker};
@@ -236,13 +236,13 @@ TEST(ShareReaders, a_member_that_waits_gets_new_records_and_released_ones) {
     EXPECT_THAT(co_await member.fetch(10'000), ElementsAre(ElementsAre(0, 2, 1)));
     co_await later.join();
     const int64_t locked_us = runtime::Shard::current().now_us();
-    EXPECT_THAT(co_await member.fetch(60'000), ElementsAre(ElementsAre(0, 2, 2))) << "the lock has ended";
+    EXPECT_THAT(co_await member.fetch(60'000), ElementsAre(ElementsAre(0, 2, 2))) << "the acquisition lock has expired";
     EXPECT_NEAR(static_cast<double>(runtime::Shard::current().now_us() - locked_us), 30e6, 1e6);
   };
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, a_released_record_comes_again_when_its_backoff_has_passed) {
+TEST(ShareReaders, released_record_is_redelivered_after_its_backoff) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await begin_at_first(broker);
@@ -269,7 +269,7 @@ TEST(ShareReaders, a_released_record_comes_again_when_its_backoff_has_passed) {
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, an_added_partition_begins_at_its_first_record) {
+TEST(ShareReaders, added_partition_starts_at_offset_zero) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     Member member{broker};
@@ -292,7 +292,7 @@ TEST(ShareReaders, an_added_partition_begins_at_its_first_record) {
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, offsets_can_be_set_anew) {
+TEST(ShareReaders, offsets_can_be_reset) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await begin_at_first(broker);
@@ -326,8 +326,8 @@ TEST(ShareReaders, offsets_can_be_set_anew) {
   server::with_broker(story, 2, few_partitions);
 }
 
-// Kafka would lose the record if the topic was missing.
-TEST(ShareReaders, rejected_records_wait_until_they_are_in_the_dead_letter_topic) {
+// Kafka would drop the record if the topic were missing.
+TEST(ShareReaders, rejected_records_stay_in_flight_until_dead_lettered) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await begin_at_first(broker, "dlq.t");
@@ -349,7 +349,7 @@ TEST(ShareReaders, rejected_records_wait_until_they_are_in_the_dead_letter_topic
           .start_offset;
     };
     co_await runtime::sleep_ms(5'000);
-    EXPECT_EQ(co_await start_offset(), 1) << "it waits";
+    EXPECT_EQ(co_await start_offset(), 1) << "the start offset must not pass the rejected record";
     co_await replicas::create(broker, "dlq.t", 1, {{"errors.deadletterqueue.group.enable", "true"}});
     co_await runtime::sleep_ms(31'000);
     EXPECT_EQ(co_await start_offset(), 3);
@@ -367,14 +367,14 @@ TEST(ShareReaders, rejected_records_wait_until_they_are_in_the_dead_letter_topic
     EXPECT_EQ(headers["__dlq.errors.topic"], "t");
     EXPECT_EQ(headers["__dlq.errors.offset"], "1");
     EXPECT_EQ(headers["__dlq.errors.group"], "g");
-    EXPECT_NEAR((*letter)->timestamp_ms, broker.broker().replicas.wall_clock_ms(), 31'000) << "not the record's time";
+    EXPECT_NEAR((*letter)->timestamp_ms, broker.broker().replicas.wall_clock_ms(), 31'000)
+        << "must not be the source timestamp";
   };
   server::with_broker(story, 2, few_partitions);
 }
 
-// What was accepted never comes again, and all else does.
-// All at once, they would make a larger batch than the topic accepts.
-TEST(ShareReaders, many_rejected_records_get_their_letters_once) {
+// In a single batch, the dead letters would exceed the topic's max.message.bytes.
+TEST(ShareReaders, many_rejected_records_are_each_dead_lettered_once) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await replicas::create(broker, "dlq.t", 1,
@@ -391,7 +391,7 @@ TEST(ShareReaders, many_rejected_records_get_their_letters_once) {
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, a_letter_that_fits_only_compressed_is_written) {
+TEST(ShareReaders, oversized_dead_letter_is_compressed) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await replicas::create(broker, "dlq.t", 1, {{"errors.deadletterqueue.group.enable", "true"}});
@@ -407,7 +407,7 @@ TEST(ShareReaders, a_letter_that_fits_only_compressed_is_written) {
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, store_nothing_for_a_stranger_during_a_memory_alarm) {
+TEST(ShareReaders, create_no_state_for_a_non_member_during_a_memory_alarm) {
   Machine machine;
   const server::Story story = [&machine](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
@@ -422,7 +422,7 @@ TEST(ShareReaders, store_nothing_for_a_stranger_during_a_memory_alarm) {
   machine.run(story, few_partitions);
 }
 
-TEST(ShareReaders, letters_that_nobody_wants_any_more_hold_nothing_up) {
+TEST(ShareReaders, disabling_the_dead_letter_queue_unblocks_pending_records) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await begin_at_first(broker, "dlq.t");
@@ -448,7 +448,7 @@ TEST(ShareReaders, letters_that_nobody_wants_any_more_hold_nothing_up) {
 }
 
 // The connection closes while its request is being served.
-TEST(ShareReaders, a_closed_connection_keeps_no_record) {
+TEST(ShareReaders, closed_connection_holds_no_locks) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await begin_at_first(broker);
@@ -467,7 +467,8 @@ TEST(ShareReaders, a_closed_connection_keeps_no_record) {
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, a_power_cut_loses_no_record_and_no_acknowledgement) {
+// Accepted records are never redelivered, and all other records are.
+TEST(ShareReaders, records_and_acknowledgements_survive_a_power_loss) {
   for (const int64_t delay_us : {0, 100, 1000}) {
     Machine machine;
     bool now = false;
@@ -499,8 +500,9 @@ TEST(ShareReaders, a_power_cut_loses_no_record_and_no_acknowledgement) {
   }
 }
 
-// Nobody reads after the restart, and yet retention must not take records whose letters were never written.
-TEST(ShareReaders, dead_letters_that_wait_are_written_after_a_restart_without_a_member) {
+// No member fetches after the restart, but the dead letters must still be written before retention deletes their
+// records.
+TEST(ShareReaders, pending_dead_letters_are_written_after_a_restart_without_members) {
   Machine machine;
   bool now = false;
   machine.run_and_crash(
@@ -526,8 +528,7 @@ TEST(ShareReaders, dead_letters_that_wait_are_written_after_a_restart_without_a_
       creates_topics);
 }
 
-// 100 keys with ten records each. All that is locked at the power cut comes again, before what follows it.
-TEST(ShareReaders, a_deleted_record_holds_its_key_no_longer) {
+TEST(ShareReaders, deleted_record_no_longer_blocks_its_key) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     co_await begin_at_first(broker, "", "key");
@@ -546,7 +547,9 @@ TEST(ShareReaders, a_deleted_record_holds_its_key_no_longer) {
   server::with_broker(story, 2, few_partitions);
 }
 
-TEST(ShareReaders, the_order_of_keys_survives_a_power_cut) {
+// 100 keys with ten records each. Records acquired at the time of the power loss are redelivered before later records
+// with the same key.
+TEST(ShareReaders, key_order_survives_a_power_loss) {
   Machine machine;
   bool now = false;
   machine.run_and_crash(

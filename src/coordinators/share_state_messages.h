@@ -1,5 +1,5 @@
-// The messages by which brokers ask each other's share coordinators (KIP-932), as the coordinator's own requests and
-// answers, and back. A message may be about many partitions of a group; Kafka's brokers and this one name one in each.
+// Converts between the inter-broker share state RPCs (KIP-932) and the share coordinator's requests and results. A
+// message may cover many partitions of a group; this broker sends one partition per message.
 #pragma once
 
 #include "protocol/messages/delete_share_group_state_request.h"
@@ -11,7 +11,7 @@
 
 namespace moldau::coordinators {
 
-// --- what is asked about one partition ---
+// --- per-partition requests ---
 
 inline share::StateRequest state_request(share::StateKey key,
                                          const protocol::InitializeShareGroupStateRequest::PartitionData& asked) {
@@ -39,7 +39,7 @@ inline share::StateRequest state_request(share::StateKey key,
   return write;
 }
 
-// Returns the message that asks this. `fill` sets the fields of the partition.
+// Builds a request for one share-partition. `fill` sets the partition's fields.
 template <class Request, class Fill>
 Request message_about(const share::StateKey& key, Fill fill) {
   Request request;
@@ -52,7 +52,7 @@ Request message_about(const share::StateKey& key, Fill fill) {
   return request;
 }
 
-// --- what is answered about one partition: each response has some of these fields ---
+// --- per-partition results: each response type has a subset of these fields ---
 
 template <class Result>
 void put_answer(Result& result, const share::StateAnswer& answer) {
@@ -77,7 +77,7 @@ template <class Response>
 share::StateAnswer answer_of(const Response& response) {
   if (response.results.size() != 1 || response.results.front().partitions.size() != 1)
     return {.error = protocol::ErrorCode::unknown_server_error,
-            .message = "the answer is not about one partition",
+            .message = "expected exactly one partition in the response",
             .state = {}};
   const auto& result = response.results.front().partitions.front();
   share::StateAnswer answer{.error = result.error_code, .message = result.error_message.value_or(""), .state = {}};

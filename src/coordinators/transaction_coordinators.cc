@@ -44,7 +44,7 @@ TransactionCoordinators::TransactionCoordinators(replicas::Replicas& replicas, T
                [](const runtime::Shard&) { return std::make_unique<runtime::Scope>(); }) {}
 TransactionCoordinators::~TransactionCoordinators() = default;
 
-// --- changes of partitions ---
+// --- leadership changes ---
 
 task<void> TransactionCoordinators::became_leader(ReplicaShard& shard, Partition& partition) {
   if (partition.topic() != protocol::transaction_state_topic || is_stopped_) return runtime::ready();
@@ -68,7 +68,7 @@ task<void> TransactionCoordinators::resigned(ReplicaShard&, Partition& partition
 }
 
 task<void> TransactionCoordinators::stop() {
-  is_stopped_ = true;  // metadata may still make this node a leader
+  is_stopped_ = true;  // a metadata update may still make this node a leader
   co_await hosts_.stop_all();
   co_await peers_.stop();
   co_await sending_.on_all([](runtime::Scope& sending) { return sending.join(); });
@@ -76,7 +76,7 @@ task<void> TransactionCoordinators::stop() {
 
 // --- requests ---
 
-// Whether clients give up their producer after this answer.
+// Whether this response is a fatal error for the producer.
 static bool is_fatal(const TransactionAnswer& answer) {
   if (!answer) return false;
   const ErrorCode error = std::get<transactions::Answer>(*answer).error;
@@ -84,9 +84,9 @@ static bool is_fatal(const TransactionAnswer& answer) {
          error == ErrorCode::invalid_producer_id_mapping;
 }
 
-// Leaders add their partitions to a transaction (KIP-890), and they may know of a new coordinator before the old one
-// and the client do. The old one then sees the end of a transaction that never began. So a coordinator makes sure that
-// it has no successor before it refuses EndTxn for good.
+// With KIP-890, partition leaders add partitions to a transaction, and they may learn of a new coordinator before the
+// old coordinator and the client do. The old coordinator then sees EndTxn for a transaction that never started. So
+// confirm leadership before failing EndTxn with a fatal error.
 task<TransactionAnswer> TransactionCoordinators::ask_here(int32_t index, transactions::Call call,
                                                           transactions::Request request) {
   Hosts::Host* const host = hosts_.find(index);
@@ -153,6 +153,7 @@ static WriteTxnMarkersRequest request_for(const Markers& markers, const Partitio
   marker.producer_id = markers.producer.id.value();
   marker.producer_epoch = markers.producer.epoch.value();
   marker.transaction_result = markers.commits;
+  // Partition leaders use the coordinator epoch to fence late markers from a deposed coordinator (KIP-98).
   marker.coordinator_epoch = epoch.value();
   marker.transaction_version = markers.version;
   for (const transactions::TopicPartition& one : partitions) {
@@ -162,11 +163,11 @@ static WriteTxnMarkersRequest request_for(const Markers& markers, const Partitio
   return request;
 }
 
-// Whether nothing is left to do in this partition.
+// Whether the marker for this partition needs no retry.
 static bool is_settled(ErrorCode error) {
   switch (error) {
     case ErrorCode::none:
-    case ErrorCode::invalid_producer_epoch:  // a newer epoch of the producer has ended the transaction there
+    case ErrorCode::invalid_producer_epoch:  // a newer producer epoch has already ended the transaction there
     case ErrorCode::unsupported_version:
     case ErrorCode::unsupported_for_message_format:
       return true;
@@ -175,7 +176,8 @@ static bool is_settled(ErrorCode error) {
   }
 }
 
-// Tries until all markers are written or another coordinator takes over. `partition` is the coordinator's own.
+// Retries until all markers are written or another coordinator takes over. `partition` is the __transaction_state
+// partition.
 task<void> TransactionCoordinators::write_all(int32_t partition, LeaderEpoch epoch, Markers markers) {
   const int64_t since_us = runtime::Shard::current().now_us();
   bool has_complained = false;
@@ -187,7 +189,7 @@ task<void> TransactionCoordinators::write_all(int32_t partition, LeaderEpoch epo
       const metadata::Topic* topic = image->find_topic(one.topic);
       const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(one.partition);
       if (described == nullptr)
-        written.insert(one);  // the topic is deleted
+        written.insert(one);  // the topic was deleted
       else if (described->leader >= 0)
         by_leader[described->leader].insert(one);
     }
@@ -208,14 +210,16 @@ task<void> TransactionCoordinators::write_all(int32_t partition, LeaderEpoch epo
     if (markers.partitions.empty()) co_return;
     const bool is_late = runtime::Shard::current().now_us() - since_us > marker_complaint_ms * 1000;
     if (is_late && !std::exchange(has_complained, true))
-      log_warning("the transaction of '{}' cannot end yet, because {}-{} and {} more partitions take no marker",
-                  markers.transactional_id, markers.partitions.begin()->topic, markers.partitions.begin()->partition,
-                  markers.partitions.size() - 1);
+      log_warning(
+          "cannot complete the transaction of transactional id '{}' yet: cannot write markers to {}-{} and {} more "
+          "partitions",
+          markers.transactional_id, markers.partitions.begin()->topic, markers.partitions.begin()->partition,
+          markers.partitions.size() - 1);
     co_await runtime::sleep_ms(marker_retry_ms);
   }
 }
 
-// Adds to `written` what needs no further marker.
+// Adds the partitions that need no retry to `written`.
 task<void> TransactionCoordinators::write_at(int32_t leader, WriteTxnMarkersRequest request, Written& written) {
   const auto response = co_await send(leader, std::move(request));
   if (!response) co_return;

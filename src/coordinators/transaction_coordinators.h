@@ -1,7 +1,7 @@
-// TransactionCoordinators: the transaction coordinators of this node, one for each partition of __transaction_state
-// that it leads. Has the leaders of all partitions of a transaction write its markers.
+// TransactionCoordinators: this node's transaction coordinators, one for each partition of __transaction_state that it
+// leads. Sends WriteTxnMarkers to the leaders of a transaction's partitions.
 //
-// It is also the node's TransactionVerifier: it asks its own coordinators, or else those of other brokers.
+// It is also the node's TransactionVerifier, routing each verification to a local or remote coordinator.
 //
 // Owned by the node. Call stop() before it is destroyed.
 #pragma once
@@ -23,14 +23,14 @@ namespace moldau::coordinators {
 class TransactionCoordinators final : public replicas::Subscriber, public TransactionVerifier {
  public:
   using Hosts = CoordinatorHosts<transactions::Coordinator>;
-  // What the rest of the node does for them. Called on any shard.
+  // Callbacks into the rest of the node. Called on any shard.
   struct Services {
     std::function<runtime::task<result<ProducerId, protocol::ErrorCode>>()> new_producer_id;
     // Writes markers to partitions that this node leads.
     std::function<runtime::task<protocol::WriteTxnMarkersResponse>(protocol::WriteTxnMarkersRequest)> write_markers;
   };
 
-  // `elsewhere` verifies transactions that other brokers coordinate. Both references must outlive the coordinators.
+  // `remote_verifier` verifies transactions that other brokers coordinate. Both references must outlive this object.
   TransactionCoordinators(replicas::Replicas& replicas, TransactionVerifier& elsewhere, Services services,
                           client::ConnectionOptions options);
   ~TransactionCoordinators() override;
@@ -39,11 +39,11 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   [[nodiscard]] runtime::task<void> stop();
 
-  // Sends a request to the coordinator of this transactional id, which `access` covers. Fails with NOT_COORDINATOR if
-  // it is not here.
+  // Submits a request to the coordinator of a transactional id that `access` covers. Fails with NOT_COORDINATOR if the
+  // coordinator is not local.
   [[nodiscard]] runtime::task<Hosts::Answer> ask(security::Authorized access, std::string transactional_id,
                                                  transactions::Request request);
-  // See CoordinatorHosts::list. The caller must filter the transactions by access.
+  // See CoordinatorHosts::list. The caller must filter out unauthorized transactional ids.
   [[nodiscard]] runtime::task<protocol::ErrorCode> list(Hosts::TakePage take);
 
   [[nodiscard]] runtime::task<protocol::ErrorCode> verify(Participation participation) override;
@@ -67,7 +67,7 @@ class TransactionCoordinators final : public replicas::Subscriber, public Transa
   Services services_;
   Hosts hosts_;
   PeerConnections peers_;
-  runtime::PerShard<runtime::Scope> sending_;  // the markers that each shard has others write
+  runtime::PerShard<runtime::Scope> sending_;  // each shard's marker writes in progress
   std::atomic<bool> is_stopped_{false};
 };
 

@@ -1,4 +1,4 @@
-// Transactions of a single node, from the first request of a producer to what consumers read.
+// Single-node transaction tests, from a producer's first request to consumer reads.
 #include "coordinators/transaction_coordinators.h"
 
 #include "broker/stable_end_for_test.h"
@@ -37,8 +37,7 @@ using server::TestBroker;
 
 const std::vector<std::string> settings = {"transaction.state.log.num.partitions=2"};
 
-// A transactional producer that does what clients do. `is_new`: it leaves it to the leaders to add partitions
-// (transaction.version 2).
+// A minimal transactional producer. With `is_v2`, partition leaders add partitions implicitly (transaction.version 2).
 struct Client {
   TestBroker& broker;
   std::string id;
@@ -125,8 +124,8 @@ task<void> make_topic(TestBroker& broker) {
   EXPECT_EQ((co_await broker.ask<CreateTopicsResponse>(request)).topics.at(0).error_code, ErrorCode::none);
 }
 
-// Waits until consumers of committed records may read up to `expected`, for markers follow the answer to the producer.
-// Returns how far they may read.
+// Waits for the last stable offset to reach `expected`, because markers are written after the EndTxn response. Returns
+// the last stable offset.
 task<int64_t> stable_end(TestBroker& broker, int32_t partition, int64_t expected) {
   int64_t end = -1;
   for (int tries = 0; end != expected && tries < 200; ++tries) {
@@ -171,15 +170,15 @@ task<void> whole_transactions(TestBroker& broker, bool is_new) {
   EXPECT_EQ((co_await broker.ask<ListTransactionsResponse>(request)).error_code, ErrorCode::invalid_regular_expression);
 }
 
-TEST(TransactionCoordinators, run_transactions_of_new_and_old_clients) {
+TEST(TransactionCoordinators, run_transactions_for_new_and_old_clients) {
   for (const bool is_new : {true, false}) {
     SCOPED_TRACE(is_new ? "new" : "old");
     server::with_broker([is_new](TestBroker& broker) { return whole_transactions(broker, is_new); }, 2, settings);
   }
 }
 
-// The first batch of a transaction may arrive while the markers of the last one are still being written.
-TEST(TransactionCoordinators, the_next_transaction_may_begin_at_once) {
+// The first batch of a transaction may arrive while the previous transaction's markers are still being written.
+TEST(TransactionCoordinators, next_transaction_can_start_immediately) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await make_topic(broker);
     Client client{broker, "tx"};
@@ -197,7 +196,7 @@ TEST(TransactionCoordinators, the_next_transaction_may_begin_at_once) {
   server::with_broker(story, 2, settings);
 }
 
-TEST(TransactionCoordinators, a_new_producer_takes_over_from_one_that_hangs) {
+TEST(TransactionCoordinators, new_producer_fences_a_stalled_producer) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await make_topic(broker);
     Client old{broker, "tx"};
@@ -249,7 +248,7 @@ task<int64_t> committed_offset(TestBroker& broker) {
   }
 }
 
-TEST(TransactionCoordinators, offsets_of_a_group_take_effect_with_the_transaction) {
+TEST(TransactionCoordinators, group_offsets_take_effect_on_transaction_commit) {
   const server::Story story = [](TestBroker& broker) -> task<void> {
     co_await make_topic(broker);
     FindCoordinatorRequest of_group;
@@ -268,8 +267,8 @@ TEST(TransactionCoordinators, offsets_of_a_group_take_effect_with_the_transactio
   server::with_broker(story, 2, settings);
 }
 
-// Whatever was decided or open when the power went is finished after the next start.
-TEST(TransactionCoordinators, a_power_cut_leaves_no_transaction_open) {
+// Transactions that were prepared or ongoing at a power loss are completed after the restart.
+TEST(TransactionCoordinators, power_loss_leaves_no_hanging_transaction) {
   for (const int64_t delay_us : {0, 50, 200, 1000, 5000}) {
     SCOPED_TRACE(delay_us);
     std::vector<std::string> overrides = settings;

@@ -13,7 +13,7 @@ task<result<uint64_t, ErrorCode>> verify_transaction(TransactionVerifier& verifi
   const auto self = partition.shared_from_this();
   const auto turn = co_await partition.hold_producer(participation.producer_id);
   const bool adds_partition = participation.client == TransactionSupport::adds_partition;
-  // Even a verification that fails stays in memory until it expires.
+  // Even a failed verification stays in memory until it expires.
   const AlarmLevel rejecting =
       partition.topic() == protocol::offsets_topic ? AlarmLevel::no_growth : AlarmLevel::no_new_ids;
   if (partition.log().environment().memory_alarm() >= rejecting &&
@@ -28,7 +28,8 @@ task<result<uint64_t, ErrorCode>> verify_transaction(TransactionVerifier& verifi
     const ErrorCode error = co_await verifier.verify(participation);
     if (error != ErrorCode::none && !MOLDAU_MUTANT("late-transactional-batch-taken")) co_return fail(error);
     if (partition.log().is_verified(participation.producer_id, guard)) co_return guard;
-    // Meanwhile the marker of the producer's previous transaction was written here, which voids all guards.
+    // The marker of the producer's previous transaction was written concurrently and invalidated the guard. Verify
+    // again.
   }
 }
 

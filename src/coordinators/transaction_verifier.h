@@ -1,7 +1,9 @@
-// TransactionVerifier: asks the coordinator of a transaction whether a partition is part of it (KIP-890).
+// TransactionVerifier: checks with the transaction coordinator that a partition is part of an ongoing transaction
+// (KIP-890).
 //
-// The leader of a partition must know before the first batch of a transaction. A batch that arrives after the end of
-// its transaction would begin another one, which nobody ends, and readers of committed records would wait forever.
+// A partition leader must verify this before appending a transaction's first batch. A batch that arrives after its
+// transaction has ended would otherwise start a hanging transaction, which blocks the last stable offset, and thus
+// read_committed consumers, forever.
 #pragma once
 
 #include <string>
@@ -11,11 +13,11 @@
 
 namespace moldau::coordinators {
 
-// What the sender of a transactional request understands; follows from the version of its request.
+// The transaction features that a client supports, derived from its request version.
 enum class TransactionSupport : uint8_t {
   basic,
-  abortable,       // also TRANSACTION_ABORTABLE
-  adds_partition,  // leaves it to the leader to add the partition to the transaction (transaction.version 2)
+  abortable,       // understands TRANSACTION_ABORTABLE
+  adds_partition,  // relies on the leader to add the partition to the transaction (transaction.version 2)
 };
 
 [[nodiscard]] constexpr TransactionSupport support_of_produce(int16_t version) {
@@ -29,7 +31,7 @@ enum class TransactionSupport : uint8_t {
                         : TransactionSupport::basic;
 }
 
-// A partition that takes part in a transaction, as its client says.
+// A client's claim that a partition is part of its transaction.
 struct Participation {
   std::string transactional_id;
   ProducerId producer_id;
@@ -43,25 +45,28 @@ class TransactionVerifier {
  public:
   virtual ~TransactionVerifier() = default;
 
-  // Returns NONE if the coordinator confirms it, or cannot say it because its release is too old. INVALID_TXN_STATE or
-  // TRANSACTION_ABORTABLE: the partition is not part of the transaction. INVALID_PRODUCER_EPOCH: the producer is
-  // fenced. Errors of coordinators, CONCURRENT_TRANSACTIONS and NETWORK_EXCEPTION: it is not known now.
+  // Returns:
+  // - NONE if the coordinator confirms the partition or is too old to support verification.
+  // - INVALID_TXN_STATE or TRANSACTION_ABORTABLE if the partition is not part of the transaction.
+  // - INVALID_PRODUCER_EPOCH if the producer is fenced.
+  // - A coordinator error, CONCURRENT_TRANSACTIONS or NETWORK_EXCEPTION if the outcome is not known yet.
   [[nodiscard]] virtual runtime::task<protocol::ErrorCode> verify(Participation participation) = 0;
 };
 
-// Translates a coordinator's verdict into an error that the client knows from the leader of a partition.
+// Maps a coordinator's error code to a code that the client expects from a partition leader.
 [[nodiscard]] protocol::ErrorCode verdict_for_client(protocol::ErrorCode verdict, TransactionSupport client);
 
-// Verifies the transaction of a batch that is about to be appended to this partition, unless it is open here already.
-// Returns the guard for the append. Sets the partition in `participation`. On the partition's home shard. Those who
-// call it in order get their answers in order, so that a producer's batches stay in order if they are appended at once.
+// Verifies the transaction of a batch before it is appended, unless the transaction is already open on this partition.
+// Returns the verification guard for the append. Fills in the topic and partition of `participation`. Call on the
+// partition's owning shard. Calls for one producer complete in order, so its batches stay ordered if they are appended
+// immediately.
 [[nodiscard]] runtime::task<result<uint64_t, protocol::ErrorCode>> verify_transaction(TransactionVerifier& verifier,
                                                                                       replicas::Partition& partition,
                                                                                       Participation participation,
                                                                                       int32_t first_sequence);
 
-// Whether the batches of a transaction must be verified. Without a topic of transactions there is no coordinator to
-// ask, and the log refuses them.
+// Whether transactional batches must be verified. Without __transaction_state there is no coordinator to query, and the
+// log rejects them.
 [[nodiscard]] bool must_verify(const replicas::ReplicaShard& shard, TransactionSupport client);
 
 }  // namespace moldau::coordinators
