@@ -23,12 +23,12 @@ namespace {
 
 constexpr std::string_view missing_key = "the record has no key, but the target is compacted";
 
-// Reads the records of slices, and each batch only once.
+// Reads records from slices, decoding each batch only once.
 class SliceReader {
  public:
   explicit SliceReader(size_t memory_bytes) : memory_bytes_(memory_bytes) {}
 
-  // The first record of the slice from offset `from` on; null if there is none.
+  // Returns the first record of the slice at or after offset `from`, or null if there is none.
   result<const Record*, protocol::BatchError> seek(const BatchSlice& slice, int64_t from) {
     if (from >= slice.offsets.end) return nullptr;
     if (slice.batch.data() != batch_) open(slice.batch);
@@ -53,14 +53,14 @@ class SliceReader {
     records_.emplace(batch, protocol::max_decompressed_bytes(protocol::read_batch_header(batch), memory_bytes_));
     read(header().base_offset);
   }
-  // Records are told apart by their offsets, which Kafka checks only in compressed batches.
+  // Records are identified by their offsets, so verify them here: Kafka does so only for compressed batches.
   void read(Offset lowest) {
     current_ = records_->next();
     if (!current_ || *current_ == nullptr) return;
     const Offset highest = header().count > header().last_offset_delta ? lowest : header().last_offset();
     if ((*current_)->offset < lowest || (*current_)->offset > highest)
       current_ = fail(protocol::BatchError{protocol::BatchError::Reason::malformed,
-                                           "the offsets in the batch do not count from 0 in steps of one"});
+                                           "the offset deltas in the batch are not consecutive from 0"});
   }
 
   size_t memory_bytes_;
@@ -76,7 +76,7 @@ result<RecordTimes, std::string> times_in_topic(const Record& record, const Deli
   return times;
 }
 
-// Writes the record as it is delivered. `headers` only lends its memory.
+// Writes the record in its delivered form. `headers` is scratch space.
 void write_copy(protocol::Writer& out, const Record& record, const RecordBatchHeader& batch, int64_t expiry_ms,
                 protocol::HeadersBuilder& headers) {
   constexpr std::string_view replaced[] = {deliver_after_header, deliver_at_header,     expire_after_header,
@@ -95,7 +95,7 @@ void write_copy(protocol::Writer& out, const Record& record, const RecordBatchHe
   protocol::write_record(out, 0, 0, record.key, record.value, headers.headers());
 }
 
-// How well a record compresses on its own, only the delivery shows.
+// Checks only uncompressed deliveries, because a record's compressed size is not known until it is delivered.
 result<void, BatchRejection> check_copy_size(const Record& record, const RecordBatchHeader& batch, int64_t expiry_ms,
                                              const DeliveryOptions& options) {
   constexpr size_t max_added_bytes = 256;
@@ -107,8 +107,8 @@ result<void, BatchRejection> check_copy_size(const Record& record, const RecordB
   const size_t size_bytes = copy.size() + protocol::record_batch_header_bytes;
   if (size_bytes <= options.max_batch_bytes) return {};
   return fail(BatchRejection{ErrorCode::message_too_large,
-                             fmt::format("a record would have {} bytes in the target of this schedule topic, which "
-                                         "takes {}. Raise the target's max.message.bytes",
+                             fmt::format("a record would be {} bytes in the target of this schedule topic, which "
+                                         "exceeds its limit of {}. Raise the target's max.message.bytes",
                                          size_bytes, options.max_batch_bytes)});
 }
 
@@ -125,8 +125,8 @@ result<void, BatchRejection> check_deliverable(ByteView batch, const DeliveryOpt
     const auto record = reader.seek(whole, whole.offsets.first + index);
     if (!record && record.error().reason == protocol::BatchError::Reason::too_large)
       return fail(BatchRejection{ErrorCode::message_too_large,
-                                 fmt::format("a compressed batch in a schedule topic may take {} bytes of memory when "
-                                             "it is decompressed. Send smaller batches",
+                                 fmt::format("a compressed batch in a schedule topic may use at most {} bytes of "
+                                             "memory when decompressed. Send smaller batches",
                                              options.batch_memory_bytes)});
     if (!record) return fail(BatchRejection{ErrorCode::invalid_record, record.error().what});
     if (*record == nullptr) break;

@@ -1,5 +1,5 @@
-// From the batches of a schedule partition to those for its target. These functions decompress and compress, and touch
-// nothing but their arguments, so they may run on any thread.
+// Converts batches of a schedule partition into batches for its target. These functions decompress and compress, but
+// touch only their arguments, so they may run on any thread.
 #pragma once
 
 #include <span>
@@ -13,28 +13,28 @@
 namespace moldau::delivery {
 
 struct DeliveryOptions {
-  // Of the schedule topic:
+  // From the schedule topic:
   int64_t delay_ms = 0;
   int32_t priorities = 1;
   size_t batch_memory_bytes = 16 << 20;  // see protocol::max_decompressed_bytes
-  // Of the target:
+  // From the target topic:
   size_t max_batch_bytes = SIZE_MAX;
   bool needs_keys = false;
-  std::optional<protocol::Codec> codec;  // null: the producer's
+  std::optional<protocol::Codec> codec;  // null: keep the producer's codec
   friend bool operator==(const DeliveryOptions&, const DeliveryOptions&) = default;
 };
 
-// Whether all records of a producer's batch, which has its append time, can be delivered as far as can be told now.
-// INVALID_RECORD or MESSAGE_TOO_LARGE if not.
+// Checks at produce time that all records of a batch look deliverable. The batch must already have its log append time.
+// Fails with INVALID_RECORD or MESSAGE_TOO_LARGE.
 [[nodiscard]] result<void, protocol::BatchRejection> check_deliverable(ByteView batch, const DeliveryOptions& options);
 
-// Some offsets of one batch, of any magic. Slices are passed in the order of their offsets.
+// An offset range within one batch of any magic. Slices are passed in offset order.
 struct BatchSlice {
   OffsetRange offsets;
   ByteView batch;
 };
 
-// Records that are kept, although they cannot be delivered now.
+// Records that are retained but cannot currently be delivered.
 struct Undeliverable {
   OffsetSet offsets;
   std::string first_reason;  // for operators
@@ -43,35 +43,36 @@ struct Undeliverable {
   void add(const Undeliverable& other);
 };
 
-// Each offset of the slices is in one of these.
+// Each offset of the slices falls into exactly one of these categories.
 struct ScheduledRecords {
   std::vector<WaitingRun> waiting;
-  OffsetSet absent;  // the log was compacted once
+  OffsetSet absent;  // removed by an earlier compaction
   Undeliverable undeliverable;
 };
 [[nodiscard]] ScheduledRecords read_schedule(std::span<const BatchSlice> slices, const DeliveryOptions& options);
 
 struct DueBatch {
-  Bytes bytes;        // without a producer
-  OffsetSet offsets;  // of its records in the schedule partition
+  Bytes bytes;        // producer id, epoch and sequence are not set yet
+  OffsetSet offsets;  // source offsets in the schedule partition
 };
 
-// Collects due records, and builds batches of them in the order of WaitingRecords::take_due().
+// Collects due records and batches them in the order of WaitingRecords::take_due().
 class DueRecords {
  public:
-  static constexpr size_t max_bytes = 4 << 20;  // unless there is only one record
+  static constexpr size_t max_bytes = 4 << 20;  // may be exceeded by a single record
 
-  // `repeats_batch`: they were one batch before, and must be so again, even if some have expired.
+  // `is_retry`: the records were previously sent as one batch, which must be rebuilt with the same sequence range even
+  // if some have expired since.
   DueRecords(DeliveryOptions options, int64_t now_ms, bool repeats_batch)
       : options_(options), now_ms_(now_ms), repeats_batch_(repeats_batch) {}
 
-  // Leaves out what cannot be read. Stops when is_over_budget().
+  // Skips unreadable records. Stops once is_over_budget().
   void add(std::span<const BatchSlice> slices);
   [[nodiscard]] bool is_over_budget() const { return is_over_budget_; }
   [[nodiscard]] size_t count() const { return copies_.size(); }
   [[nodiscard]] size_t size_bytes() const { return contents_.size(); }
   [[nodiscard]] const OffsetSet& expired() const { return expired_; }
-  // Whether build() is better run off the shard.
+  // Whether build() should run off the shard.
   [[nodiscard]] bool takes_long() const { return size_bytes() > (compresses_ ? 32 << 10 : 1 << 20); }
   [[nodiscard]] std::vector<DueBatch> build();
 
@@ -95,7 +96,7 @@ class DueRecords {
   bool is_over_budget_ = false;
 };
 
-// The offsets in the schedule partition of the records in a delivered batch.
+// Returns the schedule partition offsets of the records in a delivered batch.
 [[nodiscard]] OffsetSet source_offsets(ByteView batch, size_t max_record_bytes);
 
 }  // namespace moldau::delivery

@@ -5,14 +5,14 @@
 namespace moldau::delivery {
 namespace {
 
-TEST(JournalEntry, decodes_whole_values_only) {
+TEST(JournalEntry, round_trips_and_rejects_truncated_values) {
   const Bytes bytes =
       encode(JournalValue{1, 15, 2, 14, OffsetSet({3, 4}), {Uuid{5, 6}, {7, 8}, 9, 10, OffsetSet({11, 12}), 13}});
   EXPECT_EQ(encode(decode_journal_value(bytes).value()), bytes);
   for (size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(decode_journal_value(ByteView(bytes).first(size)));
 }
 
-TEST(ScheduleProducer, keeps_leader_epochs_beyond_fifteen_bits) {
+TEST(ScheduleProducer, supports_leader_epochs_beyond_15_bits) {
   const ScheduleProducer producer(Uuid{-1, 0}, 0);
   const ScheduleProducer neighbour(Uuid{-1, 0}, 1);
   for (const int32_t epoch : {0, 32'766, 32'767, 2'000'000'000}) {

@@ -10,7 +10,7 @@ namespace moldau::delivery {
 
 namespace {
 
-// Takes ranges in the order of their first offsets, and joins those that touch.
+// Encodes ranges, which must be sorted by first offset, and coalesces adjacent or overlapping ones.
 class RangeEncoder {
  public:
   void add(OffsetRange range) {

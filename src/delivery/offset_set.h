@@ -1,6 +1,7 @@
-// OffsetSet: a set of offsets, as varints of the gaps and lengths of its ranges. A range takes about two bytes.
+// OffsetSet: a compact set of offsets, stored as the varint-encoded gaps and lengths of its ranges. A range takes about
+// two bytes.
 //
-// Additions are collected and merged in bulk, so they take constant time on average. Every query merges first.
+// Additions are buffered and merged in bulk, so they take amortized constant time. Every query merges them first.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +22,7 @@ struct OffsetRange {
 
 class OffsetSet {
  public:
-  // Visits the ranges in ascending order. The set must not change meanwhile.
+  // Iterates over the ranges in ascending order. The set must not change during iteration.
   class Cursor {
    public:
     explicit Cursor(ByteView encoded) : rest_(encoded) { next(); }
@@ -39,7 +40,7 @@ class OffsetSet {
 
   OffsetSet() = default;
   explicit OffsetSet(OffsetRange range) { add(range); }
-  // Null if these are no bytes of encoded().
+  // Returns null unless the input is a canonical result of encoded().
   [[nodiscard]] static std::optional<OffsetSet> decode(ByteView encoded);
 
   // Offsets must not be negative.
@@ -55,7 +56,7 @@ class OffsetSet {
 
  private:
   mutable Bytes encoded_;
-  mutable std::vector<OffsetRange> added_;  // in any order
+  mutable std::vector<OffsetRange> added_;  // not yet merged; unsorted
 };
 
 }  // namespace moldau::delivery

@@ -15,7 +15,7 @@ std::set<int64_t> members_of(const OffsetSet& set) {
   return members;
 }
 
-TEST(OffsetSet, agrees_with_a_set_of_single_offsets) {
+TEST(OffsetSet, matches_std_set_model) {
   std::mt19937 random(1);
   for (const int ranges : {0, 1, 2, 3, 10, 100, 3'000}) {
     OffsetSet sets[2];
@@ -33,13 +33,13 @@ TEST(OffsetSet, agrees_with_a_set_of_single_offsets) {
   }
 }
 
-TEST(OffsetSet, consecutive_offsets_take_no_room) {
+TEST(OffsetSet, consecutive_offsets_coalesce_into_one_range) {
   OffsetSet set;
   for (int64_t offset = 100'000; offset > 0; --offset) set.add({offset, offset + 1});
   EXPECT_EQ(set.encoded().size(), 4);
 }
 
-TEST(OffsetSet, decodes_only_what_it_would_encode) {
+TEST(OffsetSet, rejects_non_canonical_encodings) {
   EXPECT_TRUE(OffsetSet::decode(as_bytes("\x01\x01")));
   EXPECT_FALSE(OffsetSet::decode(as_bytes("\x01\x01\x01")));
   EXPECT_FALSE(OffsetSet::decode(as_bytes("\xff\xff\xff\xff\xff\xff\xff\xff\x7f\x01"))) << "beyond INT64_MAX";

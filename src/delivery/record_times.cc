@@ -29,7 +29,7 @@ result<RecordTimes, std::string> read_times(const protocol::RecordHeaders& heade
     const bool is_expiry = header.key == expire_after_header || header.key == expire_at_header;
     if (!is_due && !is_expiry && header.key != priority_header) continue;
     const std::optional<int64_t> number = number_in(header);
-    if (!number) return fail(fmt::format("header {} is not a non-negative number in decimal text", header.key));
+    if (!number) return fail(fmt::format("header {} is not a non-negative decimal number", header.key));
     if (is_due) {
       times.due_ms = header.key == deliver_at_header ? *number : later(append_ms, *number);
     } else if (is_expiry) {

@@ -1,5 +1,5 @@
-// When a record of a schedule topic is due, and when it expires: the headers with which its producer says so, and those
-// of the delivered record. docs/delivery-times.md
+// Due and expiry times of schedule topic records: the headers that producers set, and the headers added on delivery.
+// See docs/delivery-times.md.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ inline constexpr std::string_view deliver_at_header = "moldau.deliver.at";
 inline constexpr std::string_view expire_after_header = "moldau.expire.after";
 inline constexpr std::string_view expire_at_header = "moldau.expire.at";
 inline constexpr std::string_view priority_header = "moldau.priority";
-// Of a delivered record: its offset in the schedule topic, and its producer's timestamp.
+// Added to delivered records: the source offset in the schedule topic, and the original producer timestamp.
 inline constexpr std::string_view delayed_offset_header = "moldau.delayed.offset";
 inline constexpr std::string_view delayed_timestamp_header = "moldau.delayed.timestamp";
 
@@ -29,12 +29,12 @@ struct RecordTimes {
   int32_t priority = 0;
 };
 
-// What the headers of a record say that was appended at `append_ms` to a topic with this delay, or what is wrong with
-// them. Of several that say the same, the last one counts: whoever forwards a record may add to its headers.
+// Computes a record's times from its headers, its log append time and the topic's default delay. Fails if a header is
+// invalid. If several headers set the same property, the last one wins, because a forwarder may append headers.
 [[nodiscard]] result<RecordTimes, std::string> read_times(const protocol::RecordHeaders& headers, int64_t append_ms,
                                                           int64_t topic_delay_ms);
 
-// The value of the last header with this key; null if there is none, or it is no number from 0 to INT64_MAX.
+// Returns the value of the last header with this key; null if there is none or it is not a non-negative int64.
 [[nodiscard]] std::optional<int64_t> find_number(const protocol::RecordHeaders& headers, std::string_view key);
 
 }  // namespace moldau::delivery

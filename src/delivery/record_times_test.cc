@@ -5,14 +5,14 @@
 namespace moldau::delivery {
 namespace {
 
-// Of a record that was appended at 1,000 ms to a topic with a delay of 50 ms.
+// The times of a record appended at 1,000 ms to a topic with a 50 ms delay.
 result<RecordTimes, std::string> times_of(std::initializer_list<std::pair<std::string_view, std::string_view>> given) {
   protocol::HeadersBuilder headers;
   for (const auto& [key, value] : given) headers.add({key, as_bytes(value)});
   return read_times(headers.headers(), 1'000, 50);
 }
 
-TEST(RecordTimes, the_last_header_decides_and_else_the_delay_of_the_topic) {
+TEST(RecordTimes, last_header_wins_and_topic_delay_is_the_default) {
   EXPECT_EQ(times_of({{"other", "x"}})->due_ms, 1'050);
   EXPECT_EQ(times_of({{deliver_at_header, "7"}, {deliver_after_header, "0"}})->due_ms, 1'000);
   EXPECT_EQ(times_of({{deliver_after_header, "0"}, {deliver_at_header, "7"}})->due_ms, 7);
@@ -24,7 +24,7 @@ TEST(RecordTimes, a_relative_expiry_counts_from_the_due_time) {
   EXPECT_EQ(times_of({{expire_after_header, "9223372036854775807"}})->expiry_ms, never_ms);
 }
 
-TEST(RecordTimes, what_is_no_time_in_milliseconds_is_an_error) {
+TEST(RecordTimes, rejects_invalid_millisecond_values) {
   for (const char* value : {"", "-1", "1s", " 1", "1798000000000000", "9223372036854775807", "9223372036854775808"})
     EXPECT_FALSE(times_of({{deliver_after_header, value}})) << value;
 }

@@ -1,7 +1,8 @@
-// The idempotent producer (KIP-98) as which the leaders of a schedule partition write. docs/internals/schedules.md
+// The idempotent producer identity (KIP-98) that the leaders of a schedule partition write with. See
+// docs/internals/schedules.md.
 //
-// Id and epoch follow from the partition and its leader epoch, so they survive the loss of all state. Logs on disk
-// depend on this arithmetic: it must never change.
+// The producer id and epoch are derived from the partition and its leader epoch, so they survive the loss of all state,
+// and a new leader fences the previous one. Logs on disk depend on this derivation: it must never change.
 #pragma once
 
 #include <cstdint>
@@ -11,13 +12,13 @@
 
 namespace moldau::delivery {
 
-// Where a producer stands in a log: the epoch and sequence of its next batch.
+// A producer's position in a log: the epoch and base sequence of its next batch.
 struct ProducerPosition {
   int32_t leader_epoch = -1;
   int32_t sequence = 0;
   friend bool operator==(const ProducerPosition&, const ProducerPosition&) = default;
 
-  // Sequences wrap from 2^31 - 1 to 0, so the shorter distance decides.
+  // Sequence numbers wrap from 2^31 - 1 to 0, so this uses serial number arithmetic.
   [[nodiscard]] bool is_before(const ProducerPosition& other) const {
     if (leader_epoch != other.leader_epoch) return leader_epoch < other.leader_epoch;
     const int32_t distance = (other.sequence - sequence) & INT32_MAX;
@@ -27,7 +28,7 @@ struct ProducerPosition {
 
 class ScheduleProducer {
  public:
-  // The highest epoch is left for fencing an id.
+  // The maximum producer epoch is reserved for fencing an id.
   static constexpr int32_t epochs_per_id = INT16_MAX;
 
   ScheduleProducer(const Uuid& topic_id, int32_t partition)
@@ -35,7 +36,7 @@ class ScheduleProducer {
                static_cast<uint64_t>(partition)) &
               ((uint64_t{1} << (62 - era_bits)) - 1)) {}
 
-  // Whether this is the id of any schedule partition. Controllers allocate ids from 0 upwards.
+  // Whether this producer id belongs to a schedule partition. The controller allocates ordinary ids from 0 upward.
   [[nodiscard]] static bool is_any(ProducerId id) { return id.value() >= first_id; }
 
   [[nodiscard]] uint64_t hash() const { return hash_; }
