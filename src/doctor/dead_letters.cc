@@ -10,7 +10,7 @@ namespace moldau::doctor {
 
 namespace {
 
-// What a group has given up of a topic.
+// One group's dead letters from one source topic.
 struct GivenUp {
   size_t records = 0;
   std::map<std::string, size_t> reasons;
@@ -18,8 +18,8 @@ struct GivenUp {
 };
 struct Origin {
   std::string group;
-  std::string topic;    // of the records
-  std::string letters;  // the topic that has them now
+  std::string topic;  // the source topic
+  std::string letters;
   friend auto operator<=>(const Origin&, const Origin&) = default;
 };
 
@@ -31,13 +31,13 @@ Finding finding_of(const Facts& facts, const Origin& origin, const GivenUp& give
       .severity = Severity::warning,
       .pitfall = "dead letters",
       .subject = {.topic = origin.topic, .group = origin.group},
-      .summary = fmt::format("Group {} has given up {}{} of topic {} in the last {}", origin.group,
+      .summary = fmt::format("Group {} has dead-lettered {}{} from topic {} in the last {}", origin.group,
                              facts.has_more_dead_letters ? "at least " : "", counted(given_up.records, "record"),
                              origin.topic, duration_text(facts.window_ms)),
-      .evidence = {fmt::format("The reasons: {}", list_of(reasons)),
-                   fmt::format("The newest: offset {} of {}, deliveries: {}", newest.source_offset,
+      .evidence = {fmt::format("Reasons: {}", list_of(reasons)),
+                   fmt::format("Most recent: offset {} of {}, deliveries: {}", newest.source_offset,
                                text_of(newest.source), newest.deliveries)},
-      .cure = {fmt::format("See them: moldau dead-letter list {}", origin.letters),
+      .cure = {fmt::format("List them: moldau dead-letter list {}", origin.letters),
                fmt::format("Once the cause is fixed: moldau dead-letter resend {}", origin.letters)}};
   if (newest.has_copy())
     finding.evidence.back() +=
@@ -50,7 +50,7 @@ struct Obstacle {
   std::string cure;
 };
 
-// Why the letters of a group cannot be written; null if they can.
+// Returns the reason why a group's dead letters cannot be written, or null if they can.
 std::optional<Obstacle> obstacle(const Facts& facts, const std::string& group, const std::string& letters) {
   if (!letters.starts_with(facts.dead_letter_prefix))
     return Obstacle{fmt::format("does not begin with \"{}\"", facts.dead_letter_prefix),
@@ -65,10 +65,10 @@ std::optional<Obstacle> obstacle(const Facts& facts, const std::string& group, c
                                             : std::optional(Obstacle{"does not exist", enable("create")});
   const auto setting = topic->second.settings.find(std::string(client::takes_dead_letters_config));
   if (setting == topic->second.settings.end() || setting->second.value == "true") return std::nullopt;
-  return Obstacle{"takes no dead letters", enable("alter")};
+  return Obstacle{"is not enabled as a dead-letter topic", enable("alter")};
 }
 
-// Moldau keeps such records until their letters can be written; Apache Kafka drops them.
+// Moldau retains failed records until their dead letters can be written. Apache Kafka drops them.
 void add_stuck(Findings& findings, const Facts& facts, const std::string& id, const GroupFacts& group) {
   const auto setting = group.settings.find(std::string(client::dead_letter_topic_config));
   const std::string letters = setting == group.settings.end() ? "" : setting->second.value.value_or("");
@@ -80,12 +80,12 @@ void add_stuck(Findings& findings, const Facts& facts, const std::string& id, co
       {.severity = has_records ? Severity::warning : Severity::notice,
        .pitfall = "dead letters",
        .subject = {.topic = letters, .group = id},
-       .summary = fmt::format("The dead letters of group {} cannot be written: topic {} {}", id, letters, found->why),
-       .evidence = {"What the group gives up waits for that, or is lost with brokers of Apache Kafka"},
+       .summary = fmt::format("Dead letters for group {} cannot be written: topic {} {}", id, letters, found->why),
+       .evidence = {"Failed records stay pending until this is fixed; Apache Kafka brokers drop them"},
        .cure = {found->cure}});
 }
 
-// Not so with brokers that have no dead letters yet (KIP-1191): the setting is missing.
+// Returns false for brokers without dead-letter support (KIP-1191), which lack the config.
 bool drops_what_it_gives_up(const GroupFacts& group) {
   const auto setting = group.settings.find(std::string(client::dead_letter_topic_config));
   return setting != group.settings.end() && setting->second.value.value_or("").empty();
@@ -110,8 +110,8 @@ Findings find_dead_letters(const Facts& facts) {
         {.severity = Severity::notice,
          .pitfall = "dead letters",
          .subject = {.group = id},
-         .summary = fmt::format("Group {} keeps no dead letters: nobody learns which records it gives up", id),
-         .evidence = {"It gives up what a member rejects, and what fails share.delivery.count.limit times"},
+         .summary = fmt::format("Group {} has no dead-letter topic, so failed records are dropped silently", id),
+         .evidence = {"A record is archived when a member rejects it or it reaches share.delivery.count.limit"},
          .cure = {
              fmt::format("moldau topic create dlq.{} --set {}=true", id, client::takes_dead_letters_config),
              fmt::format("moldau group alter {} --set {}=dlq.{} --set errors.deadletterqueue.copy.record.enable=true",

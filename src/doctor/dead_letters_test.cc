@@ -36,7 +36,7 @@ struct DeadLettersTest : ::testing::Test {
   GroupFacts& group = facts.add_group("workers", place, 900);
 };
 
-TEST_F(DeadLettersTest, names_what_a_group_has_given_up) {
+TEST_F(DeadLettersTest, reports_dead_lettered_records) {
   EXPECT_THAT(find_dead_letters(facts), IsEmpty());
   give_up(17, "too slow");
   give_up(19, "rejected");
@@ -44,13 +44,14 @@ TEST_F(DeadLettersTest, names_what_a_group_has_given_up) {
   const Findings found = find_dead_letters(facts);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::warning);
-  EXPECT_THAT(found[0].summary, HasSubstr("Group workers has given up 3 records of topic orders in the last 10m 0s"));
+  EXPECT_THAT(found[0].summary,
+              HasSubstr("Group workers has dead-lettered 3 records from topic orders in the last 10m 0s"));
   EXPECT_THAT(found[0].evidence[0], HasSubstr(R"(2 × "rejected", 1 × "too slow")"));
   EXPECT_THAT(found[0].evidence[1], HasSubstr(R"(offset 19 of orders-0, deliveries: 5, key "user-7", value null)"));
   EXPECT_THAT(found[0].cure[1], HasSubstr("moldau dead-letter resend dlq.orders"));
 }
 
-TEST_F(DeadLettersTest, names_letters_that_cannot_be_written) {
+TEST_F(DeadLettersTest, reports_unwritable_dead_letter_topic) {
   set_dead_letter_topic("failed");
   group.positions[place].left = 2;
   const Findings found = find_dead_letters(facts);
@@ -65,13 +66,13 @@ TEST_F(DeadLettersTest, names_letters_that_cannot_be_written) {
   EXPECT_THAT(find_dead_letters(facts)[0].cure[0], HasSubstr("errors.deadletterqueue.topic.name=dlq.failed"));
 }
 
-TEST_F(DeadLettersTest, notes_a_group_without_a_topic_for_them) {
+TEST_F(DeadLettersTest, missing_dead_letter_topic_is_a_notice) {
   set_dead_letter_topic("");
   const Findings found = find_dead_letters(facts);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::notice);
   EXPECT_THAT(found[0].cure[1], HasSubstr("moldau group alter workers --set errors.deadletterqueue.topic.name="));
-  group.settings.clear();  // a broker that has no dead letters yet
+  group.settings.clear();  // a broker without dead-letter support
   EXPECT_THAT(find_dead_letters(facts), IsEmpty());
 }
 

@@ -1,4 +1,4 @@
-// The detectors: pure functions from the facts of an examination to findings. Each pitfall has a source of its own.
+// Detectors are pure functions from a cluster snapshot to findings. Each pitfall has its own source file.
 #pragma once
 
 #include <vector>
@@ -25,9 +25,9 @@ using Findings = std::vector<Finding>;
 [[nodiscard]] Findings find_mixed_partitioners(const Facts& facts);
 [[nodiscard]] Findings find_oversized_records(const Facts& facts);
 
-// What all of them find, worst first.
+// Runs all detectors and returns their findings, most severe first.
 [[nodiscard]] Findings diagnose(const Facts& facts);
-// Whether there are at most notices.
+// Whether no finding is more severe than a notice.
 [[nodiscard]] bool is_healthy(const Findings& findings);
 
 }  // namespace moldau::doctor

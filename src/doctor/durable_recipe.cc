@@ -36,7 +36,7 @@ std::vector<Deviation> deviations(const std::vector<client::TopicMetadata>& topi
                        .remedy = fmt::format("moldau cluster reassign --topic {} --replication-factor {}", topic.name,
                                              durable_replication_factor)});
     if (const auto min_isr = client::number_in(settings->second, min_insync_replicas)) {
-      // With as many as there are replicas, producers stop when a single broker does.
+      // If min.insync.replicas equals the replication factor, a single broker failure blocks producers.
       const auto highest = static_cast<int64_t>(std::max(factor, durable_replication_factor)) - 1;
       const int64_t wanted = std::clamp(*min_isr, durable_min_insync_replicas, highest);
       if (wanted != *min_isr)
@@ -58,7 +58,7 @@ std::vector<Deviation> deviations_of_new_topics(const client::CreatedTopic& defa
   if (defaults.replication_factor >= 0 && std::cmp_less(defaults.replication_factor, durable_replication_factor))
     wrong("default.replication.factor", std::to_string(defaults.replication_factor),
           std::to_string(durable_replication_factor),
-          fmt::format("Set default.replication.factor={} in server.properties of the controllers, and restart them",
+          fmt::format("Set default.replication.factor={} in server.properties on the controllers, and restart them",
                       durable_replication_factor));
   const auto by_default = [&](const std::string& setting, const std::string& value, const std::string& wanted) {
     wrong(setting, value, wanted, fmt::format("moldau cluster config --set {}={}", setting, wanted));
@@ -101,7 +101,7 @@ std::vector<Deviation> deviations_of_broker(int32_t broker_id, const client::Con
                      .setting = setting,
                      .value = std::to_string(*value),
                      .wanted = std::to_string(lowest),
-                     .remedy = fmt::format("Set {}={} in server.properties of broker {}, and restart it", setting,
+                     .remedy = fmt::format("Set {}={} in server.properties on broker {}, and restart it", setting,
                                            lowest, broker_id)});
   }
   return found;

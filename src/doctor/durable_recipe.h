@@ -1,5 +1,5 @@
-// The recipe that keeps acknowledged records through the loss of a broker: three replicas, acks=all with two in sync,
-// and no unclean election. Finds the topics that deviate from it.
+// Finds topics that deviate from the durability baseline, which preserves acknowledged records when a broker is lost:
+// replication factor 3, acks=all with min.insync.replicas=2, and no unclean leader election.
 #pragma once
 
 #include <cstdint>
@@ -16,25 +16,25 @@ inline constexpr int64_t durable_min_insync_replicas = 2;
 
 struct Deviation {
   std::string topic;    // or a description of topics that do not exist yet
-  std::string setting;  // replication.factor is not really one
+  std::string setting;  // a config name, or the pseudo-config replication.factor
   std::string value;
   std::string wanted;
-  std::string remedy;  // a command, or what to do
+  std::string remedy;  // a command or an instruction
 };
 
 // The topic settings that `deviations` reads.
 [[nodiscard]] std::vector<std::string> settings_of_recipe();
 
-// `configs` are by topic; a topic without them is skipped, because it has just been deleted.
+// `configs` is keyed by topic. Topics without an entry were just deleted and are skipped.
 [[nodiscard]] std::vector<Deviation> deviations(const std::vector<client::TopicMetadata>& topics,
                                                 const std::map<std::string, client::ConfigEntries>& configs);
 
-// `defaults` are those of the controller, for topics created without settings of their own.
+// `defaults` are the controller's defaults for topics created without overrides.
 [[nodiscard]] std::vector<Deviation> deviations_of_new_topics(const client::CreatedTopic& defaults);
 
-// The settings of a broker from which it creates internal topics.
+// The broker configs that govern the creation of internal topics.
 [[nodiscard]] std::vector<std::string> settings_of_internal_topics();
-// Looks at the settings of those internal topics that do not exist yet.
+// Checks the broker's configs for internal topics that do not exist yet.
 [[nodiscard]] std::vector<Deviation> deviations_of_broker(int32_t broker_id, const client::ConfigEntries& settings,
                                                           const std::vector<client::TopicMetadata>& topics);
 

@@ -9,7 +9,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-// The deviations of one topic, as "setting value -> wanted".
+// Returns one topic's deviations as "setting value -> recommended".
 std::vector<std::string> found_in(std::vector<int32_t> replicas, std::string min_isr, std::string unclean = "false") {
   const client::TopicMetadata topic{.name = "t", .partitions = {{.replicas = std::move(replicas)}}};
   const client::ConfigEntries configs{
@@ -21,39 +21,39 @@ std::vector<std::string> found_in(std::vector<int32_t> replicas, std::string min
   return found;
 }
 
-TEST(DurableRecipe, accepts_three_replicas_with_two_in_sync) {
+TEST(DurabilityBaseline, accepts_replication_factor_three_with_min_isr_two) {
   EXPECT_THAT(found_in({1, 2, 3}, "2"), IsEmpty());
   EXPECT_THAT(found_in({1, 2, 3, 4, 5}, "3"), IsEmpty());
 }
 
-TEST(DurableRecipe, names_each_setting_that_may_lose_records) {
+TEST(DurabilityBaseline, reports_each_config_that_risks_data_loss) {
   EXPECT_THAT(found_in({1}, "1", "true"), ElementsAre("replication.factor 1 -> 3", "min.insync.replicas 1 -> 2",
                                                       "unclean.leader.election.enable true -> false"));
 }
 
-TEST(DurableRecipe, names_a_topic_that_stops_with_a_single_broker) {
+TEST(DurabilityBaseline, reports_min_isr_equal_to_replication_factor) {
   EXPECT_THAT(found_in({1, 2, 3}, "3"), ElementsAre("min.insync.replicas 3 -> 2"));
 }
 
-TEST(DurableRecipe, looks_at_the_partition_with_the_fewest_replicas) {
+TEST(DurabilityBaseline, uses_partition_with_fewest_replicas) {
   const client::TopicMetadata topic{.name = "t", .partitions = {{.replicas = {1, 2, 3}}, {.replicas = {1, 2}}}};
   const auto found = deviations({topic}, {{"t", {}}});
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(found[0].remedy, "moldau cluster reassign --topic t --replication-factor 3");
 }
 
-TEST(DurableRecipe, skips_a_topic_that_has_just_been_deleted) {
+TEST(DurabilityBaseline, skips_just_deleted_topic) {
   EXPECT_THAT(deviations({{.name = "t", .partitions = {{.replicas = {1}}}}}, {}), IsEmpty());
 }
 
-TEST(DurableRecipe, names_defaults_that_new_topics_would_get) {
+TEST(DurabilityBaseline, reports_unsafe_defaults_for_new_topics) {
   client::CreatedTopic defaults{.replication_factor = 1, .configs = {{.name = "min.insync.replicas", .value = "1"}}};
   EXPECT_EQ(deviations_of_new_topics(defaults).size(), 2U);
   defaults = {.replication_factor = 3, .configs = {{.name = "min.insync.replicas", .value = "2"}}};
   EXPECT_THAT(deviations_of_new_topics(defaults), IsEmpty());
 }
 
-TEST(DurableRecipe, names_a_brokers_settings_only_for_internal_topics_that_it_may_still_create) {
+TEST(DurabilityBaseline, reports_broker_configs_only_for_uncreated_internal_topics) {
   const client::ConfigEntries settings{{"offsets.topic.replication.factor", {.value = "1"}},
                                        {"transaction.state.log.replication.factor", {.value = "3"}},
                                        {"transaction.state.log.min.isr", {.value = "1"}}};

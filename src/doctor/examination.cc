@@ -14,10 +14,11 @@ void Examination::note_failure(int32_t broker_id, const client::Error& error) {
     return;
   }
   facts.silent_brokers.insert(broker_id);
-  miss("does not answer, so its partitions and groups were not examined", "broker " + std::to_string(broker_id));
+  miss("is not responding, so its partitions and groups were not examined", "broker " + std::to_string(broker_id));
 }
 
-// Brokers ask the controllers, and wait for them if there is no active one. What is sent behind it waits too.
+// Brokers forward DescribeQuorum and wait if there is no active controller. That blocks later requests on the
+// connection, so this step runs last.
 static task<void> look_for_controller(Examination& examination) {
   const auto quorum = co_await client::describe_quorum(examination.cluster);
   if (quorum)

@@ -1,6 +1,6 @@
-// What an examination has seen of a cluster and its clients. Detectors read nothing else.
+// A snapshot of a cluster and its clients, as collected by an examination. It is the detectors' only input.
 //
-// -1 stands for what is unknown, because a broker did not answer or the caller has no permission.
+// -1 means unknown, because a broker did not respond or the caller is not authorized.
 #pragma once
 
 #include <algorithm>
@@ -23,23 +23,23 @@
 
 namespace moldau::doctor {
 
-// A client that writes with acks=0 or 1, or large batches.
+// A producer that uses acks=0 or acks=1, or sends large batches.
 using NotableWriter = protocol::DescribeProducersResponse::NotableWriter;
 
 struct SampledRecord {
   int64_t offset = -1;
   int64_t timestamp_ms = -1;
   std::optional<Bytes> key;
-  int64_t size_bytes = 0;      // of key and value, uncompressed
-  bool is_idempotent = false;  // its producer is
+  int64_t size_bytes = 0;      // uncompressed key and value
+  bool is_idempotent = false;  // written by an idempotent producer
 };
 
 struct PartitionFacts {
   int64_t start = -1;                 // the log start offset
   int64_t end = -1;                   // the high watermark
-  int64_t recent_start = -1;          // where the window begins; `end` if nothing was written in it
+  int64_t recent_start = -1;          // first offset in the window; `end` if there is none
   int64_t bytes = -1;                 // on the leader's disk
-  std::vector<SampledRecord> sample;  // of the newest records, within the window
+  std::vector<SampledRecord> sample;  // the newest records in the window
 
   [[nodiscard]] int64_t recent_records() const { return recent_start < 0 || end < 0 ? 0 : end - recent_start; }
   [[nodiscard]] int64_t bytes_per_record(int64_t unknown) const {
@@ -51,11 +51,11 @@ struct TopicFacts {
   client::TopicMetadata metadata;
   client::ConfigEntries settings;              // empty: unknown
   std::vector<PartitionFacts> partitions;      // by index
-  std::vector<NotableWriter> notable_writers;  // since the leaders' start; one may be there several times
-  bool are_writers_known = false;              // by all leaders: those of Apache Kafka know none
+  std::vector<NotableWriter> notable_writers;  // since the leaders started; may contain duplicates
+  bool are_writers_known = false;              // all leaders reported them; Apache Kafka does not
 
-  std::map<int32_t, client::ScheduleStatus> schedules;  // of a schedule topic, by partition, if its leader responded
-  std::map<std::string, size_t> delivery_headers;       // how many sampled records have each: delivery_headers_of()
+  std::map<int32_t, client::ScheduleStatus> schedules;  // by partition, for schedule topics whose leader responded
+  std::map<std::string, size_t> delivery_headers;       // sampled records per header; see delivery_headers_of()
 };
 
 struct Commit {
@@ -63,7 +63,7 @@ struct Commit {
   int64_t offset = -1;
 };
 
-// The first record that a group has not read, apart from those of open and aborted transactions.
+// A group's first unconsumed record, ignoring open and aborted transactions.
 struct UnreadRecord {
   int64_t offset = -1;
   int64_t timestamp_ms = -1;
@@ -73,16 +73,16 @@ struct UnreadRecord {
 };
 
 struct ReadPosition {
-  int64_t committed = -1;         // in a share group: the first record that is not done
-  int64_t committed_before = -1;  // at the first of the two looks
+  int64_t committed = -1;         // for a share group, the share-partition start offset
+  int64_t committed_before = -1;  // in the first pass
   std::vector<Commit> commits;    // within the window, oldest first
   std::optional<UnreadRecord> next;
-  std::optional<int64_t> left;  // only in share groups: number of records that are not done; -1: unknown
+  std::optional<int64_t> left;  // share groups only: records not yet completed; -1 if unknown
 };
 
 struct GenerationMember {
   std::string id;
-  std::string client_id;  // lasting_client_id()
+  std::string client_id;  // normalized by stable_client_id()
   std::string host;
   int64_t max_poll_interval_ms = -1;  // Kafka's protocol calls it the rebalance timeout
 };
@@ -98,41 +98,41 @@ struct GroupFacts {
   client::GroupDescription description;
   std::map<client::TopicPartition, ReadPosition> positions;
   std::vector<Generation> generations;  // within the window, oldest first
-  client::ConfigEntries settings;       // only of share groups
+  client::ConfigEntries settings;       // share groups only
 
   [[nodiscard]] bool is_share_group() const { return description.type == client::share_group_type; }
 };
 
-// A replica on a running broker that was outside the ISR at both looks.
+// A replica on a running broker that was outside the ISR in both passes.
 struct LaggingReplica {
   client::TopicPartition partition;
   int32_t broker = -1;
-  int64_t bytes_behind = -1;         // its leader's log
-  int64_t bytes_behind_before = -1;  // at the first look
+  int64_t bytes_behind = -1;         // relative to the leader's log
+  int64_t bytes_behind_before = -1;  // in the first pass
 };
 
 struct Facts {
   int64_t now_ms = -1;       // when the examination ended
-  int64_t window_ms = 0;     // how far back it looked
-  int64_t observed_ms = 0;   // between the two looks at the groups' positions
+  int64_t window_ms = 0;     // lookback window
+  int64_t observed_ms = 0;   // time between the two passes over group offsets
   bool has_history = false;  // whether __consumer_offsets could be read
   std::vector<client::BrokerDescription> brokers;
-  std::set<int32_t> silent_brokers;             // registered as running, but they do not answer
+  std::set<int32_t> silent_brokers;             // unfenced, but not responding
   std::map<int32_t, AlarmLevel> memory_alarms;  // by broker
   bool has_controller = true;
-  client::QuorumDescription quorum;  // without voters: unknown
+  client::QuorumDescription quorum;  // unknown if there are no voters
   std::vector<LaggingReplica> lagging_replicas;
   std::map<std::string, TopicFacts> topics;
   std::map<std::string, GroupFacts> groups;
-  // Those of the window that were not sent back, without their headers and with the start of their values.
+  // Dead letters in the window that have not been resent. Headers are dropped and values are truncated.
   std::vector<client::DeadLetter> dead_letters;
-  bool has_more_dead_letters = false;       // than those
-  bool creates_dead_letter_topics = false;  // the brokers do, once a letter needs one
-  std::string dead_letter_prefix;           // with which the names of their topics must begin; empty: unknown
+  bool has_more_dead_letters = false;       // the list above is incomplete
+  bool creates_dead_letter_topics = false;  // brokers auto-create dead-letter topics
+  std::string dead_letter_prefix;           // required dead-letter topic name prefix; empty if unknown
 
   int64_t sampled_records = 0;
   int64_t sampled_bytes = 0;
-  std::map<std::string, std::set<std::string>> unseen;  // what could not be examined: a reason, and the names
+  std::map<std::string, std::set<std::string>> unseen;  // names of skipped resources, by reason
 
   [[nodiscard]] bool is_running(int32_t broker_id) const {
     const auto broker = std::ranges::find(brokers, broker_id, &client::BrokerDescription::id);

@@ -1,4 +1,4 @@
-// For tests: the facts of a small cluster with two brokers, to which a test adds what matters to it.
+// Test fixture: a snapshot of a two-broker cluster, which each test extends as needed.
 #pragma once
 
 #include <string>
@@ -22,7 +22,7 @@ struct FactsForTest : Facts {
     brokers = {{.id = 1}, {.id = 2}};
   }
 
-  // A topic that follows the durable recipe and whose partitions have had 1,000 records each within the window.
+  // Adds a topic that meets the durability baseline, with 1,000 records per partition in the window.
   TopicFacts& add_topic(const std::string& name, size_t partitions) {
     TopicFacts& topic = topics[name];
     topic.metadata.name = name;
@@ -36,7 +36,7 @@ struct FactsForTest : Facts {
     return topic;
   }
 
-  // A stable group with one member, which reads this partition and stands at `committed`.
+  // Adds a stable group whose single member is assigned this partition and has committed `committed`.
   GroupFacts& add_group(const std::string& id, const client::TopicPartition& partition, int64_t committed) {
     GroupFacts& group = groups[id];
     group.description = {.id = id, .state = "Stable", .type = "classic"};
@@ -46,7 +46,7 @@ struct FactsForTest : Facts {
   }
 };
 
-// The first record that a group has not read, written some time ago.
+// Returns an unconsumed record of the given age.
 [[nodiscard]] inline UnreadRecord unread(int64_t offset, int64_t age_ms) {
   return {.offset = offset,
           .timestamp_ms = test_now_ms - age_ms,

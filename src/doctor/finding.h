@@ -1,4 +1,4 @@
-// What the doctor tells: a pitfall that a cluster or its clients are in, with the evidence and the next step.
+// A finding is a problem that the doctor detected in a cluster or its clients, with evidence and remedies.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,13 @@
 namespace moldau::doctor {
 
 enum class Severity : uint8_t {
-  critical,  // records are lost, or will be soon, or clients are refused
-  warning,   // clients suffer, or a likely event will cost records
-  notice,    // may be intended; a cluster with notices alone is healthy
+  critical,  // data loss has occurred or is imminent, or clients are rejected
+  warning,   // clients are degraded, or a likely failure would lose data
+  notice,    // may be intentional; a cluster with only notices is healthy
 };
 [[nodiscard]] std::string_view name_of(Severity severity);
 
-// What a finding is about; what does not apply is empty, or -1.
+// The resource that a finding concerns. Fields that do not apply are empty or -1.
 struct Subject {
   std::string topic;
   int32_t partition = -1;
@@ -27,8 +27,8 @@ struct Finding {
   std::string_view pitfall;  // a constant, such as "hot partition"
   Subject subject;
   std::string summary;                // one sentence
-  std::vector<std::string> evidence;  // what was seen, with figures and names
-  std::vector<std::string> cure;      // commands, settings, or what else to do
+  std::vector<std::string> evidence;  // observations, with numbers and names
+  std::vector<std::string> cure;      // commands, settings or other actions
 };
 
 }  // namespace moldau::doctor

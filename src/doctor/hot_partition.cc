@@ -11,13 +11,13 @@ namespace moldau::doctor {
 
 namespace {
 
-// Below this load nobody suffers, and what seems skewed may be a producer that fills one batch after the other.
+// Below this load, skew is harmless and may just be a sticky partitioner filling one batch at a time.
 constexpr int64_t hot_records_per_s = 500;
 constexpr int64_t hot_bytes_per_s = 5'000'000;
 
 constexpr size_t named_keys = 5;
 
-// The share of a topic's records from which on its partition is hot: three times the fair one, within reason.
+// The fraction of a topic's records at which a partition is hot: three times its fair share, clamped.
 double hot_share(size_t partitions) { return std::clamp(3.0 / static_cast<double>(partitions), 0.1, 0.8); }
 
 struct KeyLoad {
@@ -41,8 +41,9 @@ void add_culprits(Finding& finding, const std::vector<SampledRecord>& sample, si
   if (!keys.front().key && keys.front().records * 2 > total) {
     finding.evidence.push_back(
         fmt::format("{} of its sampled records have no key", percentage(keys.front().records, total)));
-    finding.cure = {"The producer itself sends them all to this partition: have it spread records without key",
-                    "rsyslog's omkafka does so with partitions.auto=\"on\""};
+    finding.cure = {
+        "The producer sends them all to this partition: configure it to distribute records that have no key",
+        "For rsyslog's omkafka, set partitions.auto=\"on\""};
     return;
   }
   int64_t covered = 0;
@@ -53,16 +54,15 @@ void add_culprits(Finding& finding, const std::vector<SampledRecord>& sample, si
     named.push_back(fmt::format("{} {}", quoted(one.key), percentage(one.records, total)));
   }
   if (covered * 2 > total) {
-    finding.evidence.push_back(fmt::format("Keys of its sampled records: {}", list_of(named)));
-    // Random partitions fill evenly only if there are several parts for each.
-    finding.cure = {
-        fmt::format("Split these keys, for example by a suffix from 1 to {}, where their records need no order",
-                    4 * partitions),
-        "More partitions do not help: a key stays in one"};
+    finding.evidence.push_back(fmt::format("Top sampled keys: {}", list_of(named)));
+    // Hashing spreads the load evenly only if there are several salted keys per partition.
+    finding.cure = {fmt::format("If ordering is not required, salt these keys, for example with a suffix from 1 to {}",
+                                4 * partitions),
+                    "Adding partitions does not help: a key always maps to one partition"};
   } else {
-    finding.evidence.push_back(fmt::format("{} among {} sampled records, and none stands out",
-                                           counted(keys.size(), "key"), count_text(total)));
-    finding.cure = {"See how the producers choose the partition: the default partitioner spreads so many keys evenly"};
+    finding.evidence.push_back(
+        fmt::format("{} among {} sampled records, and none dominates", counted(keys.size(), "key"), count_text(total)));
+    finding.cure = {"Check the producers' partitioner: the default one would distribute this many keys evenly"};
   }
 }
 
@@ -85,7 +85,7 @@ Findings find_hot_partitions(const Facts& facts) {
         Finding{.severity = Severity::warning,
                 .pitfall = "hot partition",
                 .subject = {.topic = name, .partition = place.partition},
-                .summary = fmt::format("{} takes {} of the records of topic {}, which has {} partitions",
+                .summary = fmt::format("{} receives {} of the records in topic {}, which has {} partitions",
                                        text_of(place), percentage(records, total), name, topic.partitions.size()),
                 .evidence = {fmt::format("{} of {} records in the last {}", count_text(records), count_text(total),
                                          duration_text(facts.window_ms))}});

@@ -27,12 +27,11 @@ std::optional<Finding> retired_settings_of(const std::string& name, const TopicF
       .pitfall = ignored_delivery_times,
       .subject = {.topic = name},
       .summary = fmt::format(
-          "Topic {} has settings that have no effect any more: consumers get all its records at once", name),
+          "Topic {} has settings that no longer have any effect: its records are delivered immediately", name),
       .evidence = {list_of(found)},
-      .cure = {
-          removal,
-          fmt::format("Let producers write to a schedule topic: moldau topic create {0}.scheduled --deliver-to {0}",
-                      name)}};
+      .cure = {removal,
+               fmt::format("Produce to a schedule topic instead: moldau topic create {0}.scheduled --deliver-to {0}",
+                           name)}};
 }
 
 std::optional<Finding> ignored_headers_of(const std::string& name, const TopicFacts& topic) {
@@ -40,7 +39,7 @@ std::optional<Finding> ignored_headers_of(const std::string& name, const TopicFa
   if (topic.settings.empty() || settings.is_mirror) return std::nullopt;
   Finding finding{.pitfall = ignored_delivery_times,
                   .subject = {.topic = name},
-                  .summary = fmt::format("Topic {} ignores delivery headers of its records, because it {}", name,
+                  .summary = fmt::format("Topic {} ignores the delivery headers on its records because it {}", name,
                                          settings.is_schedule ? "has no priorities" : "is not a schedule topic")};
   for (const auto& [header, count] : topic.delivery_headers) {
     const auto advice = advice_if_ignored(header, name, settings);

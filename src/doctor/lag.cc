@@ -11,10 +11,10 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr int64_t late_ms = 300'000;          // less is usual: some commit once a minute
-constexpr int64_t abandoned_ms = 86'400'000;  // a group without members that has read nothing for so long
+constexpr int64_t late_ms = 300'000;          // less is normal: some consumers commit once a minute
+constexpr int64_t abandoned_ms = 86'400'000;  // an empty group with this much lag counts as abandoned
 
-// When retention deletes the first record that a group has not read, and the setting that postpones it.
+// When retention will delete a group's first unconsumed record, and the config that controls it.
 struct Deletion {
   int64_t in_ms = INT64_MAX;
   std::string_view setting;
@@ -24,14 +24,14 @@ struct Deletion {
 // A group's lag in one topic.
 struct TopicLag {
   int64_t records = 0;
-  int64_t deleted = 0;     // before they were read
+  int64_t deleted = 0;     // records deleted before being consumed
   int64_t oldest_ms = -1;  // the timestamp of the oldest unread record
-  int32_t partition = -1;  // where it is
-  size_t partitions = 0;   // that lag
-  size_t standing = 0;     // of these: they wait for a poison record, which is a finding of its own
-  double read_per_s = 0;   // of these partitions
+  int32_t partition = -1;  // the partition of that record
+  size_t partitions = 0;   // number of lagging partitions
+  size_t standing = 0;     // lagging partitions stuck on a poison record, which is reported separately
+  double read_per_s = 0;   // summed over lagging partitions
   double written_per_s = 0;
-  Deletion deletion;             // the next one
+  Deletion deletion;             // the earliest upcoming deletion
   bool was_read_lately = false;  // within the window
 };
 
@@ -44,7 +44,7 @@ double committed_per_s(const ReadPosition& position) {
                                              static_cast<double>(last.time_ms - first.time_ms);
 }
 
-// Whether the group has members, none of which reads the partition any more.
+// Whether the group is stable but no longer has the partition assigned to any member.
 bool is_given_up(const GroupFacts& group, const client::TopicPartition& partition) {
   return group.description.state == "Stable" && !is_assigned(group, partition);
 }
@@ -57,7 +57,7 @@ Deletion deletion_of(const Facts& facts, const TopicFacts& topic, const Partitio
   const int64_t retention_ms = client::number_in(topic.settings, "retention.ms").value_or(-1);
   const int64_t age_ms = std::max<int64_t>(0, facts.now_ms - record.timestamp_ms);
   if (retention_ms >= 0) first = {std::max<int64_t>(0, retention_ms - age_ms), "retention.ms", retention_ms};
-  // Deletion by size spares the segment with which the rest of the log would be smaller than the limit.
+  // Size-based retention keeps a segment if deleting it would take the log below retention.bytes.
   const int64_t retention_bytes = client::number_in(topic.settings, "retention.bytes").value_or(-1);
   const int64_t segment_bytes = client::number_in(topic.settings, "segment.bytes").value_or(0);
   const int64_t record_bytes = partition.bytes_per_record(0);
@@ -93,7 +93,7 @@ std::map<std::string, TopicLag> lags_of(const Facts& facts, const GroupFacts& gr
   return lags;
 }
 
-// The time until everything is read, if the group goes on like this; null if it does not catch up.
+// Returns the time to catch up at current rates, or null if the group is not catching up.
 std::optional<int64_t> catches_up_in_ms(const TopicLag& lag) {
   if (lag.read_per_s <= lag.written_per_s * 1.05) return std::nullopt;
   return static_cast<int64_t>(static_cast<double>(lag.records) * 1000 / (lag.read_per_s - lag.written_per_s));
@@ -104,7 +104,7 @@ void add_findings(Findings& findings, const Facts& facts, const GroupFacts& grou
   const std::string& id = group.description.id;
   const bool has_members = !group.description.members.empty();
   const int64_t age_ms = lag.oldest_ms < 0 ? 0 : facts.now_ms - lag.oldest_ms;
-  // Coordinators keep the offsets of a group without members for a week, also if nobody needs them any more.
+  // By default, coordinators retain an empty group's offsets for a week, even if the group is no longer used.
   const bool is_abandoned = !has_members && (age_ms > abandoned_ms || (lag.deleted > 0 && !lag.was_read_lately));
   const Subject subject{.topic = name, .partition = lag.partition, .group = id};
 
@@ -112,48 +112,49 @@ void add_findings(Findings& findings, const Facts& facts, const GroupFacts& grou
     findings.push_back({.severity = Severity::critical,
                         .pitfall = "lag",
                         .subject = subject,
-                        .summary = fmt::format("{} of topic {} were deleted before group {} read them",
+                        .summary = fmt::format("{} in topic {} were deleted before group {} consumed them",
                                                counted(static_cast<size_t>(lag.deleted), "record"), name, id),
-                        .evidence = {"Its committed offset is below the log's start"},
-                        .cure = {fmt::format("Keep records longer: moldau topic alter {} --set retention.ms=...", name),
-                                 "auto.offset.reset decides where the group goes on: earliest, or latest"}});
+                        .evidence = {"The committed offset is below the log start offset"},
+                        .cure = {fmt::format("Increase retention: moldau topic alter {} --set retention.ms=...", name),
+                                 "auto.offset.reset determines where the group resumes: earliest or latest"}});
   if (lag.records == 0) return;
 
   Finding finding{
       .severity = is_abandoned ? Severity::notice : Severity::warning, .pitfall = "lag", .subject = subject};
-  finding.evidence.push_back(fmt::format("{} in {} wait; the oldest, in partition {}, since {}",
+  finding.evidence.push_back(fmt::format("Lag: {} in {}; the oldest record, in partition {}, is {} old",
                                          counted(static_cast<size_t>(lag.records), "record"),
                                          counted(lag.partitions, "partition"), lag.partition, duration_text(age_ms)));
   if (has_members && group.is_share_group())
     finding.cure = {"Add members: any number of them can share a partition"};
   else if (has_members)
-    finding.cure = {"Add members, up to the number of partitions, or make their work on a record faster"};
+    finding.cure = {"Add consumers, up to the number of partitions, or speed up record processing"};
   else
-    finding.cure = {"Start its members", fmt::format("If nobody needs it any more: moldau group delete {}", id)};
+    finding.cure = {"Start the group's consumers",
+                    fmt::format("If the group is no longer needed: moldau group delete {}", id)};
   const auto catches_up_ms = has_members ? catches_up_in_ms(lag) : std::nullopt;
   if (catches_up_ms)
     finding.evidence.push_back(
-        fmt::format("It catches up in {} if it goes on like this", duration_text(*catches_up_ms)));
+        fmt::format("At the current rate, the group catches up in {}", duration_text(*catches_up_ms)));
 
   const int64_t left_ms = lag.deletion.in_ms;
   if (left_ms < age_ms / 3 && catches_up_ms.value_or(INT64_MAX) > left_ms) {
     if (!is_abandoned) finding.severity = Severity::critical;
-    finding.summary = fmt::format("Retention deletes records of topic {} that group {} has not read{}", name, id,
-                                  left_ms == 0 ? "" : fmt::format(", in {}", duration_text(left_ms)));
-    finding.cure.insert(finding.cure.begin(), fmt::format("Win time: moldau topic alter {} --set {}={}", name,
+    finding.summary = fmt::format("Retention will delete records in topic {} that group {} has not consumed{}", name,
+                                  id, left_ms == 0 ? "" : fmt::format(", starting in {}", duration_text(left_ms)));
+    finding.cure.insert(finding.cure.begin(), fmt::format("To buy time: moldau topic alter {} --set {}={}", name,
                                                           lag.deletion.setting, lag.deletion.value * 2));
   } else if (age_ms < late_ms || lag.standing == lag.partitions) {
     return;
   } else if (has_members) {
     if (catches_up_ms) finding.severity = Severity::notice;
-    finding.summary = fmt::format("Group {} is {} behind in topic {}", id, duration_text(age_ms), name);
+    finding.summary = fmt::format("Group {} is lagging {} behind on topic {}", id, duration_text(age_ms), name);
   } else if (group.is_share_group()) {
-    finding.summary = fmt::format("Group {} has no members, and {} of topic {} are not done", id,
+    finding.summary = fmt::format("Group {} has no members, and has not processed {} in topic {}", id,
                                   counted(static_cast<size_t>(lag.records), "record"), name);
-    finding.cure.back() += ". Dead letters that could not be written yet go with it";
+    finding.cure.back() += ". This also discards dead letters that have not been written yet";
   } else {
     finding.summary =
-        fmt::format("Group {} has no members, and has not read topic {} for {}", id, name, duration_text(age_ms));
+        fmt::format("Group {} has no members, and has not consumed topic {} for {}", id, name, duration_text(age_ms));
   }
   findings.push_back(std::move(finding));
 }
@@ -163,7 +164,7 @@ void add_findings(Findings& findings, const Facts& facts, const GroupFacts& grou
 Findings find_lag(const Facts& facts) {
   Findings findings;
   for (const auto& [id, group] : facts.groups) {
-    if (id == client::resending_group) continue;  // its offsets only say which dead letters were sent back
+    if (id == client::resending_group) continue;  // its offsets only track which dead letters were resent
     for (const auto& [topic, lag] : lags_of(facts, group)) add_findings(findings, facts, group, topic, lag);
   }
   return findings;

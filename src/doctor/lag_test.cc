@@ -17,12 +17,12 @@ struct LagTest : ::testing::Test {
   ReadPosition& position = group.positions[place];
 };
 
-TEST_F(LagTest, accepts_a_group_that_is_a_little_behind) {
+TEST_F(LagTest, ignores_small_lag) {
   position.next = unread(900, minute_ms);
   EXPECT_THAT(find_lag(facts), IsEmpty());
 }
 
-TEST_F(LagTest, names_a_group_that_is_far_behind) {
+TEST_F(LagTest, reports_large_lag) {
   position.next = unread(900, 6 * minute_ms);
   position.committed_before = 890;
   const Findings found = find_lag(facts);
@@ -33,17 +33,17 @@ TEST_F(LagTest, names_a_group_that_is_far_behind) {
   EXPECT_THAT(found[0].evidence[0], HasSubstr("100 records"));
 }
 
-TEST_F(LagTest, only_notes_a_group_that_catches_up) {
+TEST_F(LagTest, shrinking_lag_is_a_notice) {
   position.next = unread(900, 6 * minute_ms);
   position.committed_before = 890;
-  position.commits = {{test_now_ms - 10'000, 800}, {test_now_ms, 900}};  // 10 records a second; 1.7 are written
+  position.commits = {{test_now_ms - 10'000, 800}, {test_now_ms, 900}};  // consumes 10/s; 1.7/s are produced
   const Findings found = find_lag(facts);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::notice);
   EXPECT_THAT(found[0].evidence[1], HasSubstr("catches up in 12.0 s"));
 }
 
-TEST_F(LagTest, warns_before_retention_deletes_what_was_not_read) {
+TEST_F(LagTest, warns_before_retention_ms_deletes_unconsumed_records) {
   topic.settings["retention.ms"].value = "60000";
   position.next = unread(900, 50'000);
   const Findings found = find_lag(facts);
@@ -54,8 +54,8 @@ TEST_F(LagTest, warns_before_retention_deletes_what_was_not_read) {
   EXPECT_THAT(find_lag(facts), IsEmpty());
 }
 
-TEST_F(LagTest, warns_before_retention_by_size_deletes_what_was_not_read) {
-  // 1,000 records of 100 bytes in ten minutes; the group is 900 of them behind.
+TEST_F(LagTest, warns_before_retention_bytes_deletes_unconsumed_records) {
+  // 1,000 records of 100 bytes in ten minutes, with a lag of 900 records.
   position.next = unread(100, 4 * minute_ms);
   topic.settings["retention.bytes"] = {.value = "200000"};
   EXPECT_THAT(find_lag(facts), IsEmpty());
@@ -68,20 +68,20 @@ TEST_F(LagTest, warns_before_retention_by_size_deletes_what_was_not_read) {
   EXPECT_THAT(find_lag(facts), IsEmpty());
 }
 
-TEST_F(LagTest, names_records_that_were_deleted_unread) {
+TEST_F(LagTest, reports_records_deleted_before_consumption) {
   topic.partitions[0].start = 950;
   Findings found = find_lag(facts);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].severity, Severity::critical);
-  EXPECT_THAT(found[0].summary, HasSubstr("50 records of topic orders were deleted"));
+  EXPECT_THAT(found[0].summary, HasSubstr("50 records in topic orders were deleted"));
   group.description.members.clear();
   group.description.state = "Empty";
-  EXPECT_THAT(find_lag(facts), IsEmpty()) << "nobody has read it for long";
+  EXPECT_THAT(find_lag(facts), IsEmpty()) << "the group is abandoned";
   position.commits = {{test_now_ms - minute_ms, 900}};
   EXPECT_THAT(find_lag(facts), SizeIs(1));
 }
 
-TEST_F(LagTest, names_a_group_whose_members_are_gone_until_it_seems_abandoned) {
+TEST_F(LagTest, warns_about_empty_group_until_it_is_abandoned) {
   group.description.members.clear();
   group.description.state = "Empty";
   position.next = unread(900, 20 * minute_ms);
@@ -95,13 +95,13 @@ TEST_F(LagTest, names_a_group_whose_members_are_gone_until_it_seems_abandoned) {
   EXPECT_EQ(found[0].severity, Severity::notice);
 }
 
-TEST_F(LagTest, ignores_topics_that_the_group_has_given_up) {
+TEST_F(LagTest, ignores_unassigned_topics) {
   position.next = unread(900, 20 * minute_ms);
   group.description.members[0].assignment.clear();
   EXPECT_THAT(find_lag(facts), IsEmpty());
 }
 
-TEST_F(LagTest, counts_only_what_a_share_group_has_not_done) {
+TEST_F(LagTest, share_group_lag_counts_only_unprocessed_records) {
   group.description.type = client::share_group_type;
   position.next = unread(900, 6 * minute_ms);
   position.left = 3;
@@ -109,12 +109,12 @@ TEST_F(LagTest, counts_only_what_a_share_group_has_not_done) {
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_THAT(found[0].evidence[0], HasSubstr("3 records"));
   EXPECT_THAT(found[0].cure[0], HasSubstr("any number of them can share a partition"));
-  EXPECT_THAT(find_poison_records(facts), IsEmpty()) << "others go on meanwhile";
+  EXPECT_THAT(find_poison_records(facts), IsEmpty()) << "one record does not block a share group";
   position.left = 0;
   EXPECT_THAT(find_lag(facts), IsEmpty());
 }
 
-TEST_F(LagTest, ignores_the_offsets_of_dead_letters_that_were_sent_back) {
+TEST_F(LagTest, ignores_dead_letter_resend_group) {
   GroupFacts resending = group;
   resending.description.id = client::resending_group;
   resending.description.members.clear();

@@ -7,9 +7,9 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr int64_t letters_max = 1'000;  // of a partition
+constexpr int64_t letters_max = 1'000;  // per partition
 
-// Where to read each partition that has letters of the window which were not sent back.
+// Returns the start offset for each partition that has dead letters in the window that were not resent.
 std::map<TopicPartition, int64_t> places_of_letters(Facts& facts) {
   const auto resending = facts.groups.find(std::string(client::resending_group));
   std::map<TopicPartition, int64_t> starts;
@@ -47,10 +47,10 @@ task<void> look_at_settings_of_share_groups(Examination& examination) {
   std::vector<std::string> refused;
   auto configs = co_await client::configs_of_groups(examination.cluster, std::move(groups),
                                                     {std::string(client::dead_letter_topic_config)}, &refused);
-  if (!configs) co_return examination.miss(configs.error().message, "the share groups' settings");
+  if (!configs) co_return examination.miss(configs.error().message, "share group configs");
   for (auto& [id, settings] : *configs) examination.facts.groups[id].settings = std::move(settings);
   for (const std::string& id : refused)
-    examination.miss("no permission to read its settings (DESCRIBE_CONFIGS)", "group " + id);
+    examination.miss("not authorized to describe its configs (DESCRIBE_CONFIGS)", "group " + id);
 }
 
 }  // namespace
@@ -59,7 +59,7 @@ task<void> look_at_dead_letters(Examination& examination) {
   co_await look_at_settings_of_share_groups(examination);
   const auto note = [&examination](const TopicPartition& place, client::FetchedRecord& record) -> size_t {
     auto letter = client::read_dead_letter(place, record);
-    if (!letter) return 0;                                        // somebody else writes to the topic
+    if (!letter) return 0;                                        // not a dead letter
     letter->record.headers = decltype(letter->record.headers)();  // clear() would keep the memory
     for (std::optional<Bytes>* field : {&letter->record.key, &letter->record.value})
       if (*field && (*field)->size() > shown_value_bytes) *field = to_bytes(ByteView(**field).first(shown_value_bytes));

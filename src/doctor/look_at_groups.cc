@@ -10,7 +10,7 @@ namespace moldau::doctor {
 
 namespace {
 
-// Share groups leave no commits in __consumer_offsets, so their speed is what they do between the two looks.
+// Share groups do not commit offsets to __consumer_offsets, so their rate is measured between the two passes.
 void note_progress(ReadPosition& position, int64_t now_ms) {
   if (position.commits.empty() || position.commits.back().offset != position.committed)
     position.commits.push_back({now_ms, position.committed});
@@ -21,7 +21,7 @@ task<void> ask_for_groups(Examination& examination, int32_t broker) {
   if (!groups) co_return examination.note_failure(broker, groups.error());
   for (client::CoordinatedGroup& group : *groups) {
     const std::string& id = group.description.id;
-    if (group.error) {  // it would seem to have no members, or no offsets
+    if (group.error) {  // it would wrongly appear to have no members or offsets
       examination.miss(std::string(protocol::error_name(group.error->code)), "group " + id);
       examination.facts.groups.erase(id);
       continue;
@@ -38,17 +38,17 @@ task<void> ask_for_groups(Examination& examination, int32_t broker) {
   }
 }
 
-// Puts together what single records of __consumer_offsets tell.
+// Reconstructs commit and rebalance history from __consumer_offsets records.
 class GroupHistory {
  public:
   explicit GroupHistory(Facts& facts) : facts_(facts) {}
 
-  // Returns the bytes of memory that it keeps for the record.
+  // Returns the bytes of memory retained for the record.
   size_t add(const client::FetchedRecord& record) {
     if (!record.key) return 0;
     const auto parsed =
         groups::parse_record(*record.key, record.value ? std::optional<ByteView>(*record.value) : std::nullopt);
-    if (!parsed) return 0;  // of a later release, or truncated
+    if (!parsed) return 0;  // truncated, or written by a newer release
     if (const auto* commit = std::get_if<groups::OffsetRecord>(&*parsed)) add(*commit);
     if (const auto* classic = std::get_if<groups::ClassicGroupRecord>(&*parsed)) add(*classic, record.timestamp_ms);
     if (const auto* consumer = std::get_if<groups::RecordOfConsumerGroup>(&*parsed))
@@ -79,7 +79,7 @@ class GroupHistory {
     note_generation(group->second, {record.value->generation, time_ms, std::move(members)});
   }
 
-  // Groups of KIP-848 and KIP-1071 have records for their members, and then one for the epoch that they bring.
+  // KIP-848 and KIP-1071 groups write member records, followed by a record for the resulting group epoch.
   template <class Member, class Epoch, class RecordOfGroup>
   void add(const RecordOfGroup& record, int64_t time_ms) {
     const auto group = facts_.groups.find(record.group);
@@ -108,11 +108,11 @@ class GroupHistory {
   }
 
   Facts& facts_;
-  std::map<std::string, std::map<std::string, GenerationMember>> members_;  // of newer groups, as far as seen
-  size_t generation_bytes_ = 0;  // since the last record: a small one may cause a copy of all members
+  std::map<std::string, std::map<std::string, GenerationMember>> members_;  // consumer and streams members seen so far
+  size_t generation_bytes_ = 0;  // since the last record; even a small record can cause all members to be copied
 };
 
-constexpr int64_t offsets_record_bytes = 200;  // a guess for when the partition's size is unknown
+constexpr int64_t offsets_record_bytes = 200;  // estimate for when the partition size is unknown
 
 }  // namespace
 
@@ -148,7 +148,7 @@ task<void> look_at_group_history(Examination& examination) {
     if (unreadable == facts.unseen.end() || !unreadable->second.contains("topic " + name)) co_return;
   }
   facts.has_history = false;
-  examination.miss("no permission to read it (DESCRIBE, READ), so rebalances and standstills were not examined",
+  examination.miss("not authorized to read it (DESCRIBE, READ), so rebalances and stalled consumers were not examined",
                    "topic " + name);
 }
 

@@ -8,7 +8,7 @@ namespace moldau::doctor {
 task<void> look_at_schedules(Examination& examination) {
   std::vector<TopicPartition> partitions;
   for (const auto& [name, topic] : examination.facts.topics) {
-    // Without the settings, only leaders of Moldau can tell; those of Apache Kafka would list all their producers.
+    // If the configs are unknown, query only Moldau leaders. Apache Kafka leaders would return all their producers.
     if (topic.settings.empty() ? !topic.are_writers_known : !schedule_settings(topic.settings).is_schedule) continue;
     for (int32_t index = 0; index < std::ssize(topic.partitions); ++index)
       if (!examination.is_silent({name, index})) partitions.push_back({name, index});
@@ -20,7 +20,7 @@ task<void> look_at_schedules(Examination& examination) {
     const bool has_status = status != statuses.end();
     if (topic.settings.empty() && !(has_status && status->second.is_known)) continue;
     if (!has_status || status->second.waiting_count < 0)
-      examination.miss("not all leaders have said which records wait", "topic " + partition.topic);
+      examination.miss("some leaders did not report their pending records", "topic " + partition.topic);
     if (has_status) topic.schedules[partition.partition] = std::move(status->second);
   }
 }

@@ -27,7 +27,7 @@ int64_t timestamp_of(const Examination& examination, OffsetKind kind) {
     case OffsetKind::first_in_window:
       return examination.cluster.environment().wall_clock_ms() - examination.options.window_ms;
   }
-  MOLDAU_UNREACHABLE("an offset of another kind");
+  MOLDAU_UNREACHABLE("unknown offset kind");
 }
 
 void note_offset(PartitionFacts& partition, OffsetKind kind, int64_t offset) {
@@ -43,13 +43,13 @@ void note_offset(PartitionFacts& partition, OffsetKind kind, int64_t offset) {
   }
 }
 
-// An only replica whose log cannot be opened stays the leader, so the metadata does not show it.
+// A sole replica remains leader even if its log cannot be opened, so the metadata does not show it as offline.
 void note_offline(client::PartitionMetadata& partition) {
   if (std::ranges::find(partition.offline, partition.leader_id) == partition.offline.end())
     partition.offline.push_back(partition.leader_id);
 }
 
-// In several requests, so that a broker does not keep its other clients waiting.
+// Uses several requests to avoid delaying the broker's other clients.
 task<void> ask_for_offsets(Examination& examination, int32_t leader, std::vector<ListOffsetsRequest> requests,
                            OffsetKind kind) {
   const auto broker = co_await examination.cluster.broker(leader);
@@ -66,7 +66,7 @@ task<void> ask_for_offsets(Examination& examination, int32_t leader, std::vector
         else if (partition.error_code == ErrorCode::kafka_storage_error && index < topic.metadata.partitions.size())
           note_offline(topic.metadata.partitions[index]);
         else if (partition.error_code == ErrorCode::topic_authorization_failed)
-          examination.miss("no permission to read its offsets (DESCRIBE)", "topic " + answer.name);
+          examination.miss("not authorized to list its offsets (DESCRIBE)", "topic " + answer.name);
       }
     }
   }
@@ -90,7 +90,7 @@ task<void> ask_for_sizes(Examination& examination, int32_t broker) {
 task<void> look_at_offsets(Examination& examination, OffsetKind kind) {
   const int64_t timestamp = timestamp_of(examination, kind);
   std::map<int32_t, std::vector<ListOffsetsRequest>> requests;
-  std::map<int32_t, size_t> asked;  // partitions
+  std::map<int32_t, size_t> asked;  // by leader
   for (auto& [name, topic] : examination.facts.topics) {
     for (size_t index = 0; index < topic.metadata.partitions.size(); ++index) {
       const int32_t leader = topic.metadata.partitions[index].leader_id;
@@ -132,11 +132,11 @@ task<void> look_at_settings(Examination& examination) {
     for (; next != examination.facts.topics.end() && names.size() < topics_per_request; ++next)
       names.push_back(next->first);
     auto configs = co_await client::configs_of_topics(examination.cluster, std::move(names), wanted, &refused);
-    if (!configs) co_return examination.miss(configs.error().message, "the topics' settings");
+    if (!configs) co_return examination.miss(configs.error().message, "topic configs");
     for (auto& [name, settings] : *configs) examination.facts.topics[name].settings = std::move(settings);
   }
   for (const std::string& name : refused)
-    examination.miss("no permission to read its settings (DESCRIBE_CONFIGS)", "topic " + name);
+    examination.miss("not authorized to describe its configs (DESCRIBE_CONFIGS)", "topic " + name);
 }
 
 task<void> look_at_sizes(Examination& examination) {

@@ -9,9 +9,9 @@ namespace moldau::doctor {
 namespace {
 
 constexpr size_t places_max = 500;
-constexpr int rounds_max = 20;  // of requests
+constexpr int rounds_max = 20;  // rounds of fetch requests
 
-// Where groups stand: often several at the same offset.
+// A consumer position, which several groups often share.
 struct Place {
   TopicPartition partition;
   int64_t offset = 0;
@@ -23,7 +23,7 @@ struct Waiting {
   std::vector<ReadPosition*> positions;
 };
 
-// The places that may be a group's trouble, farthest behind first.
+// Returns the positions at which a group may be stalled or lagging, largest lag first.
 std::vector<Waiting> places_of_interest(Examination& examination) {
   Facts& facts = examination.facts;
   std::map<Place, Waiting> found;
@@ -43,7 +43,7 @@ std::vector<Waiting> places_of_interest(Examination& examination) {
   for (auto& [place, waiting] : found) places.push_back(std::move(waiting));
   std::ranges::sort(places, std::greater<>{}, &Waiting::records);
   if (places.size() > places_max) {
-    examination.miss("too many groups lag; those farthest behind were examined",
+    examination.miss("too many lagging groups; only those with the largest lag were examined",
                      counted(places.size() - places_max, "position"));
     places.resize(places_max);
   }
@@ -58,7 +58,7 @@ UnreadRecord described(const client::FetchedRecord& record) {
           .value_start = record.value.value_or(Bytes{})};
 }
 
-// Finds the first record at or after each place. `wanted` has each partition once.
+// Fetches the first record at or after each position, with at most one position per partition.
 task<void> read_first_records(Examination& examination, std::map<TopicPartition, Waiting> wanted) {
   client::Fetcher fetcher(examination.cluster, client::for_preview({.isolation = client::Isolation::read_committed,
                                                                     .partition_max_bytes = 64 << 10,
@@ -82,7 +82,7 @@ task<void> read_first_records(Examination& examination, std::map<TopicPartition,
 
 task<void> look_at_unread_records(Examination& examination) {
   std::vector<Waiting> open = places_of_interest(examination);
-  while (!open.empty()) {  // once, unless groups stand at several offsets of a partition
+  while (!open.empty()) {  // one iteration, unless groups are at different offsets of a partition
     std::map<TopicPartition, Waiting> wanted;
     std::erase_if(open, [&](const Waiting& one) { return wanted.emplace(one.place.partition, one).second; });
     co_await read_first_records(examination, std::move(wanted));

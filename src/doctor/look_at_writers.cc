@@ -10,7 +10,8 @@ namespace moldau::doctor {
 using protocol::DescribeProducersRequest;
 using protocol::DescribeProducersResponse;
 
-// Adds the broker to `knowing` if it knows its writers. Other steps report a broker that does not answer.
+// Adds the broker to `supporting_brokers` if it tracks notable writers. Unresponsive brokers are reported by other
+// steps.
 static task<void> ask_for_writers(Examination& examination, int32_t broker, std::set<int32_t>& knowing,
                                   std::vector<NotableWriter>& writers) {
   const auto connection = co_await examination.cluster.broker(broker);

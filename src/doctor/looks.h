@@ -1,4 +1,5 @@
-// The steps of an examination. Each adds to the facts, and notes in `unseen` what it could not see.
+// The collection steps of an examination. Each adds to the snapshot, and records anything that it skips in
+// `not_examined`.
 #pragma once
 
 #include <functional>
@@ -19,7 +20,7 @@ struct Examination {
   Facts facts;
 
   void miss(const std::string& reason, const std::string& name) { facts.unseen[reason].insert(name); }
-  // A broker that does not answer is not asked again.
+  // An unresponsive broker is not queried again.
   void note_failure(int32_t broker_id, const client::Error& error);
   [[nodiscard]] bool is_silent(const TopicPartition& partition) const {
     const auto& leaders = facts.topics.at(partition.topic).metadata.partitions;
@@ -28,39 +29,40 @@ struct Examination {
 };
 
 enum class OffsetKind : uint8_t { end, start, first_in_window };
-// Offsets of every partition that has a leader. Ask for the kinds in their order.
+// Collects offsets for every partition that has a leader. Call in OffsetKind declaration order.
 task<void> look_at_offsets(Examination& examination, OffsetKind kind);
 task<void> look_at_settings(Examination& examination);
 // The size of each partition on its leader's disk.
 task<void> look_at_sizes(Examination& examination);
-// The replicas on running brokers that are outside the ISR. The second look drops those that have joined it.
+// Collects out-of-sync replicas on running brokers. The second pass drops those that have rejoined the ISR.
 task<void> look_at_lagging_replicas(Examination& examination);
 task<void> look_at_lagging_replicas_again(Examination& examination);
-// Who writes with acks=0 or 1, or large batches; only brokers of Moldau know.
+// Collects producers that use acks=0, acks=1 or large batches. Only Moldau brokers track them.
 task<void> look_at_writers(Examination& examination);
-// What waits in schedule topics. After the settings and the writers.
+// Collects the status of schedule topics. Call after collecting configs and writers.
 task<void> look_at_schedules(Examination& examination);
 
-// Members and committed offsets of all groups. The second look moves the first one's offsets to `committed_before`.
+// Collects members and committed offsets of all groups. The second pass moves the earlier offsets to
+// `committed_before`.
 task<void> look_at_groups(Examination& examination);
 // Commits and rebalances within the window, from __consumer_offsets.
 task<void> look_at_group_history(Examination& examination);
-// What share groups have given up, and whether they keep it.
+// Collects dead letters and the dead-letter configs of share groups.
 task<void> look_at_dead_letters(Examination& examination);
-// The records at which groups stand or far behind which they are.
+// Collects the next unconsumed record of stalled or lagging groups.
 task<void> look_at_unread_records(Examination& examination);
 
-// The newest records of the topics that are written most.
+// Samples the newest records of the busiest topics.
 task<void> sample_records(Examination& examination);
 
-inline constexpr size_t shown_value_bytes = 200;  // what the facts keep of a value
-// Of key and value.
+inline constexpr size_t shown_value_bytes = 200;  // value prefix kept in the snapshot
+// Returns the combined size of key and value.
 [[nodiscard]] int64_t size_of(const client::FetchedRecord& record);
-inline constexpr const char* unreadable_topic = "no permission to read its records (READ)";
+inline constexpr const char* unreadable_topic = "not authorized to read its records (READ)";
 
-// Reads from `starts` to the current end of these partitions, until the facts have grown by `max_bytes` or the time
-// limit for samples is reached. The visitor gets truncated records (client::for_preview), and returns the bytes of
-// memory that it keeps for each. Returns the bytes read.
+// Reads these partitions from `starts` to their current end offsets, until the snapshot has grown by `max_bytes` or the
+// sampling time limit is reached. The visitor receives truncated records (client::for_preview) and returns the bytes of
+// memory that it retains for each. Returns the number of bytes read.
 using RecordVisitor = std::function<size_t(const TopicPartition&, client::FetchedRecord&)>;
 task<int64_t> read_records(Examination& examination, std::map<TopicPartition, int64_t> starts, int64_t max_bytes,
                            RecordVisitor visit);

@@ -17,15 +17,14 @@ namespace {
 
 constexpr std::string_view lost_acknowledgments = "lost acknowledgments";
 
-// Why a deviation from the durable recipe loses records, or empty if it does not.
+// Explains how a deviation from the durability baseline can lose records. Returns an empty string if it cannot.
 std::string_view loss_by(const Deviation& deviation, size_t brokers) {
   if (deviation.setting == "unclean.leader.election.enable")
-    return "a replica that lacks acknowledged records may become leader; then they are gone";
-  if (brokers < 2) return {};  // whoever runs a single broker has decided this
-  if (deviation.setting == "replication.factor" && deviation.value == "1")
-    return "whatever the only replica's disk loses is gone";
+    return "an out-of-sync replica can become leader, which loses acknowledged records";
+  if (brokers < 2) return {};  // running a single broker is a deliberate choice
+  if (deviation.setting == "replication.factor" && deviation.value == "1") return "a single disk failure loses data";
   if (deviation.setting == "min.insync.replicas" && deviation.value == "1")
-    return "while followers lag, even acks=all means that only the leader has a record";
+    return "when the ISR shrinks, even acks=all can leave the only copy on the leader";
   return {};
 }
 
@@ -60,11 +59,11 @@ Findings unsafe_settings(const Facts& facts) {
 constexpr std::string_view safe_producer = "Set acks=all and enable.idempotence=true in its producers";
 
 std::string_view loss_by_acks(int16_t acks) {
-  return acks == 0 ? "acks=0: the client does not learn that a record was refused or lost"
-                   : "acks=1: if the leader fails, confirmed records that no follower has are lost";
+  return acks == 0 ? "acks=0: the producer is not notified if a record is rejected or lost"
+                   : "acks=1: if the leader fails, acknowledged records that were not yet replicated are lost";
 }
 
-// Exact, but only brokers of Moldau have seen the acks.
+// Exact, but only Moldau brokers report producers' acks.
 std::optional<Finding> seen_unsafe_producers(const Facts& facts, const std::string& name, const TopicFacts& topic,
                                              bool is_replicated) {
   std::map<int16_t, std::set<std::string>> clients;  // by acks
@@ -72,7 +71,7 @@ std::optional<Finding> seen_unsafe_producers(const Facts& facts, const std::stri
     if (writer.last_unsafe_timestamp >= facts.now_ms - facts.window_ms && (is_replicated || writer.acks == 0))
       clients[writer.acks].insert(writer.client_id);
   if (clients.empty()) return std::nullopt;
-  // Who wants two replicas in sync wants confirmed records to survive a failure.
+  // min.insync.replicas >= 2 shows that acknowledged records are meant to survive a failure.
   const bool is_intended = client::number_in(topic.settings, "min.insync.replicas").value_or(1) < 2;
   Finding finding{
       .severity = is_intended ? Severity::notice : Severity::warning,
@@ -87,7 +86,7 @@ std::optional<Finding> seen_unsafe_producers(const Facts& facts, const std::stri
   return finding;
 }
 
-// Producers with idempotence always use acks=all. Others may, as librdkafka's do by default.
+// Idempotent producers always use acks=all. Others may too, as librdkafka does by default.
 std::optional<Finding> suspected_unsafe_producers(const std::string& name, const TopicFacts& topic) {
   int64_t sampled = 0;
   int64_t plain = 0;
@@ -96,14 +95,14 @@ std::optional<Finding> suspected_unsafe_producers(const std::string& name, const
     plain += std::ranges::count(partition.sample, false, &SampledRecord::is_idempotent);
   }
   if (plain == 0) return std::nullopt;
-  return Finding{
-      .severity = Severity::notice,
-      .pitfall = lost_acknowledgments,
-      .subject = {.topic = name},
-      .summary = fmt::format("Topic {} is written without idempotence, perhaps with acks=1 or 0", name),
-      .evidence = {fmt::format("{} of its sampled records have no producer id; the log does not tell their acks",
-                               percentage(plain, sampled))},
-      .cure = {std::string(safe_producer)}};
+  return Finding{.severity = Severity::notice,
+                 .pitfall = lost_acknowledgments,
+                 .subject = {.topic = name},
+                 .summary = fmt::format("Topic {} is written without idempotence, perhaps with acks=1 or 0", name),
+                 .evidence = {fmt::format(
+                     "{} of its sampled records have no producer id; the log does not record the acks setting",
+                     percentage(plain, sampled))},
+                 .cure = {std::string(safe_producer)}};
 }
 
 Findings unsafe_producers(const Facts& facts) {
@@ -112,7 +111,7 @@ Findings unsafe_producers(const Facts& facts) {
     const bool is_replicated = std::ranges::any_of(topic.metadata.partitions,
                                                    [](const auto& partition) { return partition.replicas.size() > 1; });
     std::optional<Finding> finding = seen_unsafe_producers(facts, name, topic, is_replicated);
-    // With one replica, acks=1 means all.
+    // With one replica, acks=1 is equivalent to acks=all.
     if (!finding && is_replicated && !topic.are_writers_known) finding = suspected_unsafe_producers(name, topic);
     if (finding) findings.push_back(std::move(*finding));
   }

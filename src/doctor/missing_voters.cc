@@ -13,18 +13,18 @@ namespace {
 
 constexpr std::string_view missing_voters = "missing voters";
 
-// Only a dynamic quorum knows its voters' directories (KIP-853).
+// Only a dynamic quorum has voter directory ids (KIP-853).
 std::vector<std::string> cure_of_voter(const client::QuorumDescription& quorum, int32_t id) {
   using client::QuorumReplica;
   if (std::ranges::find(quorum.voters, id, &QuorumReplica::id)->directory_id.is_zero())
-    return {"Start it",
+    return {"Start the controller",
             fmt::format("If it is lost, start a controller with node.id={} and an empty disk at its address in "
                         "controller.quorum.voters",
                         id)};
   const std::string replace = fmt::format("moldau cluster remove-voter {0}, then moldau cluster add-voter {0}", id);
   if (std::ranges::find(quorum.observers, id, &QuorumReplica::id) != quorum.observers.end())
-    return {"It runs with a new disk, which has no vote yet: " + replace};
-  return {"Start it",
+    return {"It is running as an observer with a new directory id: " + replace};
+  return {"Start the controller",
           fmt::format("If it is lost, start a controller with node.id={} and an empty disk, then: {}", id, replace)};
 }
 
@@ -41,15 +41,15 @@ Findings find_missing_voters(const Facts& facts) {
         {.severity = Severity::warning,
          .pitfall = missing_voters,
          .summary = fmt::format("Voter {} of the metadata quorum is missing{}", id,
-                                present <= majority ? ": the loss of another one stops the cluster" : ""),
-         .evidence = {fmt::format("{} of {} voters follow the metadata log, and {} are needed", present, voters,
+                                present <= majority ? ": losing another voter makes the cluster unavailable" : ""),
+         .evidence = {fmt::format("{} of {} voters are replicating the metadata log; a majority is {}", present, voters,
                                   majority)},
          .cure = cure_of_voter(facts.quorum, id)});
   if (voters == 2 && missing.empty())
     findings.push_back(
         {.severity = Severity::warning,
          .pitfall = missing_voters,
-         .summary = "The metadata quorum has two voters: the loss of either stops the cluster",
+         .summary = "The metadata quorum has two voters: losing either makes the cluster unavailable",
          .evidence = {fmt::format("Voters: {}, {}", facts.quorum.voters[0].id, facts.quorum.voters[1].id)},
          .cure = {"Start a third controller, then: moldau cluster add-voter ID"}});
   return findings;

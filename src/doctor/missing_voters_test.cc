@@ -19,21 +19,22 @@ struct MissingVoters : ::testing::Test {
   FactsForTest facts;
 };
 
-TEST_F(MissingVoters, a_static_voter_is_replaced_without_a_command) {
+TEST_F(MissingVoters, static_voter_is_replaced_without_reconfiguration) {
   EXPECT_THAT(find_missing_voters(facts), IsEmpty());
   facts.quorum.voters[2].last_fetch_ms = -1;
   const Finding found = diagnose(facts).at(0);
-  EXPECT_EQ(found.summary, "Voter 3 of the metadata quorum is missing: the loss of another one stops the cluster");
+  EXPECT_EQ(found.summary,
+            "Voter 3 of the metadata quorum is missing: losing another voter makes the cluster unavailable");
   EXPECT_THAT(found.cure, Contains(HasSubstr("controller.quorum.voters")));
 }
 
-TEST_F(MissingVoters, a_new_disk_in_a_dynamic_quorum_needs_its_vote) {
+TEST_F(MissingVoters, dynamic_voter_with_new_directory_id_must_be_added_again) {
   facts.quorum.voters[2] = {.id = 3, .directory_id = {7, 7}, .last_fetch_ms = test_now_ms - minute_ms};
   facts.quorum.observers = {{.id = 3, .directory_id = {8, 8}}};
   EXPECT_THAT(find_missing_voters(facts).at(0).cure, ElementsAre(HasSubstr("remove-voter 3, then")));
 }
 
-TEST_F(MissingVoters, removing_the_lost_one_of_three_does_not_end_the_warning) {
+TEST_F(MissingVoters, still_warns_after_shrinking_to_two_voters) {
   facts.quorum.voters.pop_back();
   EXPECT_THAT(find_missing_voters(facts).at(0).summary, HasSubstr("two voters"));
 }

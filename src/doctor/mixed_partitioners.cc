@@ -14,8 +14,8 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr size_t split_keys_min = 3;    // fewer may be somebody's experiment
-constexpr size_t key_places_max = 500;  // enough to tell hashes apart
+constexpr size_t split_keys_min = 3;    // fewer could come from a manual test
+constexpr size_t key_places_max = 500;  // enough to distinguish the hash functions
 constexpr size_t examples_max = 3;
 
 // A key that was found in a partition.
@@ -24,7 +24,7 @@ struct KeyPlace {
   int32_t partition = 0;
 };
 
-// A client's hash, with the number of partitions that the topic has or had.
+// A partitioner, combined with the topic's current or an earlier partition count.
 struct Explanation {
   const Partitioner* partitioner = nullptr;
   int32_t partition_count = 0;
@@ -45,15 +45,15 @@ Explanation best_explanation(const std::vector<KeyPlace>& places, int32_t partit
     }
   };
   for (const Partitioner& one : partitioners) consider({&one, partition_count});
-  // Records from before partitions were added lie where the hash of that time put them.
+  // Records produced before partitions were added were hashed with the old partition count.
   for (int32_t earlier = partition_count - 1; earlier > 0; --earlier)
     for (const Partitioner& one : partitioners) consider({&one, earlier});
   return best;
 }
 
-// The hashes that together put the keys where they are; empty if there are none. `places` has several for each key, so
-// a single hash never explains all of them. The last one must explain nearly all that the others leave: by chance, any
-// hash explains some.
+// Returns the partitioners that together explain the key placements, or an empty list. Each key has several placements,
+// so one partitioner can never explain them all. The last must explain nearly all the remaining ones, because any hash
+// matches some by chance.
 std::vector<Explanation> explain(std::vector<KeyPlace> places, int32_t partition_count) {
   std::vector<Explanation> explanations;
   while (explanations.size() < partitioners.size()) {
@@ -77,7 +77,7 @@ std::string example_of(const Bytes& key, const std::set<int32_t>& partitions) {
   return fmt::format("{} in partitions {}", quoted(key), list_of(numbers));
 }
 
-// Whether the keys that were seen several times are mostly in several partitions, as if the producer ignored them.
+// Whether most repeated keys appear in several partitions, which suggests that the producer ignores keys.
 bool ignores_keys(const KeyPlaces& split, size_t repeated_keys) { return split.size() * 2 > repeated_keys; }
 
 }  // namespace
@@ -114,21 +114,21 @@ Findings find_mixed_partitioners(const Facts& facts) {
         Finding{.severity = clients.empty() ? Severity::notice : Severity::warning,
                 .pitfall = "mixed partitioners",
                 .subject = {.topic = name},
-                .summary = fmt::format("{} of topic {} are in several partitions, so their records have no order",
+                .summary = fmt::format("{} in topic {} appear in multiple partitions, which breaks per-key ordering",
                                        counted(split.size(), "key"), name),
                 .evidence = {list_of(examples)}});
     if (clients.empty()) {
       finding.evidence.emplace_back(
-          "No client's hash puts them there: their producer ignores keys, as kafka-go does by "
-          "default, or chooses partitions itself");
+          "No known partitioner explains this: the producer ignores keys, as kafka-go does by default, or assigns "
+          "partitions explicitly");
       finding.cure = {
-          "If the order matters, have the producer hash the key (kafka-go: Balancer: kafka.Murmur2Balancer{})"};
+          "If ordering matters, configure the producer to hash the key (kafka-go: Balancer: kafka.Murmur2Balancer{})"};
       continue;
     }
     for (const std::string_view client : clients)
       finding.evidence.push_back(fmt::format("Some were written by {}", client));
-    finding.cure = {"Let all producers use Java's hash: in librdkafka, partitioner=murmur2_random",
-                    "Records already written stay where they are"};
+    finding.cure = {"Use the Java client's partitioner in all producers: in librdkafka, partitioner=murmur2_random",
+                    "Existing records stay in their current partitions"};
   }
   return findings;
 }

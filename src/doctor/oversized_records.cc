@@ -9,7 +9,7 @@
 
 namespace moldau::doctor {
 
-static constexpr int64_t oversized_bytes = 1'000'000;  // max.request.size and max.message.bytes are a little above
+static constexpr int64_t oversized_bytes = 1'000'000;  // just below the default max.request.size and max.message.bytes
 static constexpr int64_t default_max_poll_records = 500;
 
 // The size of the largest batch, by client id.
@@ -50,19 +50,19 @@ Findings find_oversized_records(const Facts& facts) {
         .subject = {.topic = name, .partition = place.partition},
         .summary = fmt::format("Topic {} has records of up to {}", name,
                                size_text(static_cast<uint64_t>(largest->size_bytes))),
-        .evidence = {fmt::format("{} of {} sampled records are larger than 1 MB; they make {} of the bytes",
+        .evidence = {fmt::format("{} of {} sampled records are larger than 1 MB; they account for {} of the bytes",
                                  count_text(large_records), count_text(records), percentage(large_bytes, bytes)),
-                     fmt::format("The largest: {} at offset {}; keys of the large ones: {}", text_of(place),
+                     fmt::format("Largest record: {} at offset {}; keys of oversized records: {}", text_of(place),
                                  largest->offset, list_of(keys)),
                      fmt::format(
-                         "A consumer that polls {} of them at once needs {} of memory", default_max_poll_records,
+                         "A consumer that receives {} of them in one poll needs {} of memory", default_max_poll_records,
                          size_text(static_cast<uint64_t>(large_bytes / large_records * default_max_poll_records)))},
-        .cure = {"Put the content into an object store, and its address into the record"}});
+        .cure = {"Store the payload in an object store, and put a reference to it in the record"}});
     std::vector<std::string> writers;
     for (const auto& [client, batch_bytes] : writers_of_large_batches(facts, topic))
       writers.push_back(fmt::format("{} (up to {})", client, size_text(static_cast<uint64_t>(batch_bytes))));
     if (writers.empty())
-      finding.cure.push_back(fmt::format("See who writes them: moldau consume {}:{} -o {} -n 1 -f json", name,
+      finding.cure.push_back(fmt::format("To identify the producer: moldau consume {}:{} -o {} -n 1 -f json", name,
                                          place.partition, largest->offset));
     else
       finding.evidence.push_back(fmt::format("Client ids that write batches of this size: {}", list_of(writers)));

@@ -17,7 +17,7 @@ int32_t by_crc32(ByteView key, int32_t count) {
   return static_cast<int32_t>(crc % static_cast<uLong>(count));
 }
 
-// The remainder of the signed hash, without its sign.
+// The absolute value of the signed hash modulo the partition count.
 int32_t by_fnv1a(ByteView key, int32_t count) {
   uint32_t hash = 2'166'136'261U;
   for (const std::byte one : key) hash = (hash ^ std::to_integer<uint32_t>(one)) * 16'777'619U;

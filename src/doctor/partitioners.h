@@ -1,5 +1,5 @@
-// How the clients in the field choose a key's partition, so that the partition betrays the client. The log does not
-// name it.
+// The default partitioners of common clients. The log does not record which client wrote a record, but a key's
+// partition reveals it.
 #pragma once
 
 #include <array>
@@ -11,7 +11,7 @@
 namespace moldau::doctor {
 
 struct Partitioner {
-  std::string_view clients;  // that use it by default
+  std::string_view clients;  // clients that use it by default
   int32_t (*partition_of)(ByteView key, int32_t partition_count);
 };
 

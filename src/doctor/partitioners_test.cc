@@ -6,8 +6,8 @@
 namespace moldau::doctor {
 namespace {
 
-// Where each client's own program put the key, of twelve partitions.
-TEST(Partitioners, agree_with_the_clients) {
+// The expected values come from running each real client against twelve partitions.
+TEST(Partitioners, match_real_clients) {
   const auto places = [](std::string_view key) {
     std::vector<int32_t> all;
     for (const Partitioner& one : partitioners) all.push_back(one.partition_of(as_bytes(key), 12));

@@ -19,29 +19,31 @@ Findings find_poison_records(const Facts& facts) {
           .severity = has_stayed ? Severity::warning : Severity::critical,
           .pitfall = "poison record",
           .subject = {.topic = partition.topic, .partition = partition.partition, .group = id},
-          .summary = fmt::format("Group {} has stood still at offset {} of {} for at least {}", id, position.committed,
+          .summary = fmt::format("Group {} has been stuck at offset {} of {} for at least {}", id, position.committed,
                                  text_of(partition), duration_text(facts.now_ms - standstill->since_ms))});
       finding.evidence.push_back(fmt::format(
           "The record at offset {}: {}, {}, key {}, value {}", record.offset, instant_text(record.timestamp_ms),
           size_text(static_cast<uint64_t>(record.size_bytes)), quoted(record.key), quoted(record.value_start, 200)));
-      finding.evidence.push_back(fmt::format(
-          "Waiting: {}", counted(static_cast<size_t>(facts.find(partition)->end - record.offset), "record")));
+      finding.evidence.push_back(
+          fmt::format("Lag: {}", counted(static_cast<size_t>(facts.find(partition)->end - record.offset), "record")));
       finding.cure = {
-          "See the client's log. If it polls several records at once, the culprit may be one of the next",
-          "Have the client send what it cannot process to a topic for failed records, and go on",
+          "Check the consumer's log. If it polls records in batches, the cause may be one of the following records",
+          "Have the consumer send unprocessable records to a dead-letter topic and continue",
           fmt::format("To skip the record, stop the group, then: moldau group seek {} --topic {}:{} --to-offset {}", id,
                       partition.topic, partition.partition, record.offset + 1)};
       if (has_stayed) {
-        finding.evidence.emplace_back("Its member has stayed: it works that long, or tries the record again and again");
-        finding.cure.front() = "See the client's log. If it works on something long, all is well";
+        finding.evidence.emplace_back(
+            "The consumer is still in the group: it is processing slowly or retrying the record");
+        finding.cure.front() = "Check the consumer's log. If it is running a long task, no action is needed";
       } else if (standstill->exceeded_poll_interval_ms > 0) {
-        finding.evidence.push_back(fmt::format(
-            "Each time, a member works on it for longer than max.poll.interval.ms ({}), and another begins anew",
-            duration_text(standstill->exceeded_poll_interval_ms)));
-        finding.cure.front() = "Set max.poll.interval.ms above the longest time for a poll, or lower max.poll.records";
-      } else {
         finding.evidence.push_back(
-            fmt::format("Its members came back {} times since, as if they crashed there", standstill->comebacks));
+            fmt::format("Each attempt exceeds max.poll.interval.ms ({}), and another member then starts over",
+                        duration_text(standstill->exceeded_poll_interval_ms)));
+        finding.cure.front() =
+            "Raise max.poll.interval.ms above the longest processing time per poll, or lower max.poll.records";
+      } else {
+        finding.evidence.push_back(fmt::format("Members have rejoined {} times since then, which suggests a crash loop",
+                                               standstill->comebacks));
       }
     }
   return findings;

@@ -15,7 +15,7 @@ struct PoisonTest : ::testing::Test {
     position.next = unread(900, 9 * minute_ms);
     position.commits = {{test_now_ms - 8 * minute_ms, 890}, {test_now_ms - 7 * minute_ms, 900}, {test_now_ms, 900}};
   }
-  // Each time, the member that was there has left and a new one of the same client has come.
+  // Each restart replaces the member with a new one that has the same client id.
   void restart(int times) {
     for (int i = 0; i < times; ++i)
       group.generations.push_back({.number = i,
@@ -29,40 +29,40 @@ struct PoisonTest : ::testing::Test {
   ReadPosition& position = group.positions[place];
 };
 
-TEST_F(PoisonTest, names_the_record_at_which_a_group_stands) {
+TEST_F(PoisonTest, reports_record_at_which_group_is_stuck) {
   const Findings found = find_poison_records(facts);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_EQ(found[0].subject.partition, 0);
   EXPECT_THAT(found[0].summary, HasSubstr("offset 900 of orders-0 for at least 7m 0s"));
   EXPECT_THAT(found[0].evidence[0], HasSubstr(R"(key "user-7", value "{"amount": NaN}")"));
-  EXPECT_EQ(found[0].severity, Severity::warning) << "the member may work on something long";
+  EXPECT_EQ(found[0].severity, Severity::warning) << "the member may be running a long task";
   EXPECT_THAT(found[0].cure[2], HasSubstr("moldau group seek billing --topic orders:0 --to-offset 901"));
-  EXPECT_THAT(find_lag(facts), IsEmpty()) << "the same trouble twice";
+  EXPECT_THAT(find_lag(facts), IsEmpty()) << "must not be reported twice";
 }
 
-TEST_F(PoisonTest, accepts_a_slow_group_that_moves) {
+TEST_F(PoisonTest, ignores_slow_group_that_makes_progress) {
   position.committed_before = 899;
   EXPECT_THAT(find_poison_records(facts), IsEmpty());
 }
 
-TEST_F(PoisonTest, accepts_a_stand_within_the_time_between_two_polls) {
+TEST_F(PoisonTest, ignores_stall_within_max_poll_interval) {
   position.commits = {{test_now_ms - 4 * minute_ms, 900}};
   EXPECT_THAT(find_poison_records(facts), IsEmpty());
   position.commits = {{test_now_ms - 7 * minute_ms, 900}};
   group.generations = {{.members = {{"m1", "worker", "/10.0.0.1", 8 * minute_ms}}}};
   EXPECT_THAT(find_poison_records(facts), IsEmpty());
-  // It polls while it works on something long.
+  // The consumer keeps polling during a long task.
   position.commits = {{test_now_ms - 4 * minute_ms, 900}};
   group.generations = {{.members = {{"m1", "worker", "/10.0.0.1", 6'000}}}};
   EXPECT_THAT(find_poison_records(facts), IsEmpty());
 }
 
-TEST_F(PoisonTest, accepts_an_idle_group_whose_next_record_has_just_come) {
+TEST_F(PoisonTest, ignores_idle_group_whose_next_record_just_arrived) {
   position.next = unread(900, 1'000);
   EXPECT_THAT(find_poison_records(facts), IsEmpty());
 }
 
-TEST_F(PoisonTest, recognizes_a_crash_loop_early) {
+TEST_F(PoisonTest, detects_crash_loop_early) {
   position.commits = {{test_now_ms - 2 * minute_ms, 900}};
   restart(3);
   EXPECT_THAT(find_poison_records(facts), IsEmpty());
@@ -74,10 +74,10 @@ TEST_F(PoisonTest, recognizes_a_crash_loop_early) {
   group.description.members.clear();  // between two restarts
   const Findings found = find_poison_records(facts);
   ASSERT_THAT(found, SizeIs(1));
-  EXPECT_THAT(found[0].evidence[2], HasSubstr("came back 3 times"));
+  EXPECT_THAT(found[0].evidence[2], HasSubstr("rejoined 3 times"));
 }
 
-TEST_F(PoisonTest, takes_no_members_of_the_same_name_for_one_that_came_back) {
+TEST_F(PoisonTest, members_sharing_client_id_do_not_count_as_rejoins) {
   position.commits = {{test_now_ms - 2 * minute_ms, 900}};
   Generation& generation = group.generations.emplace_back(Generation{.number = 1, .time_ms = test_now_ms - minute_ms});
   for (const std::string id : {"m1", "m2", "m3", "m4", "m5"})  // all with their library's default client id
@@ -85,8 +85,8 @@ TEST_F(PoisonTest, takes_no_members_of_the_same_name_for_one_that_came_back) {
   EXPECT_THAT(find_poison_records(facts), IsEmpty());
 }
 
-TEST_F(PoisonTest, tells_slow_work_from_a_crash) {
-  for (int i = 0; i < 8; ++i)  // the member is there for a little more than its interval, then away for a second
+TEST_F(PoisonTest, distinguishes_slow_processing_from_crash) {
+  for (int i = 0; i < 8; ++i)  // the member stays slightly longer than its poll interval, then leaves for a second
     group.generations.push_back(
         {.number = i, .time_ms = test_now_ms - 6 * minute_ms + i / 2 * 31'100 + i % 2 * 30'100, .members = {}});
   for (size_t i = 0; i < 8; i += 2)

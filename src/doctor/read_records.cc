@@ -6,7 +6,7 @@ namespace moldau::doctor {
 
 namespace {
 
-constexpr int64_t max_compression_ratio = 16;  // beyond it, fewer records are read than were planned
+constexpr int64_t max_compression_ratio = 16;  // at higher ratios, fewer records are read than planned
 constexpr int32_t partition_max_bytes = 256 << 10;
 
 }  // namespace
@@ -36,7 +36,7 @@ task<int64_t> read_records(Examination& examination, std::map<TopicPartition, in
       if (one.error && one.error->code == protocol::ErrorCode::topic_authorization_failed)
         examination.miss(unreadable_topic, "topic " + one.partition.topic);
       if (one.error && one.error->kind == client::Error::Kind::malformed)
-        examination.miss("not all of its records were read, because a batch is damaged or too large",
+        examination.miss("some records were not read because a batch is corrupt or too large",
                          "topic " + one.partition.topic);
       const PartitionFacts* facts = examination.facts.find(one.partition);
       if (one.error || facts == nullptr || one.next_offset >= facts->end) fetcher.unassign(one.partition);

@@ -18,15 +18,15 @@ constexpr size_t storm_rebalances = 6;  // within the window
 
 struct Story {
   RebalanceCause cause;
-  std::string_view what;  // happened
+  std::string_view what;
 };
 constexpr std::array stories{
-    Story{RebalanceCause::poll_timeout, "a member took longer than max.poll.interval.ms between two polls"},
-    Story{RebalanceCause::came_back, "a member left and came back, because it restarts or loses its session"},
+    Story{RebalanceCause::poll_timeout, "a member exceeded max.poll.interval.ms"},
+    Story{RebalanceCause::came_back, "a member left and rejoined after a restart or session timeout"},
     Story{RebalanceCause::left, "a member left"}, Story{RebalanceCause::joined, "a member joined"},
-    Story{RebalanceCause::unchanged, "no member changed, but subscriptions or partitions did"}};
+    Story{RebalanceCause::unchanged, "subscriptions or partitions changed, but membership did not"}};
 
-// Members who crash at a record are a finding of their own.
+// A crash loop on a poison record is reported separately.
 bool is_crash_loop(const Facts& facts, const GroupFacts& group) {
   return std::ranges::any_of(group.positions, [&](const auto& one) {
     const auto standstill = standstill_of(facts, group, one.first, one.second);
@@ -46,17 +46,17 @@ std::string cure_of(RebalanceCause cause, const GenerationMember& member) {
   switch (cause) {
     case RebalanceCause::poll_timeout:
       return fmt::format(
-          "Lower max.poll.records, or set max.poll.interval.ms (now {}) above the longest time that "
-          "the client works on a poll",
+          "Lower max.poll.records, or raise max.poll.interval.ms (now {}) above the longest processing time per poll",
           duration_text(member.max_poll_interval_ms));
     case RebalanceCause::came_back:
-      return "See in the client's log why it restarts. With group.instance.id, a restart within session.timeout.ms "
-             "causes no rebalance";
+      return "Check the consumer's log for the cause of the restarts. With static membership (group.instance.id), a "
+             "restart within session.timeout.ms causes no rebalance";
     case RebalanceCause::left:
     case RebalanceCause::joined:
-      return "Start and stop members less often, or set group.protocol=consumer: only moving partitions then pause";
+      return "Start and stop members less often, or set group.protocol=consumer so that only reassigned partitions "
+             "pause";
     case RebalanceCause::unchanged:
-      return "See whether something keeps creating topics or changing subscriptions";
+      return "Check whether an application keeps creating topics or changing subscriptions";
   }
   return {};
 }
@@ -67,7 +67,7 @@ Findings find_rebalance_storms(const Facts& facts) {
   Findings findings;
   for (const auto& [id, group] : facts.groups) {
     const std::vector<Rebalance> rebalances = rebalances_of(group);
-    // A group that grows is none, nor is a rolling restart.
+    // Neither scaling up nor a rolling restart counts as a storm.
     const std::set<Identity> calm = replaced_once(group);
     const auto restless = std::ranges::count_if(rebalances, [&calm](const Rebalance& one) {
       return one.cause == RebalanceCause::unchanged ||
@@ -76,7 +76,7 @@ Findings find_rebalance_storms(const Facts& facts) {
     if (static_cast<size_t>(restless) < storm_rebalances || is_crash_loop(facts, group)) continue;
     const int64_t first_ms = rebalances.front().time_ms;
     const int64_t last_ms = rebalances.back().time_ms;
-    // It is over if a pause has been much longer than those before.
+    // The storm is over if the time since the last rebalance far exceeds the average interval.
     if (facts.now_ms - last_ms > 3 * (last_ms - first_ms) / static_cast<int64_t>(rebalances.size()) + 60'000) continue;
     Finding& finding =
         findings.emplace_back(Finding{.severity = Severity::warning,
@@ -106,7 +106,8 @@ Findings find_rebalance_storms(const Facts& facts) {
       finding.cure = {cure_of(story.cause, last->member)};
     }
     if (group.positions.empty())
-      finding.evidence.emplace_back("It has committed no offset yet, as if it crashed at its first records");
+      finding.evidence.emplace_back(
+          "The group has not committed any offsets, which suggests that it crashes on its first records");
     finding.evidence.emplace_back("The reasons are inferred from the members of each generation");
   }
   return findings;

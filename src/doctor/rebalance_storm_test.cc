@@ -18,7 +18,7 @@ constexpr int64_t interval_ms = 30'000;
 struct RebalanceTest : ::testing::Test {
   RebalanceTest() { group.description.id = "billing"; }
 
-  // The next generation, some time later, has these members: their id, of which the first letter names the client.
+  // Adds a generation with these member ids after a delay. The first letter of a member id is its client id.
   void rebalance(const std::vector<std::string>& ids, int64_t after_ms = 5'000) {
     now_ms += after_ms;
     Generation generation{.number = static_cast<int32_t>(group.generations.size()), .time_ms = now_ms};
@@ -36,32 +36,32 @@ struct RebalanceTest : ::testing::Test {
   int64_t now_ms = test_now_ms - 5 * minute_ms;
 };
 
-TEST(ClientId, keeps_what_lasts_when_kafka_streams_restarts) {
+TEST(ClientId, is_stable_across_kafka_streams_restarts) {
   EXPECT_EQ(lasting_client_id("bills-3f2504e0-4f89-41d3-9a0c-0305e82c3301-StreamThread-1-consumer"),
             "bills-*-StreamThread-1-consumer");
   EXPECT_EQ(lasting_client_id("billing-1"), "billing-1");
 }
 
-TEST_F(RebalanceTest, tells_members_who_join_leave_and_come_back) {
+TEST_F(RebalanceTest, classifies_joins_leaves_and_rejoins) {
   rebalance({"a1"});
   rebalance({"a1", "b1"});
   rebalance({"a1"});
   rebalance({"a1", "c1"});
-  rebalance({"a1", "c2"});  // replaced at once
+  rebalance({"a1", "c2"});  // replaced within one rebalance
   rebalance({"a1", "c2"});
   EXPECT_THAT(causes(), ElementsAre(joined, left, joined, came_back, unchanged));
   rebalance({"a1", "c2", "b2"});
   EXPECT_THAT(causes(), ElementsAre(joined, came_back, joined, came_back, unchanged, came_back));
 }
 
-TEST_F(RebalanceTest, recognizes_members_that_poll_too_late) {
+TEST_F(RebalanceTest, detects_poll_timeouts) {
   rebalance({"a1", "b1"});
   rebalance({"a1"}, interval_ms + 100);
   rebalance({"a1", "b2"});
   EXPECT_THAT(causes(), ElementsAre(poll_timeout, poll_timeout));
 }
 
-TEST_F(RebalanceTest, names_a_storm_and_the_setting_that_calms_it) {
+TEST_F(RebalanceTest, reports_storm_and_suggests_config) {
   for (int i = 0; i < 4; ++i) {
     rebalance({"a1", "b" + std::to_string(i)});
     rebalance({"a1"}, interval_ms + 100);
@@ -70,14 +70,13 @@ TEST_F(RebalanceTest, names_a_storm_and_the_setting_that_calms_it) {
   const Findings found = find_rebalance_storms(facts);
   ASSERT_THAT(found, SizeIs(1));
   EXPECT_THAT(found[0].summary, HasSubstr("rebalanced 7 times"));
-  EXPECT_THAT(found[0].evidence[0],
-              HasSubstr("7 times: a member took longer than max.poll.interval.ms between two polls: b at /10.0.0.1"));
+  EXPECT_THAT(found[0].evidence[0], HasSubstr("7 times: a member exceeded max.poll.interval.ms: b at /10.0.0.1"));
   EXPECT_THAT(found[0].cure[0], HasSubstr("max.poll.interval.ms (now 30.0 s)"));
   facts.now_ms = now_ms + 8 * minute_ms;
-  EXPECT_THAT(find_rebalance_storms(facts), IsEmpty()) << "it is over";
+  EXPECT_THAT(find_rebalance_storms(facts), IsEmpty()) << "the storm has ended";
 }
 
-TEST_F(RebalanceTest, accepts_a_rolling_restart) {
+TEST_F(RebalanceTest, ignores_rolling_restart) {
   std::vector<std::string> members{"w1", "w2", "w3", "w4", "w5", "w6", "w7", "w8"};
   rebalance(members);
   for (std::string& member : members) {
@@ -91,7 +90,7 @@ TEST_F(RebalanceTest, accepts_a_rolling_restart) {
   EXPECT_THAT(find_rebalance_storms(facts), IsEmpty());
 }
 
-TEST_F(RebalanceTest, accepts_a_group_that_starts) {
+TEST_F(RebalanceTest, ignores_group_scaling_up) {
   std::vector<std::string> members;
   for (const char* member : {"a1", "b1", "c1", "d1", "e1", "f1", "g1", "h1", "i1"}) {
     members.emplace_back(member);

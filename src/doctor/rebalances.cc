@@ -9,7 +9,7 @@ namespace moldau::doctor {
 
 namespace {
 
-// Those of `members` who are not among `others`.
+// Returns the `members` that are not in `others`.
 std::vector<GenerationMember> without(const std::vector<GenerationMember>& members,
                                       const std::vector<GenerationMember>& others) {
   std::vector<GenerationMember> rest;
@@ -18,7 +18,7 @@ std::vector<GenerationMember> without(const std::vector<GenerationMember>& membe
   return rest;
 }
 
-// The group notices after the interval, and the rebalance takes its time.
+// The timeout fires after the interval; allow extra time for the rebalance itself.
 bool is_poll_timeout(const GenerationMember& member, int64_t stayed_ms) {
   const int64_t interval_ms = member.max_poll_interval_ms;
   return interval_ms > 0 && stayed_ms >= interval_ms && stayed_ms < interval_ms + interval_ms / 4 + 5'000;
@@ -49,7 +49,7 @@ std::map<Identity, Turnover> turnover_since(const GroupFacts& group, int64_t sin
 std::vector<Rebalance> rebalances_of(const GroupFacts& group) {
   std::vector<Rebalance> rebalances;
   std::map<std::string, int64_t> joined_ms;  // by member id
-  std::map<Identity, size_t> departures;     // the rebalances of those who left, and may come back
+  std::map<Identity, size_t> departures;     // rebalance index for each client that left and may rejoin
   for (size_t i = 0; i < group.generations.size(); ++i) {
     const Generation& now = group.generations[i];
     for (const GenerationMember& member : now.members) joined_ms.emplace(member.id, now.time_ms);

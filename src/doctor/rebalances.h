@@ -1,4 +1,4 @@
-// Why a group rebalanced, as far as its generations tell. Neither Kafka's protocol nor its log has the reasons.
+// Infers why a group rebalanced from its generations. Neither Kafka's APIs nor __consumer_offsets expose the reason.
 #pragma once
 
 #include <map>
@@ -12,34 +12,34 @@
 namespace moldau::doctor {
 
 enum class RebalanceCause : uint8_t {
-  joined,        // a member that was not there before
-  left,          // and it has not come back
-  came_back,     // the same client on the same host, as a new member: it restarted, or it was expelled
-  poll_timeout,  // the same, after just the time that a member may spend between two polls
+  joined,        // a new member joined
+  left,          // a member left and has not rejoined
+  came_back,     // same client id and host with a new member id, after a restart or removal
+  poll_timeout,  // the member left after about max.poll.interval.ms
   unchanged,     // the same members: a subscription or a topic's partitions changed
 };
 
 struct Rebalance {
   int64_t time_ms = -1;
   RebalanceCause cause = RebalanceCause::unchanged;
-  GenerationMember member;  // who caused it; the first if there were several
+  GenerationMember member;  // the member that caused it, or the first of several
 };
 
-// Client id and host: what a member that restarts keeps.
+// Client id and host, which stay the same when a member restarts.
 using Identity = std::pair<std::string, std::string>;
 [[nodiscard]] inline Identity identity_of(const GenerationMember& member) { return {member.client_id, member.host}; }
 
-// The client id of a member, with "*" in place of UUIDs: Kafka Streams chooses a new one at each start.
+// Replaces UUIDs in a client id with "*", because Kafka Streams generates a new one on each start.
 [[nodiscard]] std::string lasting_client_id(std::string client_id);
 
-// What came and went of one client.
+// Member turnover for one client identity.
 struct Turnover {
   std::set<std::string> members;
-  size_t most = 0;  // at the same time
+  size_t most = 0;  // peak number of members
 };
 [[nodiscard]] std::map<Identity, Turnover> turnover_since(const GroupFacts& group, int64_t since_ms);
 
-// Those after the first generation that is known, oldest first.
+// Returns the rebalances after the first known generation, oldest first.
 [[nodiscard]] std::vector<Rebalance> rebalances_of(const GroupFacts& group);
 
 }  // namespace moldau::doctor

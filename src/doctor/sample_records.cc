@@ -10,9 +10,9 @@ namespace moldau::doctor {
 namespace {
 
 constexpr size_t partitions_max = 200;
-constexpr int64_t records_max = 2'000;         // of a partition
-constexpr int64_t usual_record_bytes = 1'000;  // a guess for when a partition's size is unknown
-// The memory for a sampled record: its own, and that of the detectors' tables, which have two more copies of its key.
+constexpr int64_t records_max = 2'000;         // per partition
+constexpr int64_t usual_record_bytes = 1'000;  // estimate for when the partition size is unknown
+// Memory per sampled record, including the detectors' tables, which hold two more copies of its key.
 constexpr size_t sampled_record_bytes = 256;
 constexpr size_t key_copies = 3;
 constexpr int64_t usual_kept_bytes = sampled_record_bytes + key_copies * 40;
@@ -29,7 +29,7 @@ struct Wanted {
   int64_t record_bytes = 0;
 };
 
-// Where to start reading each partition. Those that need less than their share leave the rest to the others.
+// Splits the byte budget and returns each partition's start offset. Unused shares go to the other partitions.
 std::map<TopicPartition, int64_t> divide(std::vector<Wanted> wanted, int64_t bytes) {
   std::ranges::sort(wanted, {}, [](const Wanted& one) { return one.records * one.record_bytes; });
   std::map<TopicPartition, int64_t> starts;
@@ -71,7 +71,7 @@ task<void> sample_records(Examination& examination) {
   facts.sampled_bytes = co_await read_records(
       examination, std::move(starts), examination.options.sample_max_bytes,
       [&facts](const TopicPartition& partition, client::FetchedRecord& record) -> size_t {
-        if (record.omitted_key_bytes > 0) return 0;  // its hash is unknown
+        if (record.omitted_key_bytes > 0) return 0;  // a truncated key cannot be hashed
         ++facts.sampled_records;
         for (const std::string& name : delivery_headers_of(record))
           ++facts.topics[partition.topic].delivery_headers[name];

@@ -64,9 +64,9 @@ std::optional<std::string> advice_if_ignored(std::string_view header, std::strin
     return fmt::format(
         "Write to a schedule topic instead. To create one: moldau topic create {0}.scheduled --deliver-to {0}{1}",
         topic, lanes);
-  // A topic that has lost its target has lost its priorities too, and gets both back.
+  // A topic that lost its target config also lost its priorities, and both are restored together.
   if (!lanes.empty() && settings.has_target && !settings.has_priorities)
-    return fmt::format("Give it priorities: moldau topic alter {}{}", topic, lanes);
+    return fmt::format("Enable priorities: moldau topic alter {}{}", topic, lanes);
   return std::nullopt;
 }
 

@@ -1,5 +1,5 @@
-// What the described settings of a topic say about delivery times (docs/delivery-times.md), and which headers have no
-// effect with them. Pure functions, for the doctor and the commands.
+// Interprets a topic's configs for scheduled delivery (docs/delivery-times.md), and determines which headers the topic
+// ignores. Pure functions, shared by the doctor and the CLI.
 #pragma once
 
 #include <array>
@@ -19,8 +19,8 @@ inline constexpr std::array retired_delivery_configs{"moldau.delivery.delay.ms",
 
 // Apache Kafka hides the values of settings that it does not know, so `has_target` does not imply a `target`.
 struct ScheduleSettings {
-  bool is_schedule = false;  // also if it has lost its target
-  bool is_mirror = false;    // of a schedule topic: MirrorMaker copies half of its mark
+  bool is_schedule = false;  // even if its target config is missing
+  bool is_mirror = false;    // a mirrored schedule topic: MirrorMaker copies only one of the two marker configs
   bool has_target = false;
   bool has_priorities = false;
   std::string target;
@@ -33,9 +33,10 @@ struct ScheduleSettings {
 
 // Whether a schedule topic acts on this header.
 [[nodiscard]] bool is_delivery_header(std::string_view name);
-// Those with which its producer asks for something: not what a delivery has left, nor those of a dead letter.
+// Returns the delivery headers set by the producer, excluding those left over from a delivery and those on dead
+// letters.
 [[nodiscard]] std::set<std::string> delivery_headers_of(const client::FetchedRecord& record);
-// If `topic` ignores this delivery header: what to do.
+// Returns advice if `topic` ignores this delivery header.
 [[nodiscard]] std::optional<std::string> advice_if_ignored(std::string_view header, std::string_view topic,
                                                            const ScheduleSettings& settings);
 

@@ -11,7 +11,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-// The schedule topic `later`, in which records wait, and its target `orders`.
+// The schedule topic `later`, which has pending records, and its target `orders`.
 struct Schedules : ::testing::Test {
   FactsForTest facts;
   TopicFacts& target = facts.add_topic("orders", 2);
@@ -36,35 +36,35 @@ struct Schedules : ::testing::Test {
   }
 };
 
-TEST_F(Schedules, waiting_records_are_no_finding) { EXPECT_THAT(diagnose(facts), IsEmpty()); }
+TEST_F(Schedules, ignores_pending_records) { EXPECT_THAT(diagnose(facts), IsEmpty()); }
 
-TEST_F(Schedules, a_stall_is_found_even_without_the_settings) {
+TEST_F(Schedules, detects_stall_without_topic_configs) {
   topic.settings.clear();
   topic.schedules[1].stall = "no leader";
   EXPECT_THAT(only_finding().evidence, ElementsAre("later-1: no leader"));
 }
 
-TEST_F(Schedules, an_unlisted_target_is_missing_only_if_delivery_stalls) {
+TEST_F(Schedules, reports_unlisted_target_only_if_delivery_stalls) {
   facts.topics.erase("orders");
   EXPECT_THAT(diagnose(facts), IsEmpty());
   topic.schedules[0].stall = "no target";
   EXPECT_THAT(only_finding().cure, Contains("moldau topic create orders --partitions 2"));
 }
 
-TEST_F(Schedules, a_small_target_needs_partitions) {
+TEST_F(Schedules, reports_target_with_too_few_partitions) {
   facts.add_topic("orders", 1);
   topic.schedules[1].stall = "no partition";
   EXPECT_THAT(only_finding().cure, ElementsAre("moldau topic alter orders --partitions 2"));
 }
 
-TEST_F(Schedules, the_target_is_lost_unless_a_leader_still_has_it) {
+TEST_F(Schedules, reports_lost_target_config_unless_leader_still_delivers) {
   topic.settings.erase(schedule_target_config);
   EXPECT_THAT(diagnose(facts), IsEmpty());
   topic.schedules[0].stall = topic.schedules[1].stall = "no target";
   EXPECT_THAT(only_finding().cure, Contains(HasSubstr("in ONE command")));
 }
 
-TEST_F(Schedules, a_kafka_leader_is_critical_with_any_retention) {
+TEST_F(Schedules, kafka_leader_is_critical_with_finite_retention) {
   set(schedule_target_config, std::nullopt);  // as Kafka describes it
   topic.schedules[0] = topic.schedules[1] = {};
   EXPECT_THAT(only_finding().summary, HasSubstr("Apache Kafka leads 2 partitions"));
@@ -76,14 +76,14 @@ TEST_F(Schedules, a_kafka_leader_is_critical_with_any_retention) {
   }
 }
 
-TEST_F(Schedules, undeliverable_records_come_with_their_reason) {
+TEST_F(Schedules, reports_undeliverable_records_with_reason) {
   topic.schedules[1].undeliverable_count = 3;
   topic.schedules[1].first_undeliverable = "offset 7 is too large";
   EXPECT_THAT(only_finding().summary, HasSubstr("3 records"));
   EXPECT_THAT(only_finding().evidence, ElementsAre("later-1: offset 7 is too large"));
 }
 
-TEST_F(Schedules, an_awaited_group_must_exist) {
+TEST_F(Schedules, schedule_group_must_exist) {
   set("moldau.schedule.group", "workers");
   EXPECT_THAT(diagnose(facts), IsEmpty());
   await_group();
@@ -92,7 +92,7 @@ TEST_F(Schedules, an_awaited_group_must_exist) {
   EXPECT_THAT(diagnose(facts), IsEmpty());
 }
 
-TEST_F(Schedules, an_awaited_group_needs_members_or_commits) {
+TEST_F(Schedules, schedule_group_needs_members_or_commits) {
   await_group();
   GroupFacts& group = facts.add_group("workers", place, 1'000);
   EXPECT_THAT(diagnose(facts), IsEmpty());
@@ -102,32 +102,32 @@ TEST_F(Schedules, an_awaited_group_needs_members_or_commits) {
   EXPECT_THAT(diagnose(facts), IsEmpty());
 }
 
-TEST_F(Schedules, an_awaited_group_that_reads_another_topic_is_a_notice) {
+TEST_F(Schedules, schedule_group_consuming_other_topic_is_a_notice) {
   await_group();
   facts.add_group("workers", {"later", 0}, 1'000);
   EXPECT_EQ(only_finding().severity, Severity::notice);
 }
 
-TEST_F(Schedules, retired_settings_are_to_be_removed) {
+TEST_F(Schedules, suggests_removing_retired_configs) {
   target.settings["moldau.delivery.delay.ms"] = {};
   EXPECT_THAT(only_finding().cure, Contains("moldau topic alter orders --unset moldau.delivery.delay.ms"));
 }
 
-TEST_F(Schedules, an_ordinary_topic_ignores_headers) {
+TEST_F(Schedules, reports_delivery_headers_on_regular_topic) {
   topic.delivery_headers = target.delivery_headers = {{"moldau.deliver.at", 2}};
   EXPECT_THAT(only_finding().cure, ElementsAre(HasSubstr("--deliver-to orders")));
   target.settings.clear();  // unknown
   EXPECT_THAT(diagnose(facts), IsEmpty());
 }
 
-TEST_F(Schedules, a_priority_needs_lanes) {
+TEST_F(Schedules, priority_header_requires_priorities_config) {
   topic.delivery_headers = {{"moldau.deliver.at", 2}, {"moldau.priority", 1}};
   EXPECT_THAT(only_finding().evidence, ElementsAre("moldau.priority in 1 sampled record"));
   set("moldau.schedule.priorities", "3");
   EXPECT_THAT(diagnose(facts), IsEmpty());
 }
 
-TEST_F(Schedules, the_mirror_of_a_schedule_topic_is_no_finding) {
+TEST_F(Schedules, ignores_mirrored_schedule_topic) {
   topic.settings.erase(schedule_target_config);
   set("message.timestamp.type", "CreateTime");
   topic.schedules.clear();
@@ -135,7 +135,7 @@ TEST_F(Schedules, the_mirror_of_a_schedule_topic_is_no_finding) {
   EXPECT_THAT(diagnose(facts), IsEmpty());
 }
 
-TEST(DeliveryHeaders, those_left_by_a_delivery_or_in_a_dead_letter_ask_for_nothing) {
+TEST(DeliveryHeaders, excludes_leftover_and_dead_letter_headers) {
   client::FetchedRecord record;
   for (const char* name : {"trace", "moldau.priority", "moldau.expire.at", "moldau.deliver.after"})
     record.headers.emplace_back(name, std::nullopt);

@@ -22,7 +22,7 @@ struct ScheduleTopic {
   const TopicFacts& facts;
   ScheduleSettings settings;
 
-  // What the leaders of the first partitions say in this field.
+  // Returns this status field for the first few partitions that have it set.
   [[nodiscard]] std::vector<std::string> reasons(std::string client::ScheduleStatus::* field) const {
     std::vector<std::string> lines;
     for (const auto& [index, status] : facts.schedules)
@@ -32,8 +32,8 @@ struct ScheduleTopic {
   }
 };
 
-// Only leaders prove a stall: the broker that described the settings may have dropped them, and the target may be
-// hidden from the doctor. Settings and metadata then give the better advice.
+// Only the leaders can confirm a stall: the broker that described the configs may have dropped them, and ACLs may hide
+// the target. Once a stall is confirmed, configs and metadata are used to refine the advice.
 std::optional<Finding> stall_of(const Facts& facts, const ScheduleTopic& topic) {
   Finding finding{.pitfall = stalled_delivery,
                   .subject = {.topic = topic.name},
@@ -41,11 +41,11 @@ std::optional<Finding> stall_of(const Facts& facts, const ScheduleTopic& topic) 
   const bool may_deliver = std::ranges::any_of(
       topic.facts.schedules, [](const auto& one) { return one.second.is_known && one.second.stall.empty(); });
   if (topic.settings.is_schedule && !topic.settings.has_target && !may_deliver) {
-    finding.summary = fmt::format("Schedule topic {} has no target, so its records wait", topic.name);
-    finding.evidence = {"Apache Kafka has dropped its moldau.schedule.* settings, or somebody has removed the target"};
+    finding.summary = fmt::format("Schedule topic {} has no target, so its records cannot be delivered", topic.name);
+    finding.evidence = {"Apache Kafka dropped its moldau.schedule.* settings, or the target setting was removed"};
     finding.cure = {
-        fmt::format("Set the target and all other moldau.schedule.* settings that it had in ONE command, or records "
-                    "may come early: moldau topic alter {} --deliver-to TARGET --set moldau.schedule.delay.ms=...",
+        fmt::format("Restore the target and all other moldau.schedule.* settings in ONE command, or records may be "
+                    "delivered early: moldau topic alter {} --deliver-to TARGET --set moldau.schedule.delay.ms=...",
                     topic.name),
         fmt::format("Or make it an ordinary topic: unset any moldau.schedule.* settings, then: moldau topic alter {} "
                     "--unset max.compaction.lag.ms",
@@ -57,8 +57,9 @@ std::optional<Finding> stall_of(const Facts& facts, const ScheduleTopic& topic) 
   const auto target = facts.topics.find(target_name);
   const size_t partitions = topic.facts.partitions.size();
   if (!target_name.empty() && target == facts.topics.end()) {
-    finding.summary = fmt::format("The target {} of schedule topic {} does not exist, or you may not describe it",
-                                  target_name, topic.name);
+    finding.summary =
+        fmt::format("The target {} of schedule topic {} does not exist, or you are not authorized to describe it",
+                    target_name, topic.name);
     finding.cure = {fmt::format("moldau topic create {} --partitions {}", target_name, partitions),
                     fmt::format("Or choose another target: moldau topic alter {} --deliver-to TARGET", topic.name)};
   } else if (target != facts.topics.end() && target->second.partitions.size() < partitions) {
@@ -67,7 +68,8 @@ std::optional<Finding> stall_of(const Facts& facts, const ScheduleTopic& topic) 
     finding.cure = {fmt::format("moldau topic alter {} --partitions {}", target_name, partitions)};
   } else {
     finding.summary = fmt::format("Schedule topic {} cannot deliver its records", topic.name);
-    finding.cure = {"Remove the cause that its leaders name. The records wait, and delivery resumes by itself"};
+    finding.cure = {
+        "Fix the cause reported by the leaders. The records are retained, and delivery resumes automatically"};
   }
   return finding;
 }
@@ -79,23 +81,25 @@ std::optional<Finding> kafka_leaders_of(const Facts&, const ScheduleTopic& topic
       led.push_back(fmt::format("{} on broker {}", text_of({topic.name, index}),
                                 topic.facts.metadata.partitions[static_cast<size_t>(index)].leader_id));
   if (led.empty()) return std::nullopt;
-  Finding finding{.pitfall = stalled_delivery,
-                  .subject = {.topic = topic.name},
-                  .summary = fmt::format("Apache Kafka leads {} of schedule topic {}, and delivers nothing",
-                                         counted(led.size(), "partition"), topic.name),
-                  .evidence = {list_of(led)},
-                  .cure = {fmt::format("Move it to brokers of Moldau: moldau cluster reassign --topic {} --to BROKERS",
-                                       topic.name)}};
+  Finding finding{
+      .pitfall = stalled_delivery,
+      .subject = {.topic = topic.name},
+      .summary = fmt::format("Apache Kafka leads {} of schedule topic {}, and does not deliver scheduled records",
+                             counted(led.size(), "partition"), topic.name),
+      .evidence = {list_of(led)},
+      .cure = {
+          fmt::format("Reassign it to Moldau brokers: moldau cluster reassign --topic {} --to BROKERS", topic.name)}};
   for (const char* limit : {"retention.ms", "retention.bytes"}) {
     const int64_t value = client::number_in(topic.facts.settings, limit).value_or(-1);
     if (value < 0) continue;
     finding.severity = Severity::critical;
-    finding.evidence.push_back(fmt::format("With {}={}, Kafka deletes records that still wait", limit, value));
+    finding.evidence.push_back(fmt::format("With {}={}, Kafka deletes pending records", limit, value));
   }
   if (finding.severity == Severity::critical)
     finding.cure.insert(
         finding.cure.begin(),
-        fmt::format("At once: moldau topic alter {} --set retention.ms=-1 --set retention.bytes=-1", topic.name));
+        fmt::format("Run immediately: moldau topic alter {} --set retention.ms=-1 --set retention.bytes=-1",
+                    topic.name));
   return finding;
 }
 
@@ -103,16 +107,17 @@ std::optional<Finding> undeliverable_records_of(const Facts&, const ScheduleTopi
   int64_t count = 0;
   for (const auto& [index, status] : topic.facts.schedules) count += status.undeliverable_count;
   if (count <= 0) return std::nullopt;
-  return Finding{.pitfall = "undeliverable records",
-                 .subject = {.topic = topic.name},
-                 .summary = fmt::format("Schedule topic {} keeps {} that it cannot deliver", topic.name,
-                                        counted(static_cast<size_t>(count), "record")),
-                 .evidence = topic.reasons(&client::ScheduleStatus::first_undeliverable),
-                 .cure = {"If the target refuses them, change its settings; then they are tried again",
-                          fmt::format("Or give up each: moldau topic cancel {} --partition P --offset N", topic.name)}};
+  return Finding{
+      .pitfall = "undeliverable records",
+      .subject = {.topic = topic.name},
+      .summary = fmt::format("Schedule topic {} has {} that it cannot deliver", topic.name,
+                             counted(static_cast<size_t>(count), "record")),
+      .evidence = topic.reasons(&client::ScheduleStatus::first_undeliverable),
+      .cure = {"If the target rejects them, change its settings; delivery is then retried",
+               fmt::format("Or cancel each record: moldau topic cancel {} --partition P --offset N", topic.name)}};
 }
 
-// Consumers that assign partitions themselves commit without being members.
+// Consumers with manual partition assignment commit offsets without being members.
 bool has_committed_lately(const Facts& facts, const GroupFacts& group) {
   return std::ranges::any_of(group.positions, [&](const auto& one) {
     const ReadPosition& position = one.second;
@@ -134,12 +139,12 @@ std::optional<Finding> absent_group_of(const Facts& facts, const ScheduleTopic& 
   if (const auto group = facts.groups.find(id); group == facts.groups.end()) {
     const auto names_it = [&](const auto& unseen) { return unseen.second.contains("group " + id); };
     if (!facts.silent_brokers.empty() || std::ranges::any_of(facts.unseen, names_it)) return std::nullopt;
-    state = "does not exist, or which you may not describe";
+    state = "does not exist, or which you are not authorized to describe";
   } else if (group->second.description.members.empty() && !has_committed_lately(facts, group->second)) {
     state = "has no members";
   } else if (std::ranges::none_of(group->second.positions, is_target)) {
     severity = Severity::notice;  // it may just have started
-    state = "has committed no offset of the target";
+    state = "has not committed any offsets for the target";
   } else {
     return std::nullopt;
   }
@@ -147,11 +152,14 @@ std::optional<Finding> absent_group_of(const Facts& facts, const ScheduleTopic& 
       .severity = severity,
       .pitfall = stalled_delivery,
       .subject = {.topic = topic.name, .group = id},
-      .summary = fmt::format("Schedule topic {} waits for commits of group {}, which {}", topic.name, id, state),
+      .summary =
+          fmt::format("Schedule topic {} is waiting for offset commits from group {}, which {}", topic.name, id, state),
       .evidence = {"Due: " + counted(static_cast<size_t>(due), "record")},
-      .cure = {fmt::format("Let the group read {} from the earliest offset, and commit", topic.settings.target),
-               fmt::format("Or name the group that does: moldau topic alter {} --set moldau.schedule.group=GROUP",
-                           topic.name)}};
+      .cure = {fmt::format("Have the group consume {} from the earliest offset and commit its offsets",
+                           topic.settings.target),
+               fmt::format(
+                   "Or configure the group that consumes it: moldau topic alter {} --set moldau.schedule.group=GROUP",
+                   topic.name)}};
 }
 
 }  // namespace

@@ -9,12 +9,11 @@ namespace moldau::doctor {
 namespace {
 
 constexpr size_t crash_loop_comebacks = 3;
-constexpr int64_t crash_loop_ms = 20'000;  // a group that rebalances all the time also stands, but not for long
-// A member that stays longer has polled meanwhile: it works on something long, or tries the same record again and
-// again.
+constexpr int64_t crash_loop_ms = 20'000;  // constant rebalancing also stalls a group, but only briefly
+// A member that stays longer than this is still polling: it is running a long task or retrying the same record.
 constexpr int64_t usual_max_poll_interval_ms = 300'000;
 
-// The time of the first of the latest commits, which all repeat the offset; the start of the window if there are none.
+// Returns when the current offset was first committed, or the start of the window if there are no commits.
 int64_t committed_since(const Facts& facts, const ReadPosition& position) {
   if (position.commits.empty()) return facts.now_ms - facts.window_ms;
   int64_t since_ms = facts.now_ms;
@@ -23,7 +22,7 @@ int64_t committed_since(const Facts& facts, const ReadPosition& position) {
   return since_ms;
 }
 
-// How often the same client on the same host has become a new member.
+// Counts how often the same client id and host rejoined with a new member id.
 size_t comebacks_since(const GroupFacts& group, int64_t since_ms) {
   size_t comebacks = 0;
   for (const auto& [client, turnover] : turnover_since(group, since_ms))
@@ -58,7 +57,7 @@ bool is_assigned(const GroupFacts& group, const client::TopicPartition& partitio
 
 std::optional<Standstill> standstill_of(const Facts& facts, const GroupFacts& group,
                                         const client::TopicPartition& partition, const ReadPosition& position) {
-  if (group.is_share_group()) return std::nullopt;  // it gives up a bad record, and others go on meanwhile
+  if (group.is_share_group()) return std::nullopt;  // a bad record is archived and does not block others
   if (!facts.has_history || !position.next || position.committed != position.committed_before) return std::nullopt;
 
   const int64_t since_ms = std::max(committed_since(facts, position), position.next->timestamp_ms);
@@ -66,7 +65,7 @@ std::optional<Standstill> standstill_of(const Facts& facts, const GroupFacts& gr
                          .comebacks = comebacks_since(group, since_ms),
                          .exceeded_poll_interval_ms = exceeded_poll_interval_since(group, since_ms)};
   if (found.comebacks >= crash_loop_comebacks && facts.now_ms - since_ms > crash_loop_ms)
-    return found;  // even if no member is there just now
+    return found;  // even if the group is currently empty
 
   int64_t max_poll_interval_ms = usual_max_poll_interval_ms;
   if (!group.generations.empty())

@@ -1,4 +1,4 @@
-// Whether a group stands still at an offset although it has members and records wait.
+// Determines whether a group is stalled at an offset although it has members and unconsumed records.
 #pragma once
 
 #include <optional>
@@ -7,13 +7,13 @@
 
 namespace moldau::doctor {
 
-// Whether a member of the group reads the partition.
+// Whether the partition is assigned to a member of the group.
 [[nodiscard]] bool is_assigned(const GroupFacts& group, const client::TopicPartition& partition);
 
 struct Standstill {
-  int64_t since_ms = -1;  // or longer, if it began before the window
-  size_t comebacks = 0;   // how often a member has left and come back since
-  // If it mostly did because it took longer than this between two polls; otherwise 0.
+  int64_t since_ms = -1;  // the stall may be older if it began before the window
+  size_t comebacks = 0;   // number of times members left and rejoined since then
+  // The max.poll.interval.ms value if poll timeouts caused most rejoins, otherwise 0.
   int64_t exceeded_poll_interval_ms = 0;
 };
 

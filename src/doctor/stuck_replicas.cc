@@ -25,15 +25,16 @@ void add_offline_replicas(Findings& findings, const Facts& facts) {
     findings.push_back(
         {.severity = Severity::warning,
          .pitfall = stuck_replicas,
-         .summary = fmt::format("Broker {} runs, but has {}", broker, counted(partitions.size(), "offline replica")),
+         .summary =
+             fmt::format("Broker {} is running but has {}", broker, counted(partitions.size(), "offline replica")),
          .evidence = {list_of(partitions)},
-         .cure = {"See its log and /health: a log directory has failed or was replaced, or the replica is damaged",
+         .cure = {"Check its log and /health: a log directory has failed or was replaced, or the replica is corrupt",
                   "If moldau directory list shows an offline directory, repair or replace it and restart the broker"}});
 }
 
 void add_lagging_replicas(Findings& findings, const Facts& facts) {
   PartitionsByBroker lagging;
-  std::map<int32_t, int64_t> gained_bytes;  // a broker may replicate its partitions one after the other
+  std::map<int32_t, int64_t> gained_bytes;  // per broker, which may replicate its partitions sequentially
   for (const LaggingReplica& one : facts.lagging_replicas) {
     if (!facts.is_running(one.broker)) continue;
     lagging[one.broker].push_back(text_of(one.partition));
@@ -50,8 +51,9 @@ void add_lagging_replicas(Findings& findings, const Facts& facts) {
                     .evidence = {list_of(partitions)},
                     .cure = {"Wait: this is normal after a restart and during a reassignment"}};
     if (!catches_up)
-      finding.cure = {"See its log and /health, its disks, and the network between it and the leaders",
-                      "If a replication throttle is too low or was left behind: moldau cluster reassign --unthrottle"};
+      finding.cure = {
+          "Check its log, /health, its disks, and its network connection to the leaders",
+          "If a replication throttle is too low or was never removed: moldau cluster reassign --unthrottle"};
     findings.push_back(std::move(finding));
   }
 }

@@ -20,7 +20,7 @@ void add_partitions(Findings& findings, std::string_view problem, std::string_vi
        .pitfall = unavailable_brokers,
        .summary = fmt::format("{} {}: {}", counted(partitions.size(), "partition"), problem, consequence),
        .evidence = {list_of(partitions)},
-       .cure = {"Start the brokers that are missing: moldau cluster status names them"}});
+       .cure = {"Start the missing brokers; moldau cluster status lists them"}});
 }
 
 void add_lost_partitions(Findings& findings, const std::vector<client::TopicPartition>& partitions) {
@@ -30,12 +30,13 @@ void add_lost_partitions(Findings& findings, const std::vector<client::TopicPart
   findings.push_back(
       {.severity = Severity::critical,
        .pitfall = unavailable_brokers,
-       .summary = fmt::format("{} without leader, although the brokers run: no replica is known to have all records",
-                              counted(partitions.size(), "partition")),
+       .summary =
+           fmt::format("{} without a leader, although the brokers are running: no replica is known to have all records",
+                       counted(partitions.size(), "partition")),
        .evidence = {list_of(names)},
-       .cure = {"If a disk has failed or was replaced and you can bring it back, restart its broker with it",
-                fmt::format("Otherwise accept the loss, for each partition: moldau cluster elect --unclean --topic {} "
-                            "--partition {}",
+       .cure = {"If a failed or replaced disk can be restored, restart its broker with that disk",
+                fmt::format("Otherwise, accept data loss with an unclean leader election for each partition: moldau "
+                            "cluster elect --unclean --topic {} --partition {}",
                             partitions.front().topic, partitions.front().partition)}});
 }
 
@@ -50,15 +51,16 @@ void add_broker(Findings& findings, const Facts& facts, const client::BrokerDesc
   findings.push_back(
       {.severity = is_silent ? Severity::critical : Severity::warning,
        .pitfall = unavailable_brokers,
-       .summary = is_silent ? fmt::format("Broker {} does not answer, but the cluster takes it for running", broker.id)
+       .summary = is_silent ? fmt::format("Broker {} is not responding, but has not been fenced", broker.id)
                             : fmt::format("Broker {} is down", broker.id),
-       .evidence = {fmt::format("{}:{}, with a replica of {}", broker.host, broker.port,
+       .evidence = {fmt::format("{}:{}, hosting replicas of {}", broker.host, broker.port,
                                 counted(replicas, "partition"))},
-       .cure = {is_silent ? "See its log, its disks and the network between here and there"
-                          : "Start it. If it runs, it is fenced: its /health and log say why"}});
+       .cure = {is_silent
+                    ? "Check its log, its disks and the network path to it"
+                    : "Start the broker. If it is running, it is fenced: check its /health and log for the reason"}});
   if (facts.has_controller)
     findings.back().cure.push_back(
-        fmt::format("If it is gone for good: moldau cluster drain {} --unregister", broker.id));
+        fmt::format("If it is permanently lost: moldau cluster drain {} --unregister", broker.id));
 }
 
 }  // namespace
@@ -77,22 +79,23 @@ Findings find_unavailable_brokers(const Facts& facts) {
         lost.push_back({name, static_cast<int32_t>(index)});
       else if (partition.leader_id < 0)
         leaderless.push_back(text);
-      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // as leaders count
+      else if (partition.isr.size() < std::min(min_isr, partition.replicas.size()))  // the effective min ISR
         under_min_isr.push_back(text);
     }
   }
   Findings findings;
   if (!facts.has_controller)
-    findings.push_back({.severity = Severity::critical,
-                        .pitfall = unavailable_brokers,
-                        .summary = "No controller answers: no leader is elected, and no topic created",
-                        .evidence = {"What follows may be out of date"},
-                        .cure = {"Start controllers until a majority of them runs"}});
+    findings.push_back(
+        {.severity = Severity::critical,
+         .pitfall = unavailable_brokers,
+         .summary = "No active controller is responding: leaders cannot be elected and topics cannot be created",
+         .evidence = {"The remaining findings may be out of date"},
+         .cure = {"Start controllers until a majority is running"}});
   for (const client::BrokerDescription& broker : facts.brokers) add_broker(findings, facts, broker);
-  add_partitions(findings, "without leader", "nobody can read or write them", leaderless);
+  add_partitions(findings, "without a leader", "produce and fetch requests fail", leaderless);
   add_lost_partitions(findings, lost);
-  add_partitions(findings, "with fewer replicas in sync than min.insync.replicas", "writes with acks=all are refused",
-                 under_min_isr);
+  add_partitions(findings, "with an ISR smaller than min.insync.replicas",
+                 "writes with acks=all fail with NOT_ENOUGH_REPLICAS", under_min_isr);
   return findings;
 }
 

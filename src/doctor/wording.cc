@@ -18,16 +18,16 @@ std::string list_of(const std::vector<std::string>& names, size_t shown) {
 }
 
 std::string percentage(int64_t part, int64_t whole) {
-  if (whole <= 0) return "0 %";
+  if (whole <= 0) return "0%";
   int64_t percent = (part * 200 + whole) / (whole * 2);
   if (part > 0 && part < whole) percent = std::clamp<int64_t>(percent, 1, 99);
-  return fmt::format("{} %", percent);
+  return fmt::format("{}%", percent);
 }
 
 std::string quoted(const std::optional<Bytes>& bytes, size_t max_bytes) {
   if (!bytes) return "null";
   size_t shown = std::min(bytes->size(), max_bytes);
-  // Do not cut a character of UTF-8 in two.
+  // Do not split a UTF-8 character.
   while (shown > 0 && shown < bytes->size() && ((*bytes)[shown] & std::byte{0xC0}) == std::byte{0x80}) --shown;
   const std::string_view text = as_text(ByteView(*bytes).first(shown));
   const std::string_view more = shown < bytes->size() ? "..." : "";

@@ -1,4 +1,4 @@
-// Phrases that several detectors need.
+// Formatting helpers shared by the detectors.
 #pragma once
 
 #include <optional>
@@ -15,9 +15,9 @@ namespace moldau::doctor {
 [[nodiscard]] std::string text_of(const client::TopicPartition& partition);
 // "a, b, c and 17 more"
 [[nodiscard]] std::string list_of(const std::vector<std::string>& names, size_t shown = 5);
-// "37 %"; never 0 % or 100 % unless it is exact.
+// "37%"; never rounds to 0% or 100%.
 [[nodiscard]] std::string percentage(int64_t part, int64_t whole);
-// A key or the start of a value in quotes, hexadecimal if it is no text, or "null".
+// Formats a key or value prefix as a quoted string, as hexadecimal if it is not UTF-8, or as "null".
 [[nodiscard]] std::string quoted(const std::optional<Bytes>& bytes, size_t max_bytes = 60);
 
 }  // namespace moldau::doctor
