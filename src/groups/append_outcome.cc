@@ -28,7 +28,8 @@ void continue_with(Turn& turn, Continuation then, ErrorCode error) {
     if (error == ErrorCode::none) {
       hand_out_assignment(turn, at, stored->assignments);
     } else {
-      log_warning("group {}: could not store its assignment (error {})", stored->group, static_cast<int>(error));
+      log_warning("group {}: failed to persist the group assignment (error code {})", stored->group,
+                  static_cast<int>(error));
       fail_assignment(turn, at, error);
       rebalance_or_complete(turn, at);
     }
@@ -41,7 +42,7 @@ void fail_replies(Turn& turn, std::vector<WaitingReply> replies, ErrorCode error
   }
 }
 
-// Removes a group whose creation could not be stored, and answers its waiting members.
+// Removes a group whose creation could not be persisted, and fails its pending JoinGroup and SyncGroup requests.
 void drop_group(Turn& turn, const std::string& id, AppendId made_by, ErrorCode error) {
   Group* found = find_group(turn.shard, id);
   if (found == nullptr || found->created_by != made_by) return;
@@ -55,7 +56,7 @@ void drop_group(Turn& turn, const std::string& id, AppendId made_by, ErrorCode e
   turn.shard.groups.erase(id);
 }
 
-// Takes back what an append has changed. All later ones have been taken back before.
+// Rolls back the changes of one append. All later appends must already have been rolled back.
 void undo(Turn& turn, InFlight& failed, ErrorCode error) {
   ShardState& shard = turn.shard;
   for (const OffsetKey& key : failed.offsets)
@@ -102,7 +103,7 @@ void revert_appends(Turn& turn, AppendId first, ErrorCode error) {
   if (at == in_flight.end()) return;
   std::vector<InFlight> failed(std::make_move_iterator(at), std::make_move_iterator(in_flight.end()));
   in_flight.erase(at, in_flight.end());
-  // Those behind the first failed only because of it. Their clients are to try again.
+  // The later appends failed only because the first one did, so their clients get a retriable error.
   const auto told = [&](const InFlight& one) {
     return one.id == first ? storing_failed(error) : ErrorCode::coordinator_not_available;
   };
@@ -119,8 +120,7 @@ void time_out_append(Turn& turn, AppendId id) {
   if (at == turn.shard.in_flight.end()) return;
   if (id == turn.shard.unconfirmed) turn.shard.is_confirmation_late = true;
   at->is_late = true;
-  // The records are in the log and stay in effect. Only tell the waiting clients that replication has not been
-  // confirmed.
+  // The records are in the log and may still be committed, so they are not rolled back. Only the pending requests fail.
   auto then = std::exchange(at->then, {});
   auto replies = std::exchange(at->replies, {});
   const ErrorCode told = storing_failed(ErrorCode::request_timed_out);

@@ -11,7 +11,7 @@
 namespace moldau::groups {
 namespace {
 
-// Saves the state before the append, to restore it if the append fails.
+// Whether the append has already saved the group's previous state, which is restored if the append fails.
 bool is_saved(const InFlight& append, const std::string& id) {
   return std::ranges::any_of(append.removed_groups, [&](const auto& one) { return one->id == id; });
 }
@@ -72,7 +72,7 @@ ClassicGroup restored_group(protocol::GroupMetadataValue value) {
     const bool is_repeated = group.members.contains(written.member_id) ||
                              (written.group_instance_id && group.static_members.contains(*written.group_instance_id));
     if (is_repeated)
-      continue;  // the coordinator never writes duplicates, but a damaged record must not abort the process
+      continue;  // the coordinator never writes duplicates, but a corrupt record must not abort the process
     ClassicMember member;
     member.id = std::move(written.member_id);
     member.instance_id = std::move(written.group_instance_id);
@@ -112,7 +112,7 @@ void apply_consumer(ShardState& shard, const RecordOfConsumerGroup& record, InFl
     remove_group(shard, record.group, append);
 }
 
-// A share or streams group.
+// Applies a share group or streams group record.
 template <class Kind, class Record>
 void apply_newer(ShardState& shard, const Record& record, int16_t last_record, InFlight* append) {
   Group* group = find_group(shard, record.group);
@@ -148,10 +148,10 @@ bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value
   ++shard.replayed;
   auto parsed = parse_record(key, value);
   if (!parsed) {
-    log_error("group coordinator: skipped a record of __consumer_offsets that it cannot read: {}", parsed.error());
+    log_error("group coordinator: skipped an unreadable __consumer_offsets record: {}", parsed.error());
     return false;
   }
-  // A new leader serves the groups that it finds in its log at once; only their offsets wait until they are committed.
+  // A new leader serves the groups in its log immediately; only offsets stay hidden until their records are committed.
   InFlight* const of_group = shard.phase == Phase::loading ? nullptr : append;
   if (auto* offset = std::get_if<OffsetRecord>(&*parsed)) {
     apply_offset(shard, std::move(*offset), producer_id, append);

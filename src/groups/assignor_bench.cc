@@ -1,5 +1,5 @@
-// How long a rebalance takes: 1,000 members over 3,000 partitions, when all start and when one more joins. They
-// subscribe to the same topics, or each to a random selection of them.
+// Measures assignment time for 1,000 members and 3,000 partitions, for a new group and when one member joins.
+// Subscriptions are either homogeneous or a random subset of the topics per member.
 #include <benchmark/benchmark.h>
 
 #include <random>

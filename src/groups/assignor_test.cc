@@ -1,4 +1,4 @@
-// Single rebalances with their answers, and random groups that must keep the promises of assignor.h.
+// Example rebalances with expected assignments, and randomized tests of the guarantees in assignor.h.
 #include "groups/assignor.h"
 
 #include <gmock/gmock.h>
@@ -57,7 +57,7 @@ TEST(Assignors, accept_a_group_without_members_or_topics) {
   }
 }
 
-TEST(RangeAssignor, gives_consecutive_partitions_and_the_longer_runs_first) {
+TEST(RangeAssignor, assigns_contiguous_ranges_largest_first) {
   const AssignorInput group{.members = {subscriber("a", {t1, t2}), subscriber("b", {t1, t2}), subscriber("c", {t1})},
                             .partition_counts = {{t1, 7}, {t2, 1}}};
   EXPECT_EQ(assigned(Assignor::range, group),
@@ -79,15 +79,15 @@ TEST(UniformAssignor, spreads_each_topic_over_its_subscribers) {
             (std::vector<Partitions>{{{t1, {0, 2}}, {t2, {0}}}, {{t1, {1, 3}}, {t2, {1}}}}));
 }
 
-TEST(UniformAssignor, gives_a_new_member_only_what_the_others_have_too_much) {
+TEST(UniformAssignor, moves_only_surplus_partitions_to_a_new_member) {
   const AssignorInput group{.members = {subscriber("a", {t1}, {{t1, {0, 1, 2}}}), subscriber("b", {t1}),
                                         subscriber("c", {t1}, {{t1, {3, 4}}})},
                             .partition_counts = {{t1, 5}}};
   EXPECT_EQ(assigned(Assignor::uniform, group), (std::vector<Partitions>{{{t1, {0, 1}}}, {{t1, {2}}}, {{t1, {3, 4}}}}));
 }
 
-TEST(UniformAssignor, lets_busy_members_hand_over_topics_that_others_cannot_take) {
-  // Only b can relieve a, and only c can relieve b.
+TEST(UniformAssignor, balances_transitively_across_heterogeneous_subscriptions) {
+  // Only b can take partitions from a, and only c from b.
   const AssignorInput group{.members = {subscriber("a", {t1}, {{t1, {0, 1, 2, 3, 4, 5}}}),
                                         subscriber("b", {t1, t2}, {{t2, {0, 1, 2, 3}}}), subscriber("c", {t2})},
                             .partition_counts = {{t1, 6}, {t2, 4}}};
@@ -97,14 +97,14 @@ TEST(UniformAssignor, lets_busy_members_hand_over_topics_that_others_cannot_take
   EXPECT_THAT(result[2].at(t2), ::testing::SizeIs(3));
 }
 
-TEST(UniformAssignor, ignores_partitions_that_a_member_can_no_longer_have) {
+TEST(UniformAssignor, ignores_stale_partitions_in_the_current_assignment) {
   const AssignorInput group{.members = {subscriber("a", {t1}, {{t1, {0, 7}}, {t2, {0}}, {t3, {0}}}),
                                         subscriber("b", {t1, t2}, {{t1, {0, 1}}})},
                             .partition_counts = {{t1, 2}, {t2, 1}}};
   EXPECT_EQ(assigned(Assignor::uniform, group), (std::vector<Partitions>{{{t1, {0}}}, {{t1, {1}}, {t2, {0}}}}));
 }
 
-// A group whose members and topics change at random, with the target assignment so far.
+// A group whose members and topics change randomly, with its current target assignment.
 class RandomGroup {
  public:
   RandomGroup(uint32_t seed, bool same_subscriptions) : random_(seed), same_subscriptions_(same_subscriptions) {
@@ -178,8 +178,8 @@ class RandomGroup {
 
 using Partition = std::pair<Uuid, int32_t>;
 
-// Maps each partition to the position of its owner. Fails if it has several, or one that does not subscribe to the
-// topic.
+// Maps each partition to the index of its owner. Fails if a partition has several owners, or an owner that does not
+// subscribe to the topic.
 std::map<Partition, std::size_t> owners_in(const AssignorInput& input, const std::vector<PartitionsPtr>& assignment) {
   std::map<Partition, std::size_t> owners;
   for (std::size_t i = 0; i < assignment.size(); ++i) {
@@ -202,8 +202,9 @@ void check_owners(const AssignorInput& input, const std::vector<PartitionsPtr>& 
   EXPECT_EQ(owners_in(input, assignment).size(), partitions);
 }
 
-// Nobody has two partitions more than a member that could take one. And a partition left its owner only if that made
-// the assignment more even: going back, it would leave the previous owner with more than the present one has now.
+// Balance: no member has two more partitions than a member that could own one of them. Stickiness: a partition moved
+// only if that improved the balance, that is, moving it back would give the previous owner more than the current owner
+// has now.
 void check_evenness(const AssignorInput& input, const std::vector<PartitionsPtr>& assignment) {
   for (const auto& [partition, owner] : owners_in(input, assignment)) {
     const std::size_t load = size_of(*assignment[owner]);
@@ -219,8 +220,8 @@ void check_evenness(const AssignorInput& input, const std::vector<PartitionsPtr>
   }
 }
 
-// If all members subscribe to the same topics, the smallest number of moves is known: members keep what they have up to
-// their share, and the larger shares go to those who have most.
+// With homogeneous subscriptions the minimum number of moves is known: members keep their partitions up to their quota,
+// and the larger quotas go to the members that own the most.
 void check_fewest_moves(const AssignorInput& input, const std::vector<PartitionsPtr>& assignment) {
   std::vector<std::size_t> loads;
   std::size_t kept = 0;
@@ -252,7 +253,7 @@ std::string describe(const AssignorInput& input) {
   return text.str();
 }
 
-TEST(Assignors, keep_their_promises_while_random_groups_change) {
+TEST(Assignors, invariants_hold_under_random_group_changes) {
   for (uint32_t seed = 0; seed < rounds_for_test(150) && !HasFailure(); ++seed) {
     const bool same_subscriptions = seed % 2 == 0;
     RandomGroup group(seed, same_subscriptions);

@@ -161,7 +161,7 @@ int32_t rebalance_timeout_ms(const ClassicGroup& group) {
 bool elect_joined_leader(ClassicGroup& group) {
   if (!group.leader) return false;
   const ClassicMember* leader = find_member(group, *group.leader);
-  MOLDAU_ASSERT_MSG(leader != nullptr, "the leader is a member");
+  MOLDAU_ASSERT_MSG(leader != nullptr, "the leader must be a member");
   if (leader->awaiting_join) return true;
   const ClassicMember* first = nullptr;
   for (const auto& [id, member] : group.members) {
@@ -180,7 +180,7 @@ std::string select_protocol(const ClassicGroup& group) {
         member.protocols, [&](const MemberProtocol& one) { return supported_by_all(group, one.name); });
     if (choice != member.protocols.end()) ++votes[choice->name];
   }
-  MOLDAU_ASSERT_MSG(!votes.empty(), "members without a common protocol are refused when they join");
+  MOLDAU_ASSERT_MSG(!votes.empty(), "members without a common protocol are rejected when they join");
   const auto leader = group.leader ? group.members.find(*group.leader) : group.members.begin();
   std::string_view best;
   int32_t most = 0;

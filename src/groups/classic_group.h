@@ -1,5 +1,5 @@
-// The in-memory state of one classic group: members, votes for a protocol, generation. Only the rules within one group;
-// timers, records and requests are in rebalance.h and in the files named after requests.
+// The in-memory state of a classic group: members, protocol votes and generation. This file has only the group's own
+// rules; timers, records and request handling are in rebalance.h and the per-request files.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace moldau::groups {
 
-// A JoinGroup or SyncGroup request that waits for its response.
+// A JoinGroup or SyncGroup request whose response is deferred.
 struct Parked {
   ReplyToken token = 0;
   int16_t version = 0;
@@ -35,8 +35,8 @@ struct ClassicMember {
   int32_t session_timeout_ms = 0;
   std::vector<MemberProtocol> protocols;  // in the member's order of preference, without duplicates
   Bytes assignment;
-  bool is_new = false;  // has not completed a rebalance yet; its session expires even while it waits
-  uint64_t joined = 0;  // order of joining
+  bool is_new = false;  // has not completed a rebalance; can expire even with a pending JoinGroup
+  uint64_t joined = 0;  // increases with each member added
   std::optional<Parked> awaiting_join;
   std::optional<Parked> awaiting_sync;
 
@@ -53,19 +53,19 @@ struct ClassicGroup {
   std::optional<std::string> leader;
   std::map<std::string, ClassicMember, std::less<>> members;
   std::map<std::string, std::string, std::less<>> static_members;  // instance id to member id
-  std::map<std::string, int32_t, std::less<>> protocol_support;    // protocol name to members that list it
+  std::map<std::string, int32_t, std::less<>> protocol_support;    // protocol name to number of supporting members
   std::set<std::string, std::less<>> pending_join;                 // got MEMBER_ID_REQUIRED and have not rejoined yet
   std::set<std::string, std::less<>> pending_sync;         // members of this generation that have not synced yet
   int32_t awaiting_join = 0;                               // number of members with a parked JoinGroup
   bool new_member_added = false;                           // since the last check of the initial delay
   int32_t initial_delay_ms = 0;                            // initial rebalance (KIP-134): current delay,
-  int32_t initial_remaining_ms = 0;                        // and the maximum that may be added to it
+  int32_t initial_remaining_ms = 0;                        // and the maximum remaining extension
   std::optional<std::set<std::string>> subscribed_topics;  // null: unknown
   uint64_t next_joined = 0;
-  int64_t metadata_bytes = 0;  // of all members
+  int64_t metadata_bytes = 0;  // total over all members
 };
 
-// About what a member adds to its leader's JoinGroup response.
+// Approximate number of bytes that a member adds to the leader's JoinGroup response.
 [[nodiscard]] int64_t metadata_bytes(std::string_view client_id, const std::optional<std::string>& instance_id,
                                      const std::vector<MemberProtocol>& protocols);
 
@@ -87,7 +87,7 @@ ClassicMember& add_member(ClassicGroup& group, ClassicMember member, std::string
 // Removes a member or pending member. If it was the leader, the member that joined first takes over.
 void remove_member(ClassicGroup& group, std::string_view member_id);
 void set_protocols(ClassicGroup& group, ClassicMember& member, std::vector<MemberProtocol> protocols);
-// Parks a JoinGroup request, or clears it (null). Returns the one that was parked before.
+// Parks a JoinGroup request, or clears it (null). Returns the previously parked request.
 std::optional<Parked> park_join(ClassicGroup& group, ClassicMember& member, std::optional<Parked> parked);
 
 [[nodiscard]] bool all_members_joined(const ClassicGroup& group);

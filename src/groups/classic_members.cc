@@ -42,7 +42,7 @@ ConsumerMember joined(const ConsumerMember& before, const JoinGroupRequest& requ
   classic.session_timeout_ms = request.session_timeout_ms;
   std::set<std::string_view> seen;
   for (const auto& offered : request.protocols) {
-    if (!seen.insert(offered.name).second) continue;  // one that is named twice counts once
+    if (!seen.insert(offered.name).second) continue;  // ignore duplicates
     auto& supported = classic.supported_protocols.emplace_back();
     supported.name = offered.name;
     supported.metadata = offered.metadata;
@@ -103,7 +103,7 @@ result<void, ErrorCode> join(Turn& turn, const Call& call, const JoinGroupReques
   response.protocol_type = "consumer";
   response.protocol_name = request.protocols.front().name;
   reply_when_committed(turn, call, std::move(change), std::move(response));
-  // It may have taken the place of the last member of the consumer protocol.
+  // The member may have replaced the last member that used the consumer protocol.
   const ConsumerGroup now = *find_consumer(turn.shard, group_id);
   if (may_downgrade(turn.shard.config, now)) downgrade(turn, GroupChange(group_id, now));
   return {};
@@ -137,7 +137,7 @@ result<void, ErrorCode> sync(Turn& turn, const Call& call, const SyncGroupReques
   return {};
 }
 
-// Whether a partition that the member is to get is still with another one.
+// Whether another member still owns a partition in this member's target assignment.
 bool waits_for_others(const ConsumerGroup& group, const ConsumerMember& member) {
   return std::ranges::any_of(*group.target_of(member.id), [&](const auto& topic) {
     const auto assigned = member.assigned.find(topic.first);

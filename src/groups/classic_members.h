@@ -1,6 +1,6 @@
-// Members of the classic protocol in a consumer group (KIP-848, "migration"). For them the member epoch is the
-// generation, and the coordinator plays the group's leader: JoinGroup gets an answer at once, and SyncGroup the
-// partitions that the member has by then.
+// Classic protocol members of a consumer group (KIP-848 online migration). They see the member epoch as the generation,
+// and the coordinator acts as the group leader: JoinGroup completes without waiting for other members, and SyncGroup
+// returns the member's current assignment.
 #pragma once
 
 #include "groups/consumer_group.h"

@@ -1,7 +1,8 @@
 // Writes the tombstones for deleted groups, deleted topics and expired offsets, a batch at a time.
 //
-// A tombstone on its way takes more memory than the offset that it removes, and one event may remove all offsets of a
-// coordinator. So the work waits in ShardState::cleanup, and goes on whenever an append is committed.
+// An in-flight tombstone uses more memory than the offset it removes, and a single event may remove all of a
+// coordinator's offsets. The work is therefore queued in ShardState::cleanup and resumes whenever an append is
+// committed.
 #pragma once
 
 #include <set>
@@ -10,19 +11,19 @@
 
 namespace moldau::groups {
 
-// Collects tombstones while the coordinator has room for them.
+// Collects tombstones up to a limit on in-flight bytes.
 class Tombstones {
  public:
   explicit Tombstones(Turn& turn);
 
   [[nodiscard]] bool is_full() const { return in_flight_bytes_ + bytes_ >= max_in_flight_bytes; }
-  // Whether none is collected or in flight.
+  // Whether no tombstones are buffered or in flight.
   [[nodiscard]] bool is_idle() const { return in_flight_bytes_ + bytes_ == 0; }
-  // False if it was full. Adding a key twice is harmless.
+  // Returns false if the limit has been reached. Adding a key twice is harmless.
   [[nodiscard]] bool add(const OffsetKey& key);
-  // The group itself, after its offsets.
+  // Adds the tombstones for the group itself. Call it after adding the group's offsets.
   void add(const Group& group);
-  // Appends what was added, if anything, as one batch.
+  // Appends the buffered tombstones, if any, as one batch.
   void flush();
 
  private:
@@ -36,18 +37,18 @@ class Tombstones {
 };
 
 void continue_cleanup(Turn& turn);
-// After an append has failed or timed out: fails the waiting deletions. The rest goes on later.
+// Fails the pending DeleteGroups requests after an append has failed or timed out. Other cleanup work resumes later.
 void interrupt_cleanup(Turn& turn, ErrorCode error);
 
-// Whether the offset only waits for its tombstone.
+// Whether the offset belongs to a deleted topic and its tombstone has not been written yet.
 [[nodiscard]] bool is_of_deleted_topic(const ShardState& shard, const std::string& topic,
                                        const CommittedOffset& offset);
 
-// Tells the offsets of a topic from those of deleted topics of the same name, which would make consumers skip records.
-// A coordinator that moves or loads during a deletion keeps those until they expire.
+// Filters out the offsets of deleted topics with the same name, which would make consumers of the recreated topic skip
+// records. A coordinator that moves or is loading during a topic deletion keeps such offsets until they expire.
 class OffsetsOfTopic {
  public:
-  // A zero `id` means the topic that has this name now.
+  // A zero `id` means the topic that currently has this name.
   OffsetsOfTopic(const ShardState& shard, const std::string& name, Uuid id = {});
 
   [[nodiscard]] bool includes(const CommittedOffset& offset) const;
@@ -58,11 +59,11 @@ class OffsetsOfTopic {
   Uuid id_;
 };
 
-// Whether the request must wait: a member would find only some offsets of its group, or a tombstone that is meant for a
-// deleted topic could remove an offset of its successor.
+// Whether the request must be retried after the cleanup. Otherwise a member would see a partially deleted group, or a
+// tombstone for a deleted topic could remove an offset of the recreated topic.
 [[nodiscard]] bool meets_cleanup(const ShardState& shard, const Request& request);
 
-// The parts of continue_cleanup().
+// The steps of continue_cleanup().
 void continue_deleting_groups(Turn& turn, Tombstones& tombstones);
 void continue_deleting_topics(Turn& turn, Tombstones& tombstones);
 void continue_expiry(Turn& turn, Tombstones& tombstones);

@@ -5,7 +5,7 @@
 namespace moldau::groups {
 namespace {
 
-// Two groups whose tombstones have 2 MB together.
+// Two groups whose tombstones total 2 MB.
 struct CleanupTest : testing::Test {
   static constexpr int32_t partitions = 1000;
 
@@ -51,7 +51,7 @@ TEST_F(CleanupTest, expires_offsets_a_batch_at_a_time) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
-TEST_F(CleanupTest, admits_nobody_to_a_half_deleted_group) {
+TEST_F(CleanupTest, rejects_commits_to_a_partially_deleted_group) {
   const ReplyToken token = delete_both();
   EXPECT_EQ(first.commit("t", 0, 2), ErrorCode::coordinator_load_in_progress);
   EXPECT_FALSE(world.answered(token));
@@ -61,7 +61,7 @@ TEST_F(CleanupTest, admits_nobody_to_a_half_deleted_group) {
   EXPECT_EQ(second.commit("t", 0, 2), ErrorCode::none);
 }
 
-TEST_F(CleanupTest, fails_a_deletion_that_cannot_go_on) {
+TEST_F(CleanupTest, fails_an_interrupted_group_deletion) {
   ReplyToken token = delete_both();
   world.fail(ErrorCode::not_enough_replicas);
   EXPECT_EQ(error_of(token), ErrorCode::coordinator_not_available);
@@ -75,14 +75,14 @@ TEST_F(CleanupTest, fails_a_deletion_that_cannot_go_on) {
   EXPECT_EQ(error_of(token), ErrorCode::not_coordinator);
 }
 
-TEST_F(CleanupTest, hides_the_offsets_of_a_deleted_topic_at_once) {
+TEST_F(CleanupTest, hides_offsets_of_a_deleted_topic_immediately) {
   delete_topic();
   EXPECT_EQ(committed(world, second.group, "t", partitions - 1), -1);
   EXPECT_EQ(commit_in_transaction(second, 1, "t", 0, 2), ErrorCode::coordinator_load_in_progress);
   expect_all_to_go_in_small_batches();
 }
 
-TEST_F(CleanupTest, resumes_the_deletion_of_a_topic_after_a_failure) {
+TEST_F(CleanupTest, resumes_topic_deletion_after_a_failed_append) {
   delete_topic();
   while (world.shard().stats().offsets > 0) world.commit();
   world.fail(ErrorCode::not_enough_replicas);
@@ -91,7 +91,7 @@ TEST_F(CleanupTest, resumes_the_deletion_of_a_topic_after_a_failure) {
   EXPECT_EQ(world.shard().stats().offsets, 1u);
 }
 
-TEST(RecreatedTopic, inherits_no_offset_from_a_deletion_that_the_coordinator_has_missed) {
+TEST(RecreatedTopic, inherits_no_offsets_if_the_coordinator_missed_the_deletion) {
   TestWorld world;
   Member member{world};
   const auto commit = [&](int32_t partition) {

@@ -1,4 +1,4 @@
-// What OffsetCommit and TxnOffsetCommit have in common.
+// Code shared by OffsetCommit and TxnOffsetCommit.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@
 
 namespace moldau::groups {
 
-// Returns the records for the partitions of a commit, and answers each partition in `response`.
+// Returns the offset records for a commit, and adds each partition's result to `response`.
 template <class Request, class Response>
 std::vector<CoordinatorRecord> records_of_commit(const Turn& turn, const Request& request, Response& response,
                                                  int64_t expire_timestamp_ms = -1) {

@@ -1,5 +1,5 @@
-// Test support: a consumer that speaks the protocol of KIP-848 like the Java client: it gives up partitions before it
-// says so, and reports what it owns only when that has changed.
+// Test support: a KIP-848 consumer that behaves like the Java client. It revokes partitions before acknowledging the
+// revocation, and reports its owned partitions only when they have changed.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,7 @@ struct ConsumerClient {
   int32_t rebalance_timeout_ms = 60'000;
   int32_t epoch = 0;
   Owned owned{};
-  bool must_report = false;  // what it owns has changed since the last heartbeat
+  bool must_report = false;  // `owned` has changed since the last heartbeat
 
   Request request() const {
     Request request;
@@ -53,7 +53,7 @@ struct ConsumerClient {
     return request;
   }
   ReplyToken send() { return world.send(ConsumerHeartbeat{request()}, 1, "client"); }
-  // Acts on a response. After an error that fences it, the client gives up everything and will join anew.
+  // Handles a response. A fenced client drops all of its partitions and rejoins with the next heartbeat.
   void take(const Response& response) {
     must_report = false;
     if (response.error_code != ErrorCode::none) {

@@ -1,4 +1,4 @@
-// Whether a consumer group (KIP-848) takes or shows the offsets that a request is about.
+// Validates offset commits and fetches against the membership of a consumer group (KIP-848).
 #pragma once
 
 #include <cstdint>
@@ -16,12 +16,12 @@ struct OffsetClaim {
   std::string member_id;
   std::optional<std::string> instance_id;
   int32_t epoch = -1;
-  std::function<std::vector<TopicIdPartition>()> partitions;  // called only if the epoch is not the member's
+  std::function<std::vector<TopicIdPartition>()> partitions;  // called only if `epoch` is stale
   bool is_transactional = false;
-  bool knows_epochs = true;  // false for versions of OffsetCommit that only know generations
+  bool knows_epochs = true;  // false for OffsetCommit versions that predate member epochs
 };
 
-// Those of an OffsetCommit or TxnOffsetCommit.
+// The partitions in an OffsetCommit or TxnOffsetCommit request.
 template <class Request>
 std::vector<TopicIdPartition> partitions_of(const Request& request, const metadata::MetadataImage& image) {
   std::vector<TopicIdPartition> partitions;
@@ -33,9 +33,9 @@ std::vector<TopicIdPartition> partitions_of(const Request& request, const metada
   return partitions;
 }
 
-// A member may commit with an earlier epoch, if it already had the partition then (KIP-1251). Returns NONE,
-// UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH, UNSUPPORTED_VERSION or, for members of the classic protocol,
-// ILLEGAL_GENERATION.
+// Fences zombie members, which could otherwise overwrite the offsets of a partition's new owner. A member may commit
+// with an older epoch if it already owned the partitions in that epoch (KIP-1251). Returns NONE, UNKNOWN_MEMBER_ID,
+// STALE_MEMBER_EPOCH, UNSUPPORTED_VERSION or, for classic protocol members, ILLEGAL_GENERATION.
 [[nodiscard]] ErrorCode validate_commit(const ConsumerGroup& group, const OffsetClaim& claim);
 [[nodiscard]] ErrorCode validate_fetch(const ConsumerGroup& group, const std::optional<std::string>& member_id,
                                        int32_t member_epoch);

@@ -1,12 +1,12 @@
-// The state of one consumer group of the new protocol (KIP-848): its members, the target assignment, and what each
-// member owns on its way there.
+// The state of a consumer group (KIP-848): its members, the target assignment, and each member's current assignment.
 //
-// Three epochs drive a group. `epoch` rises when members, subscriptions or topics change. `target_epoch` is the group
-// epoch for which the target assignment was computed. Each member reaches the target's epoch when it has given up the
-// partitions that others are to get, and so a rebalance stops nobody who keeps theirs.
+// Three epochs drive a group. The group epoch, `epoch`, is bumped when members, subscriptions or topic metadata change.
+// `target_epoch` is the group epoch for which the target assignment was computed. A member's epoch advances to the
+// target epoch once it has revoked the partitions that move to other members, so a rebalance does not pause members
+// that keep their partitions.
 //
-// A group changes only by its records (consumer_group_records.h). It consists of persistent maps, so a copy, as kept to
-// undo an append, costs next to nothing.
+// A group is modified only by applying records (consumer_group_records.h). It is built from persistent maps, so the
+// copy kept for rolling back an append is cheap.
 #pragma once
 
 #include <cstdint>
@@ -26,30 +26,30 @@
 
 namespace moldau::groups {
 
-// What a member wants to read: topics by name, by a regular expression, or both.
+// A member's subscription: topic names, a regular expression, or both.
 struct Subscription {
-  std::vector<std::string> topics;  // ascending, each once
+  std::vector<std::string> topics;  // sorted and unique
   std::string regex;                // RE2 syntax; empty: none
   friend auto operator<=>(const Subscription&, const Subscription&) = default;
 };
 using SubscriptionPtr = std::shared_ptr<const Subscription>;
 
-// `topics` in any order, perhaps some of them twice.
+// `topics` may be unsorted and contain duplicates.
 [[nodiscard]] SubscriptionPtr make_subscription(std::vector<std::string> topics, std::string regex = "");
 
-// The values are those of the log.
+// These values are persisted in the log.
 enum class MemberState : int8_t {
   stable = 0,
-  unrevoked_partitions = 1,   // it must give up partitions first
-  unreleased_partitions = 2,  // others still hold some of its partitions
+  unrevoked_partitions = 1,   // must revoke partitions before advancing its epoch
+  unreleased_partitions = 2,  // waiting for other members to revoke its new partitions
   unknown = 127,              // written by a newer release
 };
 
-// Partitions with the member epoch at which the member got each.
+// Maps each partition to the member epoch at which it was assigned.
 using PartitionEpochs = std::map<Uuid, std::map<int32_t, int32_t>>;
 
-inline constexpr int32_t leave_epoch = -1;         // in requests: the member leaves
-inline constexpr int32_t static_leave_epoch = -2;  // a static member is away for a while, and keeps its partitions
+inline constexpr int32_t leave_epoch = -1;         // member epoch in a request to leave the group
+inline constexpr int32_t static_leave_epoch = -2;  // a static member leaves temporarily and keeps its partitions
 
 struct ConsumerMember {
   using Classic = protocol::ConsumerGroupMemberMetadataValue::ClassicMemberMetadata;
@@ -60,14 +60,14 @@ struct ConsumerMember {
   std::string client_id;
   std::string client_host;
   int32_t rebalance_timeout_ms = -1;
-  std::optional<std::string> assignor;  // the member's vote for the group's assignor
+  std::optional<std::string> assignor;  // the member's preferred server-side assignor
   SubscriptionPtr subscription = std::make_shared<const Subscription>();
-  std::optional<Classic> classic;  // of a member that speaks the classic protocol
+  std::optional<Classic> classic;  // set if the member uses the classic protocol
   int32_t epoch = 0;
   int32_t previous_epoch = -1;
   MemberState state = MemberState::stable;
   PartitionEpochs assigned;
-  PartitionEpochs revoking;  // to be given up
+  PartitionEpochs revoking;  // pending revocation
 
   [[nodiscard]] bool is_reconciled_to(int32_t target_epoch) const {
     return state == MemberState::stable && epoch == target_epoch;
@@ -77,7 +77,7 @@ using ConsumerMemberPtr = std::shared_ptr<const ConsumerMember>;
 
 // The topics that matched a regular expression.
 struct ResolvedRegex {
-  std::vector<std::string> topics;  // ascending
+  std::vector<std::string> topics;  // sorted
   int64_t version = 0;              // offset of the metadata image
   int64_t timestamp_ms = 0;
 };
@@ -94,34 +94,34 @@ class ConsumerGroup {
   int32_t epoch = 1;
   int64_t metadata_hash = 0;  // of the subscribed topics (KIP-1101)
   int32_t target_epoch = 0;
-  int64_t target_computed_ms = 0;                    // 0: the next one may be computed at once
-  bool has_partition_metadata = false;               // a record of releases before 4.1, to be deleted
+  int64_t target_computed_ms = 0;                    // 0: the next target may be computed immediately
+  bool has_partition_metadata = false;               // has a pre-4.1 record that needs a tombstone
   PersistentMap<std::string, PartitionsPtr> target;  // by member
   PersistentMap<std::string, ResolvedRegexPtr> resolved_regexes;
-  // The state of the cluster's topics when `metadata_hash` was last checked; 0: to be checked. Not stored.
+  // Version of the topic metadata when `metadata_hash` was last checked; 0 forces a check. Not persisted.
   uint64_t checked_topics = 0;
 
   [[nodiscard]] const PersistentMap<std::string, ConsumerMemberPtr>& members() const { return members_; }
   // Null if there is no such member.
   [[nodiscard]] ConsumerMemberPtr find(std::string_view member_id) const;
   [[nodiscard]] ConsumerMemberPtr find_static(const std::optional<std::string>& instance_id) const;
-  void put(ConsumerMember member);  // adds or replaces it
+  void put(ConsumerMember member);  // inserts or replaces
   void remove(std::string_view member_id);
 
   [[nodiscard]] PartitionsPtr target_of(std::string_view member_id) const;
-  // Whether no member owns this partition or has still to give it up.
+  // Whether no member has this partition assigned or pending revocation.
   [[nodiscard]] bool is_free(const TopicIdPartition& partition) const { return !holders_.contains(partition); }
   [[nodiscard]] bool is_subscribed(std::string_view topic) const;
   // Number of members that subscribe with this regular expression.
   [[nodiscard]] int32_t subscribers_of(std::string_view regex) const;
-  // All topics that members subscribe to, existing or not.
+  // All subscribed topics, including those that do not exist.
   [[nodiscard]] std::set<std::string> subscribed_topics() const;
-  // Those of one subscription.
+  // The topics that a subscription covers, by name or by resolved regular expression.
   [[nodiscard]] std::vector<std::string> topics_of(const Subscription& subscription) const;
-  // The assignor with the most votes; null if nobody votes.
+  // The assignor that most members prefer; null if no member has a preference.
   [[nodiscard]] std::optional<std::string> preferred_assignor() const;
   [[nodiscard]] size_t classic_members() const { return classic_members_; }
-  // Whether all members of the classic protocol, if there are any, support this assignor of clients.
+  // Whether all classic protocol members, if any, support this client-side assignor.
   [[nodiscard]] bool classic_members_support(std::string_view protocol) const;
 
  private:
@@ -134,14 +134,14 @@ class ConsumerGroup {
   void hold(const PartitionEpochs& partitions, int32_t by);
 
   PersistentMap<std::string, ConsumerMemberPtr> members_;
-  // All that follows is derived from the members.
+  // The remaining fields are derived from `members_`.
   PersistentMap<std::string, std::string> static_members_;            // instance id to member id
-  PersistentMap<SubscriptionPtr, int32_t, ByContent> subscriptions_;  // shared by the members that have them
-  PersistentMap<TopicIdPartition, int32_t> holders_;                  // number of members that hold a partition
+  PersistentMap<SubscriptionPtr, int32_t, ByContent> subscriptions_;  // interned, with member counts
+  PersistentMap<TopicIdPartition, int32_t> holders_;                  // number of owners per partition
   size_t classic_members_ = 0;
 };
 
-// Kafka's name of the state: Empty, Assigning, Reconciling or Stable.
+// Kafka's name for the group state: Empty, Assigning, Reconciling or Stable.
 [[nodiscard]] std::string_view state_name(const ConsumerGroup& group);
 
 [[nodiscard]] Partitions without_epochs(const PartitionEpochs& partitions);

@@ -1,5 +1,6 @@
-// Random consumers of KIP-848, with lost responses, failed appends, restarts and changing topics. No partition may have
-// two owners, a restart must restore what the log says, and when all is quiet every partition must have an owner.
+// Randomized test of KIP-848 consumers with lost responses, failed appends, restarts and topic changes. No partition
+// may have two owners, a restart must restore the state in the log, and every partition must have an owner once the
+// group converges.
 
 #include <gtest/gtest.h>
 
@@ -35,7 +36,7 @@ class ConsumerStory {
  private:
   struct Client {
     ConsumerClient consumer;
-    ReplyToken waiting = 0;  // 0: it waits for no response
+    ReplyToken waiting = 0;  // 0: no request in flight
     bool must_say_all = false;
   };
   static GroupConfig config() {
@@ -65,7 +66,7 @@ class ConsumerStory {
       case 0:
         put_topic();
         break;
-      case 1:  // it dies without a word, and another one comes
+      case 1:  // the client crashes and is replaced by a new one
         client.consumer.id = "member-" + std::to_string(++last_id_);
         client.consumer.leave_behind();
         client.waiting = 0;
@@ -123,7 +124,7 @@ class ConsumerStory {
       }
     }
   }
-  // A kill. Held appends were never written, and nobody gets a response.
+  // Simulates a crash: held appends are never written, and pending requests get no response.
   void restart() {
     is_holding_ = false;
     world_.release_hold_without_writing();
@@ -139,7 +140,7 @@ class ConsumerStory {
     request.group_ids = {"g"};
     return world_.ask<ConsumerGroupDescribeResponse>(request, 1).groups.at(0);
   }
-  // Those that the coordinator has removed may still believe that they own partitions.
+  // Ignores members that the coordinator has removed, which may not yet know that they lost their partitions.
   void check_owners() {
     std::map<std::string, int32_t> members;
     for (const auto& member : describe().members) members[member.member_id] = member.member_epoch;

@@ -12,7 +12,7 @@ using namespace protocol;
 
 using Owned = std::vector<ConsumerGroupCurrentMemberAssignmentValue::TopicPartitions>;
 
-// Releases before 4.2 do not store when the member got each partition; its epoch is the safe answer.
+// Releases before 4.2 do not store per-partition assignment epochs; the member epoch is the conservative default.
 PartitionEpochs epochs_of(const Owned& topics, int32_t member_epoch) {
   PartitionEpochs all;
   for (const auto& topic : topics) {
@@ -205,7 +205,7 @@ void GroupChange::delete_regex(const std::string& regex) { erase<ConsumerGroupRe
 
 void GroupChange::delete_partition_metadata() { erase<ConsumerGroupPartitionMetadataValue>(); }
 
-// Kafka refuses to load a log in which a member goes before its assignments.
+// Order matters: Kafka fails to load a log in which a member's tombstone precedes the tombstones of its assignments.
 void GroupChange::delete_member(const std::string& member_id) {
   erase<ConsumerGroupCurrentMemberAssignmentValue>(member_id);
   erase<ConsumerGroupTargetAssignmentMemberValue>(member_id);

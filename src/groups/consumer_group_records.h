@@ -1,4 +1,4 @@
-// The records of consumer groups (KIP-848) in __consumer_offsets, and what they do to a group.
+// Consumer group (KIP-848) records in __consumer_offsets, and how they are applied to a group.
 #pragma once
 
 #include <array>
@@ -24,7 +24,7 @@ class Reader;
 
 namespace moldau::groups {
 
-// Ends the group: its last record.
+// The tombstone of this record type deletes the group, so it is written last.
 inline constexpr int16_t consumer_group_epoch_record = protocol::ConsumerGroupMetadataValue::record_type;
 
 struct ConsumerGroupRecord {
@@ -38,14 +38,14 @@ struct ConsumerGroupRecord {
                                                  protocol::ConsumerGroupCurrentMemberAssignmentValue::record_type,
                                                  protocol::ConsumerGroupRegularExpressionValue::record_type};
   int16_t type = 0;
-  std::string part;            // the member id or regular expression; empty if the record is about the whole group
+  std::string part;            // member id or regular expression; empty for group-level records
   std::optional<Value> value;  // null: tombstone
 };
 
-// The only function that changes a group, both while loading and while running.
+// Applies a record. This is the only way a group is modified, both during loading and at run time.
 void apply(ConsumerGroup& group, const ConsumerGroupRecord& record);
 
-// A change in the making: the group as it will be, and the records that lead there.
+// A pending change: the resulting group state and the records that produce it.
 class GroupChange {
  public:
   GroupChange(std::string group_id, ConsumerGroup from) : id_(std::move(group_id)), group_(std::move(from)) {}
@@ -53,8 +53,8 @@ class GroupChange {
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] const ConsumerGroup& group() const { return group_; }
 
-  void write_member(const ConsumerMember& member);      // who it is and what it subscribes to
-  void write_assignment(const ConsumerMember& member);  // its epoch and partitions
+  void write_member(const ConsumerMember& member);      // member metadata and subscription
+  void write_assignment(const ConsumerMember& member);  // member epoch and current assignment
   void write_epoch(int32_t epoch, int64_t metadata_hash);
   void write_target(const std::string& member_id, const Partitions& partitions);
   void write_target_epoch(int32_t epoch, int64_t computed_ms);
@@ -65,7 +65,7 @@ class GroupChange {
   void delete_group();
   void note_checked_topics(uint64_t version) { group_.checked_topics = version; }
 
-  // Records of another kind that belong to the same change; they come first.
+  // Prepends other records, such as a classic group's tombstone, that must be written atomically with this change.
   void write_first(std::vector<CoordinatorRecord> records);
 
   [[nodiscard]] bool is_empty() const { return records_.empty(); }

@@ -1,4 +1,4 @@
-// Consumer groups of KIP-848: joining, moving partitions, leaving, and what their clients are told.
+// Tests for KIP-848 consumer groups: joining, reconciliation, leaving, and the responses that clients receive.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -28,7 +28,7 @@ struct ConsumerGroupTest : ::testing::Test {
   ConsumerClient b{world, "b"};
 };
 
-TEST_F(ConsumerGroupTest, first_member_gets_every_partition_at_once) {
+TEST_F(ConsumerGroupTest, first_member_gets_all_partitions_immediately) {
   const auto response = a.beat();
   EXPECT_EQ(response.error_code, ErrorCode::none);
   EXPECT_EQ(response.member_id, "a");
@@ -39,7 +39,7 @@ TEST_F(ConsumerGroupTest, first_member_gets_every_partition_at_once) {
   EXPECT_FALSE(a.beat().assignment) << "nothing has changed";
 }
 
-TEST_F(ConsumerGroupTest, a_second_member_gets_partitions_only_after_the_first_has_given_them_up) {
+TEST_F(ConsumerGroupTest, second_member_gets_partitions_only_after_the_first_revokes_them) {
   a.beat();
   world.advance(1'000);
   b.beat();
@@ -47,10 +47,10 @@ TEST_F(ConsumerGroupTest, a_second_member_gets_partitions_only_after_the_first_h
   EXPECT_EQ(describe_consumers(world).group_state, "Reconciling");
 
   const auto revocation = a.beat();
-  EXPECT_EQ(revocation.member_epoch, 2) << "the epoch rises when the partitions are given up";
+  EXPECT_EQ(revocation.member_epoch, 2) << "the epoch advances only after the revocation";
   EXPECT_EQ(a.owned.size(), 3u);
   b.beat();
-  EXPECT_EQ(b.owned.size(), 0u) << "a has not confirmed yet";
+  EXPECT_EQ(b.owned.size(), 0u) << "a has not acknowledged the revocation yet";
   a.beat();
   EXPECT_EQ(a.epoch, 3);
   b.beat();
@@ -67,7 +67,7 @@ TEST_F(ConsumerGroupTest, members_that_join_within_the_interval_are_assigned_tog
   EXPECT_EQ(describe_consumers(world).assignment_epoch, 3);
 }
 
-TEST_F(ConsumerGroupTest, partitions_of_a_member_that_leaves_go_to_the_others) {
+TEST_F(ConsumerGroupTest, partitions_of_a_leaving_member_are_reassigned) {
   a.beat();
   beat_on(world, {&a, &b});
   const auto left = b.leave();
@@ -79,7 +79,7 @@ TEST_F(ConsumerGroupTest, partitions_of_a_member_that_leaves_go_to_the_others) {
   EXPECT_EQ(describe_consumers(world).group_state, "Empty");
 }
 
-TEST_F(ConsumerGroupTest, a_silent_member_is_removed_after_its_session_timeout) {
+TEST_F(ConsumerGroupTest, member_is_removed_on_session_timeout) {
   beat_on(world, {&a, &b});
   for (int i = 0; i < 9; ++i) {
     world.advance(5'000);
@@ -90,7 +90,7 @@ TEST_F(ConsumerGroupTest, a_silent_member_is_removed_after_its_session_timeout) 
   EXPECT_EQ(b.beat().error_code, ErrorCode::unknown_member_id);
 }
 
-TEST_F(ConsumerGroupTest, a_member_that_keeps_what_it_must_give_up_is_removed) {
+TEST_F(ConsumerGroupTest, member_that_fails_to_revoke_is_removed_on_rebalance_timeout) {
   a.rebalance_timeout_ms = 20'000;
   a.beat();
   world.advance(1'000);
@@ -106,7 +106,7 @@ TEST_F(ConsumerGroupTest, a_member_that_keeps_what_it_must_give_up_is_removed) {
   EXPECT_EQ(a.beat().error_code, ErrorCode::unknown_member_id);
 }
 
-TEST_F(ConsumerGroupTest, a_lost_response_can_be_asked_for_again) {
+TEST_F(ConsumerGroupTest, previous_epoch_is_accepted_after_a_lost_response) {
   a.beat();
   world.advance(1'000);
   b.beat();
@@ -142,7 +142,7 @@ TEST_F(ConsumerGroupTest, new_partitions_and_topics_are_assigned) {
   EXPECT_EQ(a.owned.size(), 2u);
 }
 
-TEST_F(ConsumerGroupTest, a_regular_expression_follows_the_topics) {
+TEST_F(ConsumerGroupTest, regex_subscription_picks_up_new_topics) {
   world.put_topic("orders-eu", 1);
   a.topics = {};
   a.regex = "orders-.*";
@@ -153,14 +153,14 @@ TEST_F(ConsumerGroupTest, a_regular_expression_follows_the_topics) {
   EXPECT_EQ(a.owned.size(), 3u);
 }
 
-TEST_F(ConsumerGroupTest, a_static_member_returns_to_its_partitions) {
+TEST_F(ConsumerGroupTest, rejoining_static_member_keeps_its_assignment) {
   a.instance_id = "one";
   b.instance_id = "two";
   beat_on(world, {&a, &b});
   const auto owned = b.owned;
   b.leave(-2);
   beat_on(world, {&a}, 3);
-  EXPECT_EQ(a.owned.size(), 3u) << "the partitions wait for their owner";
+  EXPECT_EQ(a.owned.size(), 3u) << "the partitions stay reserved for the static member";
   ConsumerClient again{world, "b-2"};
   again.instance_id = "two";
   again.beat();
@@ -168,7 +168,7 @@ TEST_F(ConsumerGroupTest, a_static_member_returns_to_its_partitions) {
   EXPECT_EQ(b.beat().error_code, ErrorCode::unreleased_instance_id) << "while the instance id is in use";
 }
 
-TEST_F(ConsumerGroupTest, the_assignor_with_most_votes_is_used) {
+TEST_F(ConsumerGroupTest, uses_the_preferred_server_assignor) {
   a.assignor = "range";
   a.beat();
   EXPECT_EQ(describe_consumers(world).assignor_name, "range");
@@ -178,7 +178,7 @@ TEST_F(ConsumerGroupTest, the_assignor_with_most_votes_is_used) {
   EXPECT_THAT(*refused.error_message, HasSubstr("uniform, range"));
 }
 
-TEST_F(ConsumerGroupTest, invalid_requests_are_refused_with_their_reason) {
+TEST_F(ConsumerGroupTest, invalid_requests_are_rejected_with_an_error_message) {
   const auto refusal = [this](auto change) {
     auto request = a.request();
     change(request);
@@ -196,7 +196,7 @@ TEST_F(ConsumerGroupTest, invalid_requests_are_refused_with_their_reason) {
   EXPECT_THAT(refusal([](auto& request) { request.member_epoch = -3; }), HasSubstr("MemberEpoch"));
 }
 
-TEST_F(ConsumerGroupTest, a_full_group_takes_no_more_members) {
+TEST_F(ConsumerGroupTest, full_group_rejects_new_members) {
   GroupConfig config;
   config.consumer.max_size = 1;
   TestWorld small(config);
@@ -208,7 +208,7 @@ TEST_F(ConsumerGroupTest, a_full_group_takes_no_more_members) {
   EXPECT_EQ(first.beat().error_code, ErrorCode::none);
 }
 
-TEST_F(ConsumerGroupTest, a_restart_in_the_middle_of_a_rebalance_goes_on_with_it) {
+TEST_F(ConsumerGroupTest, rebalance_resumes_after_a_restart) {
   a.beat();
   world.advance(1'000);
   b.beat();
@@ -221,14 +221,14 @@ TEST_F(ConsumerGroupTest, a_restart_in_the_middle_of_a_rebalance_goes_on_with_it
   EXPECT_EQ(b.owned.size(), 3u);
 }
 
-TEST_F(ConsumerGroupTest, a_failed_append_leaves_the_group_as_it_was) {
+TEST_F(ConsumerGroupTest, failed_append_rolls_back_the_group) {
   a.beat();
   world.advance(1'000);
   const std::string before = world.shard().durable_state();
   world.hold();
   const ReplyToken joining = b.send();
   const ReplyToken revoking = a.send();
-  EXPECT_FALSE(world.answered(joining)) << "nobody learns of a change that is not committed";
+  EXPECT_FALSE(world.answered(joining)) << "uncommitted changes must not be visible to clients";
   world.fail(ErrorCode::not_enough_replicas);
   EXPECT_EQ(world.answer<ConsumerClient::Response>(joining).error_code, ErrorCode::coordinator_not_available);
   EXPECT_EQ(world.answer<ConsumerClient::Response>(revoking).error_code, ErrorCode::coordinator_not_available);
@@ -238,7 +238,7 @@ TEST_F(ConsumerGroupTest, a_failed_append_leaves_the_group_as_it_was) {
   EXPECT_EQ(b.owned.size(), 3u);
 }
 
-TEST_F(ConsumerGroupTest, offsets_are_taken_from_whoever_has_the_partition) {
+TEST_F(ConsumerGroupTest, accepts_offset_commits_only_from_the_partition_owner) {
   a.beat();
   const auto commit = [this](const ConsumerClient& client, int32_t epoch, int32_t partition) {
     OffsetCommitRequest request;
@@ -257,11 +257,11 @@ TEST_F(ConsumerGroupTest, offsets_are_taken_from_whoever_has_the_partition) {
   ASSERT_EQ(a.epoch, 3);
   const int32_t kept = a.owned.begin()->second;
   const int32_t moved = b.owned.begin()->second;
-  EXPECT_EQ(commit(a, 2, kept), ErrorCode::none) << "it has not learned of its new epoch yet, but owns the partition";
+  EXPECT_EQ(commit(a, 2, kept), ErrorCode::none) << "the epoch is stale, but the member still owns the partition";
   EXPECT_EQ(commit(a, 2, moved), ErrorCode::stale_member_epoch);
 }
 
-TEST_F(ConsumerGroupTest, is_listed_and_deleted_like_any_other) {
+TEST_F(ConsumerGroupTest, supports_list_groups_and_delete_groups) {
   a.beat();
   const auto listed = world.ask<protocol::ListGroupsResponse>(GroupPage(), 5).groups;
   ASSERT_EQ(listed.size(), 1u);

@@ -1,5 +1,5 @@
-// ConsumerGroupHeartbeat, versions 0 and 1: a member of a consumer group joins, reports, gets its partitions, or leaves
-// (KIP-848).
+// ConsumerGroupHeartbeat, versions 0 and 1 (KIP-848). Members use it to join, report their owned partitions, receive
+// their assignment, and leave.
 
 #include <fmt/ranges.h>
 
@@ -17,7 +17,7 @@ namespace {
 using protocol::ConsumerGroupHeartbeatRequest;
 using protocol::ConsumerGroupHeartbeatResponse;
 
-// A member that waits for partitions comes back soon, so that nobody's records wait longer than necessary.
+// A member that is waiting for partitions heartbeats more often, to shorten the time that they go unconsumed.
 constexpr int32_t waiting_interval_ms = 1'000;
 
 bool waits_for_partitions(const ConsumerGroup& group, const ConsumerMember& member) {
@@ -37,7 +37,7 @@ result<void, Refusal> validate_first(const ConsumerGroupHeartbeatRequest& reques
 
 result<void, Refusal> validate(const ConsumerGroupHeartbeatRequest& request, int16_t version,
                                const std::vector<std::string>& assignors) {
-  // Since version 1, members choose their ids themselves.
+  // Since version 1, clients generate their own member ids (KIP-1082).
   const bool must_have_id = version >= 1 || request.member_epoch > 0 || request.member_epoch == leave_epoch;
   if (must_have_id && request.member_id.empty()) return invalid("MemberId can't be empty.");
   if (request.group_id.find_first_not_of(" \t\r\n") == std::string::npos) return invalid("GroupId can't be empty.");
@@ -61,7 +61,7 @@ std::optional<Partitions> owned_by(const ConsumerGroupHeartbeatRequest& request)
   return owned;
 }
 
-// The group to which a request belongs; a joining member may create it, or turn a classic group into it.
+// Starts a change to the request's group. A joining member may create the group or convert it from a classic group.
 result<GroupChange, Refusal> open_group(Turn& turn, const ConsumerGroupHeartbeatRequest& request) {
   const std::string& id = request.group_id;
   const bool is_joining = request.member_epoch == 0;
@@ -92,7 +92,9 @@ bool is_subset(const std::optional<Partitions>& owned, const PartitionEpochs& of
 
 result<void, Refusal> check_epoch(const ConsumerMember& member, const ConsumerGroupHeartbeatRequest& request) {
   const int32_t epoch = request.member_epoch;
-  // The response with the latest epoch may have been lost.
+  // The response with the current epoch may have been lost. Accepting the previous epoch is safe as long as the member
+  // owns nothing outside its current assignment. Any other mismatch, except for a rejoin with epoch 0, is fenced: the
+  // member might be consuming partitions that have moved.
   const bool repeats = epoch == member.previous_epoch && is_subset(owned_by(request), member.assigned);
   if (epoch == 0 || epoch == member.epoch || (epoch < member.epoch && repeats)) return {};
   return refuse(ErrorCode::fenced_member_epoch,
@@ -147,7 +149,7 @@ result<ConsumerMember, Refusal> find_or_make_member(GroupChange& change, const C
   return ConsumerMember{.id = member_id};
 }
 
-// The member with what the request says. Null fields mean that nothing has changed.
+// Returns the member with the request's fields applied. Null fields mean no change.
 ConsumerMember updated(const ConsumerMember& before, const ConsumerGroupHeartbeatRequest& request, const Call& call) {
   ConsumerMember member = before;
   if (request.instance_id) member.instance_id = request.instance_id;
@@ -190,12 +192,12 @@ result<void, Refusal> leave(Turn& turn, const Call& call, const ConsumerGroupHea
   response.member_id = request.member_id;
   response.member_epoch = request.member_epoch;
   if (request.member_epoch == static_leave_epoch) {
-    log_info("group {}: static member {} left for a while", request.group_id, member->id);
+    log_info("group {}: static member {} left temporarily", request.group_id, member->id);
     ConsumerMember away = *member;
     away.epoch = static_leave_epoch;
     away.revoking.clear();
     for (auto& [topic_id, epochs] : away.assigned)
-      for (auto& [partition, epoch] : epochs) epoch = 0;  // so that its successor may commit their offsets
+      for (auto& [partition, epoch] : epochs) epoch = 0;  // lets its replacement commit their offsets
     GroupChange change(request.group_id, *group);
     change.write_assignment(away);
     reply_when_committed(turn, call, std::move(change), std::move(response));

@@ -12,7 +12,7 @@ namespace {
 using protocol::ConsumerProtocolAssignment;
 using protocol::ConsumerProtocolSubscription;
 
-// Both start with their version. A version from the future is read like the latest known one: it only adds fields.
+// Both messages start with a version. Newer versions only append fields, so they are parsed as the latest known one.
 template <class Message>
 std::optional<Message> parse(ByteView bytes) {
   if (bytes.size() < 2) return std::nullopt;

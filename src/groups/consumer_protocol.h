@@ -1,5 +1,5 @@
-// The bytes that classic members and their group's leader exchange if they are consumers: subscriptions and
-// assignments. The coordinator reads and writes them where classic members take part in a consumer group.
+// The embedded consumer protocol of classic groups: the subscriptions and assignments that members exchange with the
+// group leader. The coordinator parses and encodes them for classic protocol members of a consumer group.
 #pragma once
 
 #include <optional>
@@ -12,16 +12,16 @@
 
 namespace moldau::groups {
 
-// Null if the bytes are no subscription.
+// Returns null if the bytes are not a valid subscription.
 [[nodiscard]] std::optional<protocol::ConsumerProtocolSubscription> parse_subscription(ByteView metadata);
-// The partitions of existing topics. Null if the bytes are no assignment, or if a custom assignor has added data that
-// this coordinator could not keep.
+// Returns the assigned partitions, skipping unknown topics. Returns null if the bytes are not a valid assignment, or if
+// they contain user data from a custom assignor, which the coordinator could not preserve.
 [[nodiscard]] std::optional<Partitions> parse_assignment(ByteView assignment, const metadata::MetadataImage& image);
-// In the version of the member's subscription.
+// Encodes an assignment with the same version as the member's subscription.
 [[nodiscard]] Bytes encode_assignment(const Partitions& partitions, ByteView subscription,
                                       const metadata::MetadataImage& image);
 
-// The partitions that a subscription says its member owns.
+// The owned partitions reported in a subscription.
 [[nodiscard]] Partitions owned_partitions(const protocol::ConsumerProtocolSubscription& subscription,
                                           const metadata::MetadataImage& image);
 

@@ -12,10 +12,10 @@
 namespace moldau::groups {
 namespace {
 
-// New topics are matched against regular expressions at the next heartbeat, but in a group only so often.
+// After topics are created or deleted, the next heartbeat re-resolves a regular expression, but at most this often.
 constexpr int64_t regex_pause_ms = 5'000;
 
-// Forgets the regular expressions that no member has any more.
+// Deletes the resolved regular expressions that no longer have subscribers.
 void drop_unused_regexes(GroupChange& change) {
   const auto resolved = change.group().resolved_regexes;
   for (const auto& [regex, topics] : resolved)
@@ -30,7 +30,8 @@ bool store_matched(const Turn& turn, GroupChange& change, const MatchedTopics& m
   return has_changed;
 }
 
-// Raises the group epoch if members or subscriptions have changed (`must_rise`), or the subscribed topics.
+// Bumps the group epoch if members or subscriptions have changed (`force_bump`), or if the metadata of the subscribed
+// topics has changed.
 void update_epoch(Turn& turn, GroupChange& change, bool must_rise) {
   const ConsumerGroup& group = change.group();
   TopicView& topics = turn.shard.topics;
@@ -58,8 +59,8 @@ void update_target(Turn& turn, GroupChange& change, int32_t interval_ms) {
     change.write_target(member_id, *partitions);
   }
   change.write_target_epoch(group.epoch, turn.now_ms);
-  log_info("group {}: assigned partitions to {} members for epoch {} ({})", change.id(), target.size(), group.epoch,
-           name_of(assignor));
+  log_info("group {}: computed a new target assignment for {} members at epoch {} ({} assignor)", change.id(),
+           target.size(), group.epoch, name_of(assignor));
 }
 
 bool is_same_assignment(const ConsumerMember& a, const ConsumerMember& b) {
@@ -82,10 +83,10 @@ result<void, Refusal> reconcile_member(Turn& turn, GroupChange& change, const st
                                         .has_subscription_changed = has_subscription_changed,
                                         .owned = owned});
   if (!next)
-    return fail(Refusal{next.error(), "The member is in an unknown state. It must give up its partitions and rejoin."});
+    return fail(Refusal{next.error(), "The member is in an unknown state. It must abandon its partitions and rejoin."});
   if (is_same_assignment(*next, *member)) return {};
   change.write_assignment(*next);
-  if (next->classic) return {};  // its JoinGroup and SyncGroup have deadlines of their own
+  if (next->classic) return {};  // covered by the JoinGroup and SyncGroup timeouts
   if (next->state == MemberState::unrevoked_partitions)
     turn.shard.deadlines.set(revocation_key(change.id(), member_id), turn.now_ms + next->rebalance_timeout_ms);
   else
@@ -104,11 +105,11 @@ std::string_view missed(DeadlineKind kind) {
     case DeadlineKind::session:
       return "sent no heartbeat within its session timeout";
     case DeadlineKind::revocation:
-      return "did not give up its partitions within the rebalance timeout";
+      return "did not revoke its partitions within the rebalance timeout";
     case DeadlineKind::rejoin:
       return "did not rejoin within the rebalance timeout";
     default:
-      return "did not sync within the rebalance timeout";
+      return "did not send SyncGroup within the rebalance timeout";
   }
 }
 

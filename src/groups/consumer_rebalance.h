@@ -1,6 +1,6 @@
-// The steps by which a consumer group reacts to a member (KIP-848). Requests of both protocols go through them: the
-// member's subscription raises the group epoch, that leads to a new target assignment, and the member is brought closer
-// to it. Each step adds its records to a GroupChange.
+// The rebalance steps of a consumer group (KIP-848), shared by the consumer and classic protocols: a subscription
+// change bumps the group epoch, which triggers a new target assignment, and the member is then reconciled toward that
+// target. Each step adds its records to a GroupChange.
 #pragma once
 
 #include <optional>
@@ -13,45 +13,46 @@
 
 namespace moldau::groups {
 
-// Why a request is refused. Only the consumer protocol can tell clients the message.
+// The error for a rejected request. Classic protocol responses have no field for the message.
 struct Refusal {
   ErrorCode error = ErrorCode::none;
   std::string message;
 };
 
-// Lets the coordinator see the current topics, and returns the group's settings.
+// Updates the coordinator's TopicView from the latest metadata image, and returns the group's settings.
 ConsumerSettings refresh_view(Turn& turn, const std::string& group_id);
 
-// Whether the topics of a regular expression are unknown or outdated.
+// Whether a regular expression is unresolved or its resolved topics are stale.
 [[nodiscard]] bool must_match(const Turn& turn, const ConsumerGroup& group, const std::string& regex);
 
-// Puts a joining member in the place of the one with the same instance id. It gets the partitions. Returns it.
+// Replaces a static member with a joining member that has the same instance id (KIP-345). The new member inherits the
+// assignment, which avoids a rebalance. Returns the new member.
 ConsumerMember take_over(GroupChange& change, const ConsumerMember& replaced, const std::string& member_id);
 
 struct MemberUpdate {
   const ConsumerMember& before;
   const ConsumerMember& after;
-  const MatchedTopics* matched = nullptr;  // for the regular expression of `after`, if must_match()
-  std::optional<Partitions> owned;         // by the member, as it says
+  const MatchedTopics* matched = nullptr;  // for the regex of `after`, if needs_regex_resolution()
+  std::optional<Partitions> owned;         // as reported by the member
 };
-// All steps, for a member that joins or reports. `change` must not contain `after` yet.
+// Runs all steps for a joining or heartbeating member. `change` must not contain `after` yet.
 [[nodiscard]] result<void, Refusal> update_member(Turn& turn, GroupChange& change, const MemberUpdate& update);
 
-// Requests the append of a change. If there is nothing to write, returns null and only keeps what is not stored.
+// Appends the records of a change. If there are none, updates only the non-persistent state and returns null.
 InFlight* commit(Turn& turn, GroupChange change);
 // Sends the response once the change is committed.
 void reply_when_committed(Turn& turn, const Call& call, GroupChange change, Response response);
 
-// Removes members, which raises the group epoch. If only members of the classic protocol are left, the group becomes a
-// classic one. Returns null if there was nothing to write.
+// Removes members and bumps the group epoch. If only classic protocol members remain, the group may be downgraded to a
+// classic group. Returns null if there was nothing to write.
 InFlight* remove_members(Turn& turn, const std::string& group_id, const std::vector<std::string>& member_ids);
 
 void restart_consumer_session(Turn& turn, const std::string& group_id, const std::string& member_id,
                               int64_t timeout_ms);
-// Gives all members of a group of any type a full session timeout: after loading, and after an append that failed.
+// Restarts the session timers of all members, for any group type. Called after loading and after a failed append.
 void restart_sessions(Turn& turn, Group& group);
 
-// A member has missed its session timeout, or has not done in time what its rebalance asked of it.
+// Removes a member whose session timeout or rebalance timeout has expired.
 void consumer_deadline_passed(Turn& turn, const DeadlineKey& key);
 
 [[nodiscard]] inline std::unexpected<Refusal> refuse(ErrorCode error, std::string message) {

@@ -1,5 +1,5 @@
-// The settings of one consumer group (KIP-848): its own (`kafka-configs --entity-type groups`), else the cluster's
-// default, else the broker's.
+// The effective settings of a consumer group (KIP-848). In order of precedence: the group config (`kafka-configs
+// --entity-type groups`), the cluster-wide default, and the broker config.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ struct ConsumerSettings {
   int32_t assignment_interval_ms = 0;
 };
 
-// Values outside the broker's limits count as the nearest limit.
+// Values are clamped to the broker's limits.
 [[nodiscard]] ConsumerSettings consumer_settings(const GroupConfig& config, const metadata::MetadataImage& image,
                                                  const std::string& group_id);
 

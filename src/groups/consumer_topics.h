@@ -1,5 +1,5 @@
-// What a consumer group needs to know of the cluster's topics (KIP-848): which ones its members subscribe to, whether
-// these have changed, and who gets which of their partitions.
+// Topic metadata for consumer groups (KIP-848): resolves subscribed topics, detects changes to them, and computes the
+// target assignment.
 #pragma once
 
 #include <cstdint>
@@ -15,20 +15,20 @@
 
 namespace moldau::groups {
 
-// The topics and racks as of the latest request, with a hash of each topic (KIP-1101). One for each coordinator.
+// Topics and racks as of the latest request, with cached per-topic hashes (KIP-1101). One per coordinator.
 class TopicView {
  public:
-  // Takes the topics and brokers of a new image.
+  // Switches to a new metadata image.
   void update(metadata::MetadataImagePtr image);
-  // Rises when a topic or a broker changes in any way. Never 0.
+  // Incremented on any change to a topic or broker. Never 0.
   [[nodiscard]] uint64_t version() const { return version_; }
-  // Offset of the metadata record by which topics were created or deleted last.
+  // Offset of the last metadata image in which topics were found to be created or deleted.
   [[nodiscard]] int64_t names_changed_at() const { return names_changed_at_; }
   [[nodiscard]] const metadata::MetadataImage& image() const { return *image_; }
 
   // The hash of all subscribed topics.
   [[nodiscard]] int64_t hash_of(const std::set<std::string>& topics);
-  // The ids of those that exist.
+  // The ids of the given topics, skipping unknown ones.
   [[nodiscard]] std::set<Uuid> ids_of(const std::vector<std::string>& topics) const;
 
  private:

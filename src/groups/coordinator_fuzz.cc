@@ -1,5 +1,5 @@
-// Sends random requests, deadlines and append results to a coordinator shard. It must not crash or answer a request
-// twice, and replaying the log after each input must restore the same offsets.
+// Feeds random requests, timer ticks and append results to a coordinator shard. It must not crash or respond to a
+// request twice, and replaying the log after each input must restore the same offsets.
 
 #include <cstddef>
 #include <cstdint>
@@ -40,7 +40,7 @@ struct Fuzzed {
     Append append = std::move(waiting.front());
     waiting.erase(waiting.begin());
     if (how % 8 == 0) {
-      waiting.clear();  // with it fail all later ones
+      waiting.clear();  // all later appends fail too
       return take(shard.on_append_failed(append.id, ErrorCode::not_enough_replicas, now_ms));
     }
     if (how % 8 == 1) take(shard.on_commit_timed_out(append.id, now_ms));
@@ -138,7 +138,7 @@ void replay_own(CoordinatorShard& shard, const Append& append) {
   }
 }
 
-// Replays malicious records: the first half of the input, split into keys and values.
+// Replays malformed records: the input, split into keys and values.
 void replay_hostile(ByteView bytes) {
   CoordinatorShard shard = shard_for_test();
   protocol::Reader reader(bytes);

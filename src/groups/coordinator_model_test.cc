@@ -137,7 +137,7 @@ class Story {
     const Place place{client.group, pick(2) == 0 ? "t" : "u", pick(3)};
     const int64_t offset = ++next_offset_;
     auto request = client.commit_request(std::get<1>(place), std::get<2>(place), offset);
-    if (pick(2) == 0) {  // as an administrator
+    if (pick(2) == 0) {  // commit as an admin client
       request.member_id.clear();
       request.group_instance_id.reset();
       request.generation_id_or_member_epoch = -1;
@@ -175,7 +175,7 @@ class Story {
     sent_.push_back({token, [=, this] {
                        if (world_.answer<MarkerWritten>(token).error_code != ErrorCode::none) return;
                        const auto ended = std::exchange(pending_[ending.producer_id.value()], {});
-                       // Offsets grow, so the largest is that of the last commit.
+                       // Offsets only increase, so the largest is the latest commit.
                        for (const auto& [place, offset] : ended)
                          if (ending.is_commit) acknowledged_[place] = std::max(acknowledged_[place], offset);
                      }});
@@ -219,7 +219,7 @@ class Story {
       world_.commit();
     }
   }
-  // Simulates a kill: appends that are held back were never written.
+  // Simulates a crash: held appends are never written.
   void restart() {
     world_.release_hold_without_writing();
     sent_.clear();
@@ -241,8 +241,9 @@ class Story {
   void check_restart() {
     CoordinatorShard fresh = shard_for_test(config());
     for (const LoggedRecord& record : world_.log) TestWorld::replay_into(fresh, record);
-    // A rebalancing group has stored its previous generation; all others must match exactly. If storing a group has
-    // failed, its state in memory is ahead of the log, as in Kafka, so only offsets can be compared.
+    // A rebalancing group has persisted only its previous generation; all other groups must match exactly. After a
+    // failed group metadata write, the in-memory state is ahead of the log, as in Kafka, so only offsets can be
+    // compared.
     const auto lines = [&](const std::string& text) {
       std::map<std::string, std::string> by_group;
       std::istringstream in(text);

@@ -44,7 +44,7 @@ protocol::FindCoordinatorResponse find_coordinator(
     coordinator.host = std::move(place.host);
     coordinator.port = place.port;
     coordinator.error_code = place.error;
-    // From version 4 on, Kafka leaves the message empty. We only set it if there is additional information.
+    // In version 4 and later, Kafka leaves the message empty. We set it only if there is additional information.
     coordinator.error_message = place.message.value_or("");
   }
   return response;

@@ -1,4 +1,4 @@
-// Maps ids to coordinator partitions and answers FindCoordinator. Pure functions.
+// Maps coordinator keys to partitions and builds FindCoordinator responses. Pure functions.
 #pragma once
 
 #include <cstdint>
@@ -19,13 +19,13 @@ enum class CoordinatorKeyType : int8_t { group = 0, transaction = 1, share = 2 }
 // modulo `partitions`, which must be positive.
 [[nodiscard]] int32_t coordinator_partition(std::string_view id, int32_t partitions);
 
-// FindCoordinator's answer for one key.
+// The FindCoordinator result for one key.
 struct CoordinatorPlace {
   protocol::ErrorCode error = protocol::ErrorCode::none;
   int32_t node_id = -1;
   std::string host;
   int32_t port = -1;
-  std::optional<std::string> message;  // replaces the default text of the error
+  std::optional<std::string> message;  // overrides the default error message
 };
 
 // Builds the response for the request's version. Calls `locate` once for each key of a known type. Unknown types, and

@@ -9,7 +9,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-TEST(JavaText, hashes_as_java_does) {
+TEST(JavaText, matches_java_hash_code_and_length) {
   EXPECT_EQ(java_hash(""), 0);
   EXPECT_EQ(java_hash("group"), 98629247);
   EXPECT_EQ(java_length("\xF0\x9F\x8C\x8A"), 2);  // outside the BMP: two UTF-16 units
@@ -40,14 +40,14 @@ constexpr Known known[] = {
     {"payments.eu-1-1oo-696077", -354412495, 45},
 };
 
-TEST(CoordinatorPartition, agrees_with_kafka) {
+TEST(CoordinatorPartition, matches_kafka) {
   for (const Known& one : known) {
     EXPECT_EQ(java_hash(one.id), one.hash) << one.id;
     EXPECT_EQ(coordinator_partition(one.id, 50), one.partition) << one.id;
   }
 }
 
-TEST(CoordinatorPartition, is_the_hash_without_its_sign) {
+TEST(CoordinatorPartition, uses_the_absolute_value_of_the_hash) {
   EXPECT_EQ(coordinator_partition("group", 50), 47);
   EXPECT_EQ(coordinator_partition("", 50), 0);
   // A string with the hash -2^31, whose absolute value does not fit into an int.
@@ -59,7 +59,7 @@ CoordinatorPlace here(CoordinatorKeyType, const std::string&) {
   return {.node_id = 1, .host = "127.0.0.1", .port = 9092};
 }
 
-TEST(FindCoordinator, answers_one_key_up_to_version_3) {
+TEST(FindCoordinator, handles_a_single_key_up_to_version_3) {
   protocol::FindCoordinatorRequest request;
   request.key = "group";
   const auto response = find_coordinator(request, 3, here);
@@ -70,7 +70,7 @@ TEST(FindCoordinator, answers_one_key_up_to_version_3) {
   EXPECT_TRUE(response.coordinators.empty());
 }
 
-TEST(FindCoordinator, answers_many_keys_from_version_4_on) {
+TEST(FindCoordinator, handles_batched_keys_since_version_4) {
   protocol::FindCoordinatorRequest request;
   request.coordinator_keys = {"group", ""};
   const auto response = find_coordinator(request, 4, here);
@@ -80,7 +80,7 @@ TEST(FindCoordinator, answers_many_keys_from_version_4_on) {
   EXPECT_EQ(response.coordinators[1].host, "127.0.0.1");
 }
 
-TEST(FindCoordinator, refuses_unknown_types_and_share_keys_of_old_versions) {
+TEST(FindCoordinator, rejects_unknown_key_types_and_share_keys_in_old_versions) {
   protocol::FindCoordinatorRequest request;
   request.coordinator_keys = {"g:AAAAAAAAAAAAAAAAAAAAAA:0"};
   request.key_type = 2;

@@ -107,7 +107,7 @@ CoordinatorShard::~CoordinatorShard() = default;
 CoordinatorShard::CoordinatorShard(CoordinatorShard&&) noexcept = default;
 CoordinatorShard& CoordinatorShard::operator=(CoordinatorShard&&) noexcept = default;
 
-// While loading, the only append that can be in flight is that of begin_uncommitted().
+// During loading, the only possible in-flight append is the one created by begin_uncommitted().
 static InFlight* uncommitted(ShardState& shard) {
   MOLDAU_ASSERT_MSG(shard.phase == Phase::loading, "while running, a shard applies its own records in step()");
   return shard.in_flight.empty() ? nullptr : &shard.in_flight.back();

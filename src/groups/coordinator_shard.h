@@ -1,24 +1,25 @@
 // The group coordinator for one partition of __consumer_offsets. It serves classic groups, consumer groups (KIP-848),
 // share groups (KIP-932), streams groups (KIP-1071), and the offsets of all but share groups.
 //
-// The broker owns one for each such partition that this node leads, on the partition's home shard. The coordinator does
-// no I/O and reads no clock: the caller passes the current time and gets back records to append and replies to send.
+// The broker has one instance for each such partition that it leads, on the partition's owning shard. The coordinator
+// does no I/O and never reads the clock: the caller passes in the current time and gets back records to append and
+// responses to send.
 //
 // - Load: call replay() for every record of the partition and replay_transaction_marker() for every control record, in
-//   log order, then finish_loading(). Call begin_uncommitted() where the high watermark is, if records follow it. Until
-//   the end, requests get COORDINATOR_LOAD_IN_PROGRESS.
-// - Run: call step() for each request. Append the returned batches in order, each as a whole. Report each one with
+//   log order, then finish_loading(). Call begin_uncommitted() at the high watermark if records follow it. Requests get
+//   COORDINATOR_LOAD_IN_PROGRESS until loading finishes.
+// - Run: call step() for each request. Append the returned batches in order, each atomically. Report each one with
 //   on_committed() when the high watermark has passed it, or with on_commit_timed_out() if it was written but not
-//   replicated in time (on_committed() may follow later). If one cannot be written, report it with on_append_failed()
-//   and write none of those behind it, because they build on it. These calls return the replies that waited for the
+//   replicated in time (on_committed() may follow later). If a batch cannot be written, call on_append_failed() and
+//   discard all later batches, because they depend on it. These calls return the responses that were waiting for the
 //   batch.
-// - Timers: call tick() at next_deadline(), for sessions, rebalances and the expiry of offsets.
-// - Unload: call unload(). Waiting and later requests get NOT_COORDINATOR.
+// - Timers: call tick() at next_deadline(), for session timeouts, rebalance timeouts and offset expiration.
+// - Unload: call unload(). Pending and later requests get NOT_COORDINATOR.
 //
 // step() applies records before they are committed, so later requests build on them. Reads without require_stable see
-// committed offsets only. Offsets and groups change only by replaying records, with the same code while loading and
-// while running. As in Kafka, members of classic groups exist only in memory until their assignment is stored: after a
-// restart they must join again. Consumer groups store every change.
+// committed offsets only. Offsets and groups change only by replaying records, through the same code during loading and
+// at run time. As in Kafka, members of classic groups exist only in memory until their assignment is persisted, and
+// must rejoin if the coordinator restarts before that. Consumer groups persist every change.
 #pragma once
 
 #include <functional>
@@ -57,8 +58,8 @@ class CoordinatorShard {
   bool replay(ByteView key, std::optional<ByteView> value, int64_t producer_id = -1);
   // Applies a COMMIT or ABORT marker of this partition.
   void replay_transaction_marker(int64_t producer_id, bool committed);
-  // All that is replayed after this call is in the log, but not known to be committed. Returns the id with which to
-  // call on_committed() once it is.
+  // Marks the records replayed after this call as not yet known to be committed. Returns the id to pass to
+  // on_committed() once they are.
   AppendId begin_uncommitted();
   // Call this after the last record. All members get a full session timeout from now. May return appends, because
   // groups above group.max.size rebalance.
@@ -67,14 +68,14 @@ class CoordinatorShard {
 
   Output step(const Call& call, const Request& request, int64_t now_ms);
   Output on_committed(AppendId id, int64_t now_ms);
-  // Neither this append nor a later one has been written.
+  // Reports that neither this append nor any later one was written.
   Output on_append_failed(AppendId id, ErrorCode error, int64_t now_ms);
   Output on_commit_timed_out(AppendId id, int64_t now_ms);
   // Returns tombstones for the offsets of deleted topics.
   Output on_topics_deleted(std::span<const DeletedTopic> topics, int64_t now_ms);
 
-  // The share coordinator knows the group in these partitions now; see Output::initialize. If there are none, it could
-  // not be asked, and the next heartbeat tries again.
+  // Reports that the share coordinator has initialized the group's state for these partitions; see Output::initialize.
+  // Empty `partitions` means that the request failed, and the next heartbeat retries.
   Output on_initialized(const std::string& group, const Partitions& partitions, int64_t now_ms);
 
   // When to call tick() next, on the caller's clock; null if there is no deadline.

@@ -1,6 +1,7 @@
-// The input and output of the group coordinator: requests, replies, records to append, settings. Plain data.
+// The inputs and outputs of the group coordinator: requests, responses, records to append, and configuration. Plain
+// data.
 //
-// A reply consists of a token, by which the broker identifies the waiting request, and a response. Responses match the
+// A Reply pairs a response with the token by which the broker identifies the pending request. Responses match the
 // version of their request and are ready to be encoded (throttle time is zero).
 #pragma once
 
@@ -78,23 +79,23 @@ struct GroupConfig {
   int32_t offset_metadata_max_length = 4'096;             // offset.metadata.max.bytes; Kafka counts UTF-16 code units
   int64_t offsets_retention_ms = 10'080LL * 60'000;       // offsets.retention.minutes
   int64_t offsets_retention_check_interval_ms = 600'000;  // offsets.retention.check.interval.ms
-  size_t max_classic_group_bytes = 16 << 20;  // of the members' metadata, which the leader gets in one response
+  size_t max_classic_group_bytes = 16 << 20;  // limits total member metadata, sent in one JoinGroup response
   metadata::ConsumerGroupsConfig consumer;
   metadata::ShareGroupsConfig share;
   metadata::StreamsGroupsConfig streams;
 };
 
-// The sender of a request. `client_host` has Java's format: "/127.0.0.1".
+// The context of a request. `client_host` uses Java's format: "/127.0.0.1".
 struct Call {
   ReplyToken token = 0;
   int16_t version = 0;
   std::string client_id;
   std::string client_host;
   AlarmLevel memory_alarm = AlarmLevel::none;  // on this node; see groups/growth.h
-  protocol::ResponseBudget* budget = nullptr;  // for descriptions and offsets; null: unlimited
+  protocol::ResponseBudget* budget = nullptr;  // limits describe and OffsetFetch responses; null: unlimited
 };
 
-// Asks for the next groups in the order of their ids. An empty page is the last.
+// Requests the next page of groups, ordered by group id. An empty page marks the end.
 struct GroupPage {
   std::optional<std::string> after{};
 };
@@ -106,21 +107,22 @@ struct OffsetFetchGroup {
   bool require_stable = false;
 };
 
-// TxnOffsetCommit, with the guard that the log gave before the transaction was verified (KIP-890); 0: it gave none.
+// A TxnOffsetCommit request with the verification guard obtained from the log before the transaction was verified
+// (KIP-890), or 0 if there is none.
 struct TransactionalCommit {
   protocol::TxnOffsetCommitRequest request;
   uint64_t verification_guard = 0;
 };
 
-// The topics that match a member's regular expression and that the member may describe.
+// The topics that match a member's regular expression and that the member is authorized to describe.
 struct MatchedTopics {
   std::string regex;
-  std::vector<std::string> topics;  // ascending
+  std::vector<std::string> topics;  // sorted
   int64_t metadata_offset = 0;
 };
-// ConsumerGroupHeartbeat. Matching may take long, so the coordinator never does it. When the topics of the member's
-// regular expression are unknown or outdated, it changes nothing and responds with RegexToMatch. The broker then sends
-// the heartbeat again, with `matched`.
+// A ConsumerGroupHeartbeat request. Regex resolution can be slow, so it runs outside the coordinator. If the member's
+// regular expression is unresolved or stale, the coordinator changes nothing and responds with RegexToMatch. The broker
+// then resubmits the heartbeat with `matched` set.
 struct ConsumerHeartbeat {
   protocol::ConsumerGroupHeartbeatRequest request;
   std::optional<MatchedTopics> matched{};
@@ -129,29 +131,30 @@ struct RegexToMatch {
   std::string regex;
 };
 
-// The partitions that a share group reads or has read, of one topic.
+// The partitions of one topic for which a share group's state has been initialized.
 struct SharedTopic {
   std::string name;
-  std::vector<int32_t> partitions;  // ascending
+  std::vector<int32_t> partitions;  // sorted
   friend bool operator==(const SharedTopic&, const SharedTopic&) = default;
 };
 using SharedTopicMap = PersistentMap<Uuid, SharedTopic>;
 
-// Asks for the partitions of which the share coordinator keeps a group's state, after adding and removing some. Changes
-// are refused with NON_EMPTY_GROUP while the group has members. Additions create the group if it does not exist.
+// Optionally adds to or removes from a share group's initialized partitions (those with state in the share
+// coordinator), and returns the resulting set. Changes are rejected with NON_EMPTY_GROUP while the group has members.
+// Additions create the group if it does not exist.
 struct SharedTopicsRequest {
   std::string group;
   std::map<Uuid, SharedTopic> add;
   std::vector<Uuid> remove;
 };
 struct SharedTopics {
-  ErrorCode error_code = ErrorCode::none;  // GROUP_ID_NOT_FOUND if it is no share group
+  ErrorCode error_code = ErrorCode::none;  // GROUP_ID_NOT_FOUND if it is not a share group
   SharedTopicMap topics;
 };
 
-// The broker passes only valid requests and answers the rest itself: DescribeGroups and DeleteGroups contain only
+// The broker passes on only valid requests and handles the rest itself: DescribeGroups and DeleteGroups contain only
 // groups of this partition; OffsetCommit (with topic names and, if known, ids), TransactionalCommit and OffsetDelete
-// only existing partitions. A TransactionMarker ends a transaction in this partition.
+// contain only existing partitions. A TransactionMarker ends a transaction in this partition.
 using Request =
     std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest,
                  protocol::LeaveGroupRequest, protocol::DescribeGroupsRequest, GroupPage, protocol::DeleteGroupsRequest,
@@ -162,7 +165,7 @@ using Request =
 struct MarkerWritten {
   ErrorCode error_code = ErrorCode::none;
 };
-// The topics that a streams application keeps for itself, and that do not exist. The broker creates them.
+// A heartbeat response and the streams application's missing internal topics, which the broker creates.
 struct StreamsHeartbeatAnswer {
   protocol::StreamsGroupHeartbeatResponse response;
   std::vector<protocol::CreateTopicsRequest::CreatableTopic> missing_topics;
@@ -189,7 +192,7 @@ struct CoordinatorRecord {
   friend bool operator==(const CoordinatorRecord&, const CoordinatorRecord&) = default;
 };
 
-// The producer to whose transaction a batch belongs.
+// The producer of a transactional batch.
 struct TransactionalProducer {
   ProducerId id;
   ProducerEpoch epoch;
@@ -204,21 +207,21 @@ struct Append {
   std::optional<protocol::TransactionMarker> marker;  // to be written instead of records
 };
 
-// Partitions that a share group is about to read first. Have the share coordinator create the group's state in each,
-// then call CoordinatorShard::on_initialized().
+// Partitions that a share group is about to consume for the first time. The caller has the share coordinator initialize
+// their state, then calls CoordinatorShard::on_initialized().
 struct InitializeShareState {
   std::string group;
   Partitions partitions;
-  // Partitions that were added to these begin at offset 0 (KAFKA-20742), others where share.auto.offset.reset says.
+  // Partitions added to these topics start at offset 0 (KAFKA-20742); others follow share.auto.offset.reset.
   std::set<Uuid> known_topics;
 };
-// A share group was deleted: its state in these partitions is superfluous.
+// Requests deletion of a deleted share group's state for these partitions.
 struct DeleteShareState {
   std::string group;
   Partitions partitions;
 };
 
-// The result of a call: batches to append, in this order, and replies to send now. Replies that depend on an append are
+// The result of a call: batches to append, in order, and responses to send now. Responses that depend on an append are
 // returned by on_committed(), on_append_failed() or on_commit_timed_out().
 struct Output {
   std::vector<Append> appends;
@@ -238,7 +241,7 @@ struct CommittedOffset {
   int32_t leader_epoch = -1;  // -1: none
   std::string metadata;
   int64_t commit_timestamp_ms = -1;
-  int64_t expire_timestamp_ms = -1;  // -1: none; set by clients of OffsetCommit 2 to 4
+  int64_t expire_timestamp_ms = -1;  // -1: none; set by clients in OffsetCommit v2 to v4
   Uuid topic_id;                     // zero: committed before topic ids existed
   uint64_t sequence = 0;             // position of its record in the log, counted in replayed records
   friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
@@ -248,15 +251,15 @@ enum class GroupType : uint8_t { classic, consumer, share, streams };
 enum class ClassicState : uint8_t { empty, preparing_rebalance, completing_rebalance, stable, dead };
 
 struct GroupStats {
-  // Number of groups by type and state, as ListGroups names both.
+  // Number of groups by type and state, using the names that ListGroups reports.
   std::map<std::pair<std::string_view, std::string_view>, uint64_t> groups;
   uint64_t offsets = 0;
   uint64_t members = 0;
-  uint64_t rebalances = 0;  // since loading, like all values below: completed ones of classic groups, and new epochs of
-                            // consumer groups
+  // Completed classic rebalances and group epoch bumps; since loading, like the counters below.
+  uint64_t rebalances = 0;
   uint64_t committed_offsets = 0;
   uint64_t expired_offsets = 0;
-  uint64_t unknown_records = 0;  // of types that this release does not know; ignored, but kept in the log
+  uint64_t unknown_records = 0;  // records of unknown types; ignored, but kept in the log
 };
 
 }  // namespace moldau::groups

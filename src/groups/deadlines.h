@@ -12,18 +12,18 @@ namespace moldau::groups {
 
 enum class DeadlineKind : uint8_t {
   session,
-  join,            // of a classic group
-  sync,            // likewise
-  revocation,      // of a member of a consumer group: it must have given up its partitions
-  rejoin,          // likewise, with the classic protocol
-  resync,          // likewise
-  expire_offsets,  // of the whole shard
+  join,            // classic group: end of the join phase
+  sync,            // classic group: all members must have sent SyncGroup
+  revocation,      // consumer or streams group: the member must have completed its revocation
+  rejoin,          // classic protocol member of a consumer group: JoinGroup is due
+  resync,          // classic protocol member of a consumer group: SyncGroup is due
+  expire_offsets,  // periodic offset expiration for the whole shard
 };
 
 struct DeadlineKey {
   DeadlineKind kind = DeadlineKind::session;
   std::string group;
-  std::string member;  // empty if it concerns the whole group
+  std::string member;  // empty for group-level timers
   friend auto operator<=>(const DeadlineKey&, const DeadlineKey&) = default;
 };
 
@@ -37,8 +37,8 @@ class Deadlines {
   void cancel_group(std::string_view group);
   void clear();
   [[nodiscard]] std::optional<int64_t> next() const;
-  // Removes and returns the earliest key with a deadline up to `now_ms`. Equal deadlines fire in the order in which
-  // they were set.
+  // Removes and returns the earliest key whose deadline is at or before `now_ms`. Equal deadlines fire in the order in
+  // which they were set.
   [[nodiscard]] std::optional<DeadlineKey> pop_due(int64_t now_ms);
 
  private:

@@ -16,7 +16,7 @@ ErrorCode may_delete(const Group* group) {
   return is_empty(*group) ? ErrorCode::none : ErrorCode::non_empty_group;
 }
 
-// False if not all have fitted.
+// Returns false if the tombstone limit was reached first.
 bool add_offsets(const OffsetStore& offsets, const std::string& group_id, Tombstones& tombstones) {
   if (const TopicOffsets* topics = offsets.of_group(group_id))
     for (const auto& [topic, partitions] : *topics)
@@ -26,7 +26,7 @@ bool add_offsets(const OffsetStore& offsets, const std::string& group_id, Tombst
                              [&](const OffsetKey& key) { return tombstones.add(key); });
 }
 
-// False if it must go on later.
+// Returns false if the deletion is incomplete and must resume later.
 bool delete_one_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   if (tombstones.is_full()) return false;
   if (!add_offsets(turn.shard.offsets, group.id, tombstones)) {
@@ -38,7 +38,7 @@ bool delete_one_group(Turn& turn, const Group& group, Tombstones& tombstones) {
     for (const auto& [topic_id, topic] : share->initialized) erased.partitions.emplace(topic_id, topic.partitions);
   }
   tombstones.add(group);
-  log_info("group {}: deleted on request", group.id);
+  log_info("group {}: deleted by a DeleteGroups request", group.id);
   return true;
 }
 

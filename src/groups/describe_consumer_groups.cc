@@ -14,7 +14,7 @@ using DescribedConsumerGroup = ConsumerGroupDescribeResponse::DescribedGroup;
 constexpr int8_t classic_member = 0;
 constexpr int8_t consumer_member = 1;
 
-// Partitions of deleted topics have no name to show, and are left out.
+// Partitions of deleted topics are omitted, because their topic name is unknown.
 ConsumerGroupDescribeResponse::Assignment named(const Partitions& partitions, const metadata::MetadataImage& image) {
   ConsumerGroupDescribeResponse::Assignment assignment;
   for (const auto& [topic_id, assigned] : partitions) {
@@ -28,7 +28,7 @@ ConsumerGroupDescribeResponse::Assignment named(const Partitions& partitions, co
   return assignment;
 }
 
-// What it owns, also what it must give up.
+// The member's assigned partitions and those pending revocation.
 Partitions held(const ConsumerMember& member) {
   PartitionEpochs all = member.assigned;
   for (const auto& [topic_id, epochs] : member.revoking) all[topic_id].insert(epochs.begin(), epochs.end());
@@ -86,7 +86,7 @@ void describe_consumer_groups(Turn& turn, const Call& call, const protocol::Cons
     response.groups.push_back(consumer == nullptr ? missing_consumer_group(id, exists)
                                                   : describe(id, *consumer, turn.shard, call.budget));
   }
-  // The group may have changed by records that are not committed yet.
+  // The description may reflect uncommitted records, so respond only after they are committed.
   reply_when_settled(turn, call, std::move(response));
 }
 

@@ -1,5 +1,5 @@
-// ShareGroupDescribe, version 1 (KIP-932), and the partitions that share groups read. The broker adds the authorized
-// operations.
+// ShareGroupDescribe, version 1 (KIP-932), and access to a share group's initialized partitions. The broker adds the
+// authorized operations.
 
 #include <fmt/format.h>
 
@@ -39,7 +39,7 @@ DescribedShareGroup describe(const std::string& id, const ShareGroup& group, con
     one.subscribed_topic_names = member->topics;
     for (const auto& [topic_id, partitions] : *member->assigned) {
       const metadata::Topic* topic = image.find_topic(topic_id);
-      if (topic == nullptr) continue;  // it was deleted
+      if (topic == nullptr) continue;  // deleted topic
       auto& assigned = one.assignment.topic_partitions.emplace_back();
       assigned.topic_id = topic_id;
       assigned.topic_name = topic->name;

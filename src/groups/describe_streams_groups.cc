@@ -1,5 +1,5 @@
-// StreamsGroupDescribe, versions 0 and 1 (KIP-1071). The broker adds the authorized operations. No plugin stores
-// descriptions of topologies (KIP-1331).
+// StreamsGroupDescribe, versions 0 and 1 (KIP-1071). The broker adds the authorized operations. There is no topology
+// description plugin (KIP-1331), so descriptions are never stored.
 
 #include <fmt/format.h>
 
@@ -145,7 +145,7 @@ void describe_streams_groups(Turn& turn, const Call& call, const protocol::Strea
       described.topology_description_status =
           request.include_topology_description ? description_not_stored : description_not_requested;
   }
-  // The group may have changed by records that are not committed yet.
+  // The description may reflect uncommitted records, so respond only after they are committed.
   reply_when_settled(turn, call, std::move(response));
 }
 

@@ -1,4 +1,4 @@
-// Prints the state of a shard that a restart must restore from the log.
+// Formats the part of a shard's state that a restart must restore from the log.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -16,7 +16,7 @@ std::string line_of(const std::string& id, const ClassicGroup& group) {
   if (group.state != ClassicState::empty && group.state != ClassicState::stable) {
     return fmt::format("group {} rebalancing\n", id);
   }
-  // The log stores the state timestamp only for empty groups, where the expiry of offsets depends on it.
+  // The state timestamp is included only for empty groups, where offset expiration depends on it.
   std::string line = fmt::format("group {} classic {} generation {} type {} protocol {} leader {} since {}\n", id,
                                  state_name(group.state), group.generation, text_of(group.protocol_type),
                                  text_of(group.protocol_name), text_of(group.leader),

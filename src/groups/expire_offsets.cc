@@ -8,9 +8,9 @@
 namespace moldau::groups {
 namespace {
 
-// Since when the offset has been unused; null if it is in use.
+// The time from which the offset's retention period is measured; null if the offset is in use and cannot expire.
 std::optional<int64_t> unused_since_ms(const Group& group, const std::string& topic, const CommittedOffset& offset) {
-  if (std::holds_alternative<ShareGroup>(group.kind)) return std::nullopt;  // it keeps no offsets here
+  if (std::holds_alternative<ShareGroup>(group.kind)) return std::nullopt;  // no committed offsets
   if (!std::holds_alternative<ClassicGroup>(group.kind))
     return is_subscribed(group, topic) ? std::nullopt : std::optional(offset.commit_timestamp_ms);
   const auto& classic = std::get<ClassicGroup>(group.kind);
@@ -33,7 +33,7 @@ bool is_expired(const Turn& turn, const Group& group, const OffsetKey& key, cons
 
 bool may_vanish(const Group& group) { return type_of(group) != GroupType::share && is_empty(group); }
 
-// False if not all tombstones have fitted.
+// Returns false if the tombstone limit was reached.
 bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   bool all_expired = true;
   size_t expired = 0;
@@ -57,9 +57,9 @@ bool expire_group(Turn& turn, const Group& group, Tombstones& tombstones) {
   return true;
 }
 
-// False if not all have fitted.
+// Returns false if the tombstone limit was reached first.
 bool add_offsets_of_deleted_topics(ShardState& shard, Tombstones& tombstones) {
-  // Pending ones first, or a transaction could commit them in a group that the search has passed.
+  // Pending transactional offsets go first; otherwise a transaction could commit them to an already scanned group.
   if (shard.cleanup.deleted_topics_from.empty())
     for (const auto& [producer_id, offsets] : shard.offsets.pending())
       for (const auto& [key, offset] : offsets)
@@ -109,7 +109,7 @@ void delete_topics(Turn& turn, std::span<const DeletedTopic> topics) {
 
 void continue_deleting_topics(Turn& turn, Tombstones& tombstones) {
   if (turn.shard.cleanup.deleted_topics.empty() || tombstones.is_full()) return;
-  // An append may still fail.
+  // Keep the deleted topics until no tombstones are in flight, because an append may still fail.
   if (add_offsets_of_deleted_topics(turn.shard, tombstones) && tombstones.is_idle())
     turn.shard.cleanup.deleted_topics.clear();
   tombstones.flush();

@@ -11,7 +11,7 @@ constexpr int64_t day_ms = 24 * 60 * minute_ms;
 // Offsets expire after one day; expiry runs every ten minutes.
 GroupConfig one_day() { return {.offsets_retention_ms = day_ms}; }
 
-TEST(OffsetExpiry, of_a_simple_group_counts_from_each_commit) {
+TEST(OffsetExpiry, simple_group_offsets_expire_by_commit_timestamp) {
   TestWorld world(one_day());
   Member simple{world};
   simple.commit("t", 0, 1);
@@ -27,7 +27,7 @@ TEST(OffsetExpiry, of_a_simple_group_counts_from_each_commit) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
-TEST(OffsetExpiry, of_an_empty_group_counts_from_when_it_became_empty) {
+TEST(OffsetExpiry, empty_group_offsets_expire_by_state_timestamp) {
   TestWorld world(one_day());
   Member a{world};
   a.session_timeout_ms = 1'800'000;
@@ -46,7 +46,7 @@ TEST(OffsetExpiry, of_an_empty_group_counts_from_when_it_became_empty) {
   EXPECT_EQ(committed(world, "g", "t", 0), -1);
 }
 
-TEST(OffsetExpiry, a_stable_group_loses_offsets_of_unsubscribed_topics) {
+TEST(OffsetExpiry, stable_group_expires_offsets_of_unsubscribed_topics) {
   TestWorld world(one_day());
   Member a{world};
   a.session_timeout_ms = 1'800'000;

@@ -37,7 +37,7 @@ ErrorCode delete_group(TestWorld& world, const std::string& group) {
   return world.ask<DeleteGroupsResponse>(request, 2).results.front().error_code;
 }
 
-TEST(DescribeGroups, follows_a_group_through_its_states) {
+TEST(DescribeGroups, reports_each_group_state) {
   TestWorld world;
   Member a{world};
   EXPECT_EQ(describe(world, "g", 5).group_state, "Dead");
@@ -80,7 +80,7 @@ TEST(DescribeGroups, does_not_show_a_group_that_is_not_committed_yet) {
   EXPECT_EQ(describe(world, "g").group_state, "PreparingRebalance");
 }
 
-TEST(ListGroups, filters_by_state_and_type_in_any_case) {
+TEST(ListGroups, filters_by_state_and_type_case_insensitively) {
   TestWorld world;
   Member stable{world}, simple{world};
   stable.group = "stable";
@@ -125,7 +125,7 @@ TEST(DeleteGroups, changes_nothing_if_the_tombstones_cannot_be_stored) {
   const auto token = world.send(request, 2);
   world.fail(ErrorCode::not_leader_or_follower);
   const auto response = world.answer<DeleteGroupsResponse>(token);
-  ASSERT_EQ(response.results.size(), 2u);  // a duplicate name is answered once
+  ASSERT_EQ(response.results.size(), 2u);  // a duplicate group id gets a single result
   EXPECT_EQ(response.results[0].error_code, ErrorCode::not_coordinator);
   EXPECT_EQ(world.shard().durable_state(), before);
   EXPECT_EQ(world.shard().stats().offsets, 1u);
@@ -145,7 +145,7 @@ TEST(DeleteGroups, also_deletes_an_offset_whose_commit_is_in_flight) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
-TEST(CoordinatorShard, refuses_all_requests_except_heartbeats_while_loading) {
+TEST(CoordinatorShard, rejects_all_requests_except_heartbeats_while_loading) {
   CoordinatorShard shard = shard_for_test();
   const auto refused = [&](const Request& request, int16_t version) {
     auto output = shard.step({.token = 1, .version = version}, request, 0);

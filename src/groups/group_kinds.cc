@@ -7,7 +7,7 @@
 namespace moldau::groups {
 namespace {
 
-// One function for each kind of group.
+// Overload set for std::visit, with one function per group type.
 template <class... Functions>
 struct Cases : Functions... {
   using Functions::operator()...;
@@ -56,7 +56,7 @@ bool is_empty(const Group& group) {
 bool is_subscribed(const Group& group, std::string_view topic) {
   return std::visit(Cases{[&](const ClassicGroup& classic) { return is_subscribed(classic, topic); },
                           [&](const ConsumerGroup& consumer) { return consumer.is_subscribed(topic); },
-                          [](const ShareGroup&) { return false; },  // it has no offsets here
+                          [](const ShareGroup&) { return false; },  // no committed offsets
                           [&](const StreamsGroup& streams) { return is_subscribed(streams, topic); }},
                     group.kind);
 }

@@ -1,4 +1,4 @@
-// What can be asked of a group of any type.
+// Operations common to all group types.
 #pragma once
 
 #include <string>
@@ -11,13 +11,13 @@ namespace moldau::groups {
 
 [[nodiscard]] GroupType type_of(const Group& group);
 [[nodiscard]] std::string_view type_name(GroupType type);
-// As Kafka names the state in ListGroups.
+// Kafka's name for the state, as reported by ListGroups.
 [[nodiscard]] std::string_view state_name(const Group& group);
-// Whether it has no members, so that it may be deleted or become a group of another type.
+// Whether the group has no members, so that it can be deleted or converted to another type.
 [[nodiscard]] bool is_empty(const Group& group);
 // Whether a member subscribes to the topic. If the subscriptions are unknown, all topics count as subscribed.
 [[nodiscard]] bool is_subscribed(const Group& group, std::string_view topic);
-// Tombstones for all that the group has stored, except its offsets.
+// Adds tombstones for all of the group's records except its offsets.
 void add_group_tombstones(const Group& group, std::vector<CoordinatorRecord>& records);
 
 }  // namespace moldau::groups

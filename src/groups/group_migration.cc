@@ -11,7 +11,7 @@ namespace moldau::groups {
 namespace {
 
 std::unexpected<Refusal> refuse_upgrade(const std::string& group_id, std::string_view reason) {
-  log_info("group {}: a member of the consumer protocol cannot join this classic group: {}", group_id, reason);
+  log_info("group {}: cannot upgrade the classic group for a joining consumer protocol member: {}", group_id, reason);
   return fail(Refusal{ErrorCode::group_id_not_found,
                       fmt::format("Cannot upgrade the classic group {} to a consumer group: {}.", group_id, reason)});
 }
@@ -63,7 +63,7 @@ ClassicMember converted(const ConsumerMember& from) {
 result<GroupChange, Refusal> upgrade(Turn& turn, const std::string& group_id, const ClassicGroup& group) {
   const metadata::ConsumerGroupsConfig& config = turn.shard.config.consumer;
   if (!config.may_upgrade) return refuse_upgrade(group_id, "group.consumer.migration.policy forbids it");
-  if (!uses_consumer_protocol(group)) return refuse_upgrade(group_id, "its members are no consumers");
+  if (!uses_consumer_protocol(group)) return refuse_upgrade(group_id, "it does not use the consumer embedded protocol");
   if (std::cmp_greater(group.members.size(), config.max_size))
     return refuse_upgrade(group_id, "it has more members than group.consumer.max.size allows");
   refresh_view(turn, group_id);
@@ -95,10 +95,11 @@ void release_classic_members(Turn& turn, const std::string& group_id) {
     restart_consumer_session(turn, group_id, id, member.session_timeout_ms);
   }
   if (!group->members.empty())
-    log_info("group {}: turned from a classic into a consumer group with {} members", group_id, group->members.size());
+    log_info("group {}: upgraded from a classic group to a consumer group with {} members", group_id,
+             group->members.size());
 }
 
-// Whether all members support one of the protocols. The coordinator sees to that, but the records may be anybody's.
+// Whether some protocol is supported by all members. JoinGroup enforces this, but replayed records may violate it.
 static bool has_common_protocol(const ConsumerGroup& group) {
   return std::ranges::any_of(group.members().begin()->second->classic->supported_protocols,
                              [&](const auto& offered) { return group.classic_members_support(offered.name); });
@@ -137,9 +138,10 @@ InFlight& downgrade(Turn& turn, GroupChange change) {
   Group& made = *find_group(turn.shard, id);
   const ClassicRef at{made.id, std::get<ClassicGroup>(made.kind)};
   for (const auto& [member_id, member] : at.group.members) restart_session(turn, at, member);
-  log_info("group {}: turned from a consumer into a classic group with {} members", id, at.group.members.size());
+  log_info("group {}: downgraded from a consumer group to a classic group with {} members", id,
+           at.group.members.size());
   prepare_rebalance(turn, at);
-  // A rebalance may have requested appends of its own.
+  // Look the append up again, because the rebalance may have added more.
   return *std::ranges::find(turn.shard.in_flight, append, &InFlight::id);
 }
 

@@ -1,8 +1,8 @@
-// Groups change between the classic and the consumer protocol while they have members (KIP-848, "migration").
+// Online migration of non-empty groups between the classic and consumer protocols (KIP-848).
 //
-// A classic group becomes a consumer group when a member joins with the consumer protocol, and turns back when the last
-// such member is gone. Members of the classic protocol stay what they are: the coordinator speaks it with them in a
-// consumer group too (classic_members.cc).
+// A classic group is upgraded to a consumer group when a member joins with the consumer protocol, and downgraded when
+// the last such member leaves. Classic protocol members keep using their protocol within a consumer group
+// (classic_members.cc).
 #pragma once
 
 #include <string>
@@ -13,15 +13,16 @@
 
 namespace moldau::groups {
 
-// Returns what a classic group with members is as a consumer group, if the settings and the members allow it.
+// Returns the change that converts a non-empty classic group to a consumer group, or GROUP_ID_NOT_FOUND if the
+// configuration or the members do not allow it.
 [[nodiscard]] result<GroupChange, Refusal> upgrade(Turn& turn, const std::string& group_id, const ClassicGroup& group);
-// Call this before the upgrade is committed. Requests that wait in a rebalance get REBALANCE_IN_PROGRESS.
+// Fails pending JoinGroup and SyncGroup requests with REBALANCE_IN_PROGRESS. Call it before committing the upgrade.
 void release_classic_members(Turn& turn, const std::string& group_id);
 
-// Whether all of the group's members, of which there are some, speak the classic protocol, and may do so among
-// themselves.
+// Whether the group is non-empty, all members use the classic protocol and share an assignor, and
+// group.consumer.migration.policy and group.max.size allow a downgrade.
 [[nodiscard]] bool may_downgrade(const GroupConfig& config, const ConsumerGroup& group);
-// Adds the conversion to `change` and requests its append. The classic group rebalances.
+// Adds the conversion to `change`, appends it, and starts a rebalance of the resulting classic group.
 InFlight& downgrade(Turn& turn, GroupChange change);
 
 }  // namespace moldau::groups

@@ -1,4 +1,4 @@
-// Groups that change between the classic and the consumer protocol while they have members.
+// Tests for online migration between the classic and consumer protocols.
 
 #include <gtest/gtest.h>
 
@@ -18,13 +18,13 @@ struct GroupMigrationTest : ::testing::Test {
     const auto listed = world.ask<protocol::ListGroupsResponse>(GroupPage(), 5).groups;
     return listed.empty() ? "none" : listed[0].group_type + " " + listed[0].group_state;
   }
-  // What a classic member got from SyncGroup.
+  // The number of partitions in a classic member's SyncGroup response.
   size_t assigned(const SyncGroupResponse& response) {
     protocol::Reader reader(ByteView(response.assignment).subspan(2));
     const auto assignment = protocol::decode<protocol::ConsumerProtocolAssignment>(reader, 1);
     return assignment->assigned_partitions.empty() ? 0 : assignment->assigned_partitions[0].partitions.size();
   }
-  // Joins and syncs in a group that has a member of the consumer protocol: there is nobody to wait for.
+  // Joins and syncs in a consumer group, where neither request waits for other members.
   SyncGroupResponse join_and_sync(Member& member) {
     member.join();
     EXPECT_EQ(member.take_join().error_code, ErrorCode::none);
@@ -44,7 +44,7 @@ struct GroupMigrationTest : ::testing::Test {
   ConsumerClient consumer{world, "new"};
 };
 
-TEST_F(GroupMigrationTest, a_classic_group_takes_members_of_the_consumer_protocol) {
+TEST_F(GroupMigrationTest, classic_group_is_upgraded_when_a_consumer_member_joins) {
   classic.join();
   world.advance(3'000);
   classic.take_join();
@@ -72,14 +72,14 @@ TEST_F(GroupMigrationTest, a_classic_group_takes_members_of_the_consumer_protoco
   EXPECT_EQ(world.shard().durable_state(), before);
 }
 
-TEST_F(GroupMigrationTest, a_classic_member_joins_a_consumer_group_and_inherits_it) {
+TEST_F(GroupMigrationTest, consumer_group_is_downgraded_when_only_classic_members_remain) {
   consumer.beat();
   EXPECT_EQ(consumer.owned.size(), 4u);
   world.advance(1'000);
   EXPECT_EQ(assigned(join_and_sync(classic)), 0u);
   consumer.beat();
   consumer.beat();
-  EXPECT_EQ(beat(classic), ErrorCode::rebalance_in_progress) << "partitions are free for it";
+  EXPECT_EQ(beat(classic), ErrorCode::rebalance_in_progress) << "its target partitions have been released";
   EXPECT_EQ(assigned(join_and_sync(classic)), 2u);
 
   consumer.leave();
@@ -92,8 +92,8 @@ TEST_F(GroupMigrationTest, a_classic_member_joins_a_consumer_group_and_inherits_
   EXPECT_EQ(type(), "classic Stable") << "the group is stored with its last assignment";
 }
 
-// Its members would begin at auto.offset.reset.
-TEST_F(GroupMigrationTest, offsets_stay_visible_while_an_empty_group_is_created_anew) {
+// Otherwise its members would fall back to auto.offset.reset.
+TEST_F(GroupMigrationTest, offsets_stay_visible_while_an_empty_group_is_recreated) {
   consumer.beat();
   consumer.leave();
   classic.commit("t", 0, 7);
@@ -104,7 +104,7 @@ TEST_F(GroupMigrationTest, offsets_stay_visible_while_an_empty_group_is_created_
   world.release();
 }
 
-TEST_F(GroupMigrationTest, a_protocol_that_is_named_twice_counts_once) {
+TEST_F(GroupMigrationTest, duplicate_protocols_are_ignored) {
   consumer.beat();
   world.advance(1'000);
   classic.protocols.push_back(classic.protocols[0]);
@@ -115,7 +115,7 @@ TEST_F(GroupMigrationTest, a_protocol_that_is_named_twice_counts_once) {
   EXPECT_EQ(classic.take_join().protocol_name, "range");
 }
 
-TEST_F(GroupMigrationTest, the_policy_may_forbid_it) {
+TEST_F(GroupMigrationTest, migration_policy_can_disable_migration) {
   GroupConfig config;
   config.consumer.may_upgrade = config.consumer.may_downgrade = false;
   TestWorld strict(config);
@@ -144,7 +144,7 @@ TEST_F(GroupMigrationTest, a_classic_member_gets_its_id_before_its_subscription_
   EXPECT_EQ(world.ask<JoinGroupResponse>(request, 5).error_code, ErrorCode::inconsistent_group_protocol);
 }
 
-TEST_F(GroupMigrationTest, a_failed_upgrade_leaves_the_classic_group) {
+TEST_F(GroupMigrationTest, failed_upgrade_restores_the_classic_group) {
   classic.join();
   world.advance(3'000);
   classic.take_join();
@@ -157,7 +157,7 @@ TEST_F(GroupMigrationTest, a_failed_upgrade_leaves_the_classic_group) {
   EXPECT_EQ(type(), "classic Stable");
   EXPECT_EQ(beat(classic), ErrorCode::none);
   world.advance(classic.session_timeout_ms + 1);
-  EXPECT_EQ(beat(classic), ErrorCode::unknown_member_id) << "its session still ends";
+  EXPECT_EQ(beat(classic), ErrorCode::unknown_member_id) << "its session still expires";
 }
 
 TEST_F(GroupMigrationTest, classic_members_that_do_not_rejoin_are_removed) {

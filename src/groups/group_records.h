@@ -23,7 +23,8 @@ namespace moldau::groups {
 [[nodiscard]] CoordinatorRecord offset_record(const OffsetKey& key, const CommittedOffset& offset);
 [[nodiscard]] CoordinatorRecord offset_tombstone(const OffsetKey& key);
 
-// The group with the given assignments by member id (empty if missing) instead of the members' current ones. Version 3.
+// A version 3 group metadata record. Uses `assignments`, keyed by member id, instead of the members' current
+// assignments; members without an entry get an empty one.
 [[nodiscard]] CoordinatorRecord group_record(const std::string& group_id, const ClassicGroup& group,
                                              const std::map<std::string, Bytes>& assignments);
 // A new group: generation 0, no members.
@@ -57,7 +58,7 @@ struct UnknownRecord {
 using ParsedRecord = std::variant<OffsetRecord, ClassicGroupRecord, RecordOfConsumerGroup, RecordOfShareGroup,
                                   RecordOfStreamsGroup, UnknownRecord>;
 
-// The error describes why the bytes are not a valid record, for the log.
+// On failure, returns a loggable description of why the record is invalid.
 [[nodiscard]] result<ParsedRecord, std::string> parse_record(ByteView key, std::optional<ByteView> value);
 
 }  // namespace moldau::groups

@@ -5,14 +5,15 @@
 namespace moldau::groups {
 namespace {
 
-// What a request adds to an existing group. The values are the levels that reject it.
+// How a request grows an existing group. Each value is the lowest alarm level that rejects it.
 enum class Growth : uint8_t {
   new_entries = std::to_underlying(AlarmLevel::no_new_members),
   larger_entries = std::to_underlying(AlarmLevel::no_growth),
   nothing,
 };
 
-// Clients keep such things as timestamps there, whose length varies.
+// Offset metadata up to this size never counts as growth: clients store variable-length values there, such as
+// timestamps.
 constexpr size_t short_metadata_bytes = 32;
 
 bool adds_offsets(const OffsetStore& offsets, const auto& commit) {
@@ -26,7 +27,7 @@ bool adds_offsets(const OffsetStore& offsets, const auto& commit) {
   return false;
 }
 
-// After any error, such as a lost connection, clients send all fields of a heartbeat again.
+// After any error, such as a disconnect, clients send a full heartbeat, so a non-null field may be unchanged.
 bool repeats(const auto& sent, const auto& stored) { return !sent || sent == stored; }
 
 bool repeats_topics(const std::optional<std::vector<std::string>>& sent, const std::vector<std::string>& stored) {
@@ -43,7 +44,7 @@ bool repeats_member(const protocol::ShareGroupHeartbeatRequest& sent, const Shar
   return repeats_topics(sent.subscribed_topic_names, member.topics);
 }
 
-// Its task offsets are only hints, which the heartbeat drops instead.
+// Task offsets are not compared: they are only hints, which the heartbeat handler drops instead.
 bool repeats_member(const protocol::StreamsGroupHeartbeatRequest& sent, const StreamsMember& member) {
   const auto is_known = [&member](const auto& tag) {
     const auto known = member.client_tags.find(tag.key);
@@ -58,7 +59,7 @@ template <class Kind>
 Growth growth_by_heartbeat(const Group& group, const Call& call, const auto& sent) {
   const Kind* const kind = std::get_if<Kind>(&group.kind);
   const auto member = kind == nullptr ? nullptr : kind->find(sent.member_id);
-  // With another epoch, it must learn that it is no member any more.
+  // An unknown member with a nonzero epoch is let through so that it gets UNKNOWN_MEMBER_ID.
   if (member == nullptr) return sent.member_epoch == 0 ? Growth::new_entries : Growth::nothing;
   const bool is_same =
       call.client_id == member->client_id && repeats(sent.rack_id, member->rack_id) && repeats_member(sent, *member);
@@ -69,7 +70,7 @@ Growth growth_of(const ShardState& shard, const Group& group, const Call& call, 
   using enum Growth;
   if (const auto* commit = std::get_if<protocol::OffsetCommitRequest>(&request))
     return adds_offsets(shard.offsets, *commit) ? new_entries : nothing;
-  if (const auto* commit = std::get_if<TransactionalCommit>(&request))  // pending offsets lie beside the committed ones
+  if (const auto* commit = std::get_if<TransactionalCommit>(&request))  // pending offsets use additional memory
     return adds_offsets(shard.offsets, commit->request) ? new_entries : larger_entries;
   if (const auto* consumer = std::get_if<ConsumerHeartbeat>(&request))
     return growth_by_heartbeat<ConsumerGroup>(group, call, consumer->request);

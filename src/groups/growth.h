@@ -1,5 +1,5 @@
-// Which requests may make a coordinator hold more memory than before, and must wait during a memory alarm. Stable
-// groups need none of them: their members send heartbeats, overwrite their offsets, and may leave.
+// Identifies requests that can increase a coordinator's memory usage, which get a retriable error during a memory
+// alarm. Stable groups are unaffected: their members can still heartbeat, overwrite their offsets, and leave.
 #pragma once
 
 #include "groups/shard_state.h"

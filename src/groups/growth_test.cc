@@ -8,7 +8,7 @@ namespace {
 
 constexpr ErrorCode must_wait = ErrorCode::coordinator_load_in_progress;
 
-TEST(MemoryAlarm, stops_new_groups_before_new_members) {
+TEST(MemoryAlarm, blocks_new_groups_before_new_members) {
   TestWorld world;
   ConsumerClient first{world, "first"}, second{world, "second"}, third{world, "third"}, stranger{world, "s", "other"};
   first.beat();
@@ -22,7 +22,7 @@ TEST(MemoryAlarm, stops_new_groups_before_new_members) {
   EXPECT_EQ(first.leave().error_code, ErrorCode::none);
 }
 
-TEST(MemoryAlarm, lets_a_member_repeat_its_subscription_after_a_restart) {
+TEST(MemoryAlarm, allows_resending_an_unchanged_subscription_after_a_restart) {
   TestWorld world;
   ConsumerClient member{world, "member"};
   member.beat();
@@ -40,7 +40,7 @@ TEST(MemoryAlarm, lets_a_member_repeat_its_subscription_after_a_restart) {
   EXPECT_EQ(heartbeat({"t", "u"}), ErrorCode::none);
 }
 
-TEST(MemoryAlarm, stops_rebalances_and_transactions_last) {
+TEST(MemoryAlarm, blocks_rebalances_and_transactions_only_at_the_highest_level) {
   TestWorld world;
   Member member{world};
   settle(world, {&member});

@@ -1,5 +1,5 @@
-// Strings as Java sees them, in UTF-16 code units. Kafka hashes, measures and sorts ids and metadata this way. Each
-// invalid byte counts as U+FFFD.
+// Java string semantics, based on UTF-16 code units. Kafka hashes, measures and sorts ids and metadata this way. Each
+// invalid UTF-8 byte counts as U+FFFD.
 #pragma once
 
 #include <cstdint>

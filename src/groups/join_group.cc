@@ -46,6 +46,7 @@ bool has_room(const ShardState& shard, ClassicGroup& group, std::string_view mem
     case dead:
       return true;
     case preparing_rebalance:
+      // Count only members that have rejoined, so that a group above group.max.size shrinks to the limit (KIP-389).
       return (member != nullptr && member->awaiting_join) || group.awaiting_join < shard.config.max_group_size;
     case completing_rebalance:
     case stable:
@@ -90,15 +91,15 @@ void add_and_rebalance(Turn& turn, const ClassicRef& at, const Joining& joining,
   member.awaiting_join = joining.parked();
   if (at.group.state == preparing_rebalance && at.group.previous_state == empty) at.group.new_member_added = true;
   const ClassicMember& added = add_member(at.group, std::move(member), joining.request.protocol_type);
-  // The member sends no heartbeats before its first generation, so give it a long session; it still expires if the
-  // client disappears.
+  // A new member sends no heartbeats until it joins its first generation, so use a long timeout. The member still
+  // expires if the client disappears.
   restart_session(turn, at, added, turn.shard.config.new_member_join_timeout_ms);
   rebalance_or_complete(turn, at);
 }
 
-// A static member that restarted joins without its member id and gets a new one in place of the old (KIP-345). In a
-// stable group with the same protocol this causes no rebalance, and from version 9 on the leader is told to skip the
-// assignment (KIP-814).
+// A restarted static member joins without a member id and gets a new one, which fences the old id (KIP-345). This does
+// not trigger a rebalance if the group is stable and its selected protocol is unchanged. In version 9 and later, the
+// response tells the leader to skip the assignment (KIP-814).
 void replace_static_member(Turn& turn, const ClassicRef& at, const Joining& joining, const std::string& old_id,
                            const std::string& new_id) {
   ClassicGroup& group = at.group;
@@ -128,6 +129,7 @@ void replace_static_member(Turn& turn, const ClassicRef& at, const Joining& join
   restart_session(turn, at, member);
   update_member(turn, at, member, joining);
 
+  // The leader may be computing an assignment for the old member id, which would leave the new id without partitions.
   if (group.state == completing_rebalance) return prepare_rebalance(turn, at);
   if (group.state != stable) return maybe_complete_join(turn, at);
   if (group.protocol_name != select_protocol(group)) return rebalance_or_complete(turn, at);
@@ -151,8 +153,8 @@ void join_new(Turn& turn, const ClassicRef& at, const Joining& joining) {
     return replace_static_member(turn, at, joining, old_id, member_id);
   }
   if (joining.call.version < 4) return add_and_rebalance(turn, at, joining, member_id);
-  // From version 4 on, the client must rejoin with the id that it gets here. Otherwise a lost response would leave a
-  // member that no client knows of (KIP-394).
+  // In version 4 and later, the client must rejoin with the member id returned here. Otherwise every lost response
+  // would leave an orphaned member in the group (KIP-394).
   group.pending_join.insert(member_id);
   turn.shard.deadlines.set({DeadlineKind::session, at.id, member_id}, turn.now_ms + request.session_timeout_ms);
   refuse_join(turn, joining, member_id, ErrorCode::member_id_required);
@@ -163,13 +165,13 @@ void rejoin_completing(Turn& turn, const ClassicRef& at, const Joining& joining,
     update_member(turn, at, member, joining);
     return rebalance_or_complete(turn, at);
   }
-  // The response was lost: repeat it.
+  // The member probably missed the previous response, so resend it for the current generation.
   reply_join(turn, joining.parked(), joined_response(at.group, member));
 }
 
 void rejoin_stable(Turn& turn, const ClassicRef& at, const Joining& joining, ClassicMember& member) {
-  // A rejoining leader always triggers a rebalance, because it may have noticed new partitions. A follower does so only
-  // with changed metadata.
+  // A rejoining leader always triggers a rebalance, because it may have discovered new partitions. A follower triggers
+  // one only if its metadata changed.
   if (is_leader(at.group, member.id) || member.protocols != joining.protocols) {
     update_member(turn, at, member, joining);
     return rebalance_or_complete(turn, at);
@@ -205,8 +207,8 @@ void join_existing(Turn& turn, const ClassicRef& at, const Joining& joining) {
   }
 }
 
-// Returns the classic group with this id. Creates it if necessary, also in place of an empty group of another type.
-// Returns null if the request is answered already.
+// Returns the classic group with this id, creating it if necessary. The new group may replace an empty group of another
+// type. Returns null if the request has already been handled.
 Group* find_or_create(Turn& turn, const Joining& joining) {
   const std::string& id = joining.request.group_id;
   Group* group = find_group(turn.shard, id);
@@ -280,13 +282,14 @@ void finish_static_replacement(Turn& turn, StaticMemberReplaced& replaced, Error
     if (version >= 9) {
       response.skip_assignment = is_leader(*group, member->id);
     } else {
-      // Before version 9, there is no field to skip the assignment. Naming another leader has the same effect.
+      // Versions before 9 have no SkipAssignment field. Returning the old leader id has the same effect, because the
+      // member then acts as a follower.
       response.leader = replaced.old_leader.value_or("");
       response.members.clear();
     }
     return answer_join(turn, at, *member, std::move(response));
   }
-  // The new id could not be stored: restore the old one.
+  // The new member id could not be persisted, so restore the old one.
   response.members.clear();
   response.member_id = "";
   response.leader = replaced.old_leader.value_or("");

@@ -7,7 +7,7 @@
 namespace moldau::groups {
 namespace {
 
-TEST(JoinGroup, a_lone_member_waits_out_the_initial_delay_and_leads) {
+TEST(JoinGroup, first_member_becomes_leader_after_the_initial_delay) {
   TestWorld world;
   Member a{world};
   a.join();
@@ -30,7 +30,7 @@ TEST(JoinGroup, a_lone_member_waits_out_the_initial_delay_and_leads) {
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
 }
 
-TEST(JoinGroup, old_clients_join_without_coming_back_for_an_id) {
+TEST(JoinGroup, member_id_is_not_required_before_version_4) {
   TestWorld world;
   Member a{world};
   a.join_version = 3;
@@ -42,7 +42,7 @@ TEST(JoinGroup, old_clients_join_without_coming_back_for_an_id) {
   EXPECT_EQ(joined.member_id, joined.leader);
 }
 
-TEST(JoinGroup, version_0_takes_the_session_timeout_for_the_rebalance_timeout) {
+TEST(JoinGroup, version_0_uses_the_session_timeout_as_rebalance_timeout) {
   TestWorld world;
   Member a{world};
   a.join_version = 0;
@@ -51,13 +51,13 @@ TEST(JoinGroup, version_0_takes_the_session_timeout_for_the_rebalance_timeout) {
   a.join();
   world.advance(3'000);
   a.take_join();
-  world.advance(6'999);  // no SyncGroup within what would otherwise be the rebalance timeout
+  world.advance(6'999);  // no SyncGroup arrives within the implied rebalance timeout
   EXPECT_EQ(world.shard().stats().members, 1u);
   world.advance(1);
   EXPECT_EQ(world.shard().stats().members, 0u);
 }
 
-TEST(JoinGroup, refuses_what_kafka_refuses) {
+TEST(JoinGroup, rejects_invalid_requests_like_kafka) {
   TestWorld world;
   const auto refused = [&](auto change, int16_t version = 9) {
     Member member{world};
@@ -85,7 +85,7 @@ TEST(JoinGroup, errors_match_the_request_version) {
   EXPECT_EQ(recent.protocol_type, std::nullopt);
 }
 
-TEST(JoinGroup, members_of_another_protocol_type_or_without_a_common_protocol_are_refused) {
+TEST(JoinGroup, rejects_inconsistent_protocol_type_or_protocols) {
   TestWorld world;
   Member a{world};
   settle(world, {&a});
@@ -100,7 +100,7 @@ TEST(JoinGroup, members_of_another_protocol_type_or_without_a_common_protocol_ar
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
 }
 
-TEST(JoinGroup, the_protocol_with_most_votes_among_the_common_ones_is_chosen) {
+TEST(JoinGroup, selects_the_common_protocol_with_the_most_votes) {
   TestWorld world;
   Member a{world}, b{world}, c{world};
   a.protocols = {{"only-a", {}}, {"range", {}}, {"sticky", {}}};
@@ -112,7 +112,7 @@ TEST(JoinGroup, the_protocol_with_most_votes_among_the_common_ones_is_chosen) {
   EXPECT_EQ(b.take_join().protocol_name, "sticky");
 }
 
-TEST(JoinGroup, only_the_leader_sees_the_members) {
+TEST(JoinGroup, only_the_leader_receives_the_member_list) {
   TestWorld world;
   Member a{world}, b{world};
   a.join();
@@ -124,7 +124,7 @@ TEST(JoinGroup, only_the_leader_sees_the_members) {
   EXPECT_EQ(joined.leader, a.id);
 }
 
-TEST(JoinGroup, a_member_that_never_returns_with_its_id_delays_the_group_only_briefly) {
+TEST(JoinGroup, pending_member_delays_the_rebalance_until_its_session_expires) {
   TestWorld world;
   Member a{world};
   settle(world, {&a});
@@ -133,7 +133,7 @@ TEST(JoinGroup, a_member_that_never_returns_with_its_id_delays_the_group_only_br
   const auto given = world.ask<JoinGroupResponse>(ghost.join_request(), 9);
   EXPECT_EQ(given.error_code, ErrorCode::member_id_required);
   EXPECT_FALSE(given.member_id.empty());
-  // Meanwhile, a rejoining member waits for the one that got an id.
+  // The rebalance waits for the pending member.
   a.protocols = {{"range", subscription({"t", "u"})}};
   a.join();
   world.advance(19'999);
@@ -145,7 +145,7 @@ TEST(JoinGroup, a_member_that_never_returns_with_its_id_delays_the_group_only_br
   EXPECT_EQ(ghost.take_join().error_code, ErrorCode::unknown_member_id);
 }
 
-TEST(JoinGroup, a_member_with_a_new_id_may_join_a_group_that_has_become_empty) {
+TEST(JoinGroup, pending_member_can_join_after_the_group_becomes_empty) {
   TestWorld world;
   Member a{world}, b{world};
   settle(world, {&a});
@@ -156,14 +156,14 @@ TEST(JoinGroup, a_member_with_a_new_id_may_join_a_group_that_has_become_empty) {
   EXPECT_EQ(b.take_join().error_code, ErrorCode::none);
 }
 
-TEST(JoinGroup, a_full_group_refuses_new_members) {
+TEST(JoinGroup, full_group_rejects_new_members) {
   TestWorld world(GroupConfig{.max_group_size = 2});
   Member a{world}, b{world}, c{world};
   settle(world, {&a, &b});
   c.join();
   EXPECT_EQ(c.take_join().error_code, ErrorCode::group_max_size_reached);
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
-  // During a rebalance, the first members to join get the places, regardless of earlier membership.
+  // During a rebalance, members are admitted in join order, regardless of previous membership.
   a.protocols = {{"range", subscription({"u"})}};
   a.join();
   Member d{world};
@@ -173,7 +173,7 @@ TEST(JoinGroup, a_full_group_refuses_new_members) {
   EXPECT_EQ(b.take_join().error_code, ErrorCode::group_max_size_reached);
 }
 
-TEST(JoinGroup, a_lost_response_is_repeated_in_the_same_generation) {
+TEST(JoinGroup, retried_join_returns_the_same_generation) {
   TestWorld world;
   Member a{world}, b{world};
   a.join();
@@ -223,7 +223,7 @@ TEST(JoinGroup, cooperative_members_rejoin_with_their_partitions_and_keep_them) 
   EXPECT_EQ(as_text(b.take_sync().assignment), "parts of " + b.id);
 }
 
-TEST(JoinGroup, a_second_connection_of_a_member_replaces_the_first) {
+TEST(JoinGroup, second_join_request_replaces_the_parked_one) {
   TestWorld world;
   Member a{world}, b{world};
   settle(world, {&a, &b});
@@ -245,7 +245,7 @@ TEST(JoinGroup, a_protocol_listed_twice_counts_once) {
   EXPECT_EQ(a.take_join().error_code, ErrorCode::none);
 }
 
-TEST(JoinGroup, limits_the_metadata_that_the_leader_gets) {
+TEST(JoinGroup, limits_total_member_metadata_size) {
   TestWorld world(GroupConfig{.max_classic_group_bytes = 25'000});
   Member a{world}, b{world}, c{world};
   for (Member* member : {&a, &b, &c}) member->protocols = {{"range", Bytes(10'000, std::byte{0})}};

@@ -59,7 +59,7 @@ void add_group_lines(CoordinatorShard& shard, std::vector<std::string>& lines) {
   }
 }
 
-TEST(KafkasLog, gives_the_same_groups_and_offsets_as_in_kafka) {
+TEST(KafkaOffsetsLog, replay_yields_the_same_groups_and_offsets_as_kafka) {
   CoordinatorShard shard = shard_for_test();
   const auto records = lines_of("consumer-offsets.txt");
   ASSERT_FALSE(records.empty());

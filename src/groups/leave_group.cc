@@ -1,4 +1,4 @@
-// LeaveGroup, versions 0 to 5. From version 3 on, a request names any number of members, each with its own result.
+// LeaveGroup, versions 0 to 5. In version 3 and later, a request lists any number of members, each with its own result.
 
 #include <algorithm>
 
@@ -33,7 +33,7 @@ ErrorCode leave(Turn& turn, const ClassicRef& at, const LeaveGroupRequest::Membe
   std::string member_id;
   const ErrorCode error = resolve(at.group, leaving, member_id);
   if (error != ErrorCode::none) return error;
-  log_info("group {}: member {} left; reason: {}", at.id, member_id, leaving.reason.value_or("none given"));
+  log_info("group {}: member {} left; reason: {}", at.id, member_id, leaving.reason.value_or("not provided"));
   if (ClassicMember* member = find_member(at.group, member_id)) {
     answer_join(turn, at, *member, join_error("", ErrorCode::unknown_member_id));
     answer_sync(turn, *member, {.error_code = ErrorCode::unknown_member_id});

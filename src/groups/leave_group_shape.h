@@ -1,4 +1,5 @@
-// LeaveGroup before version 3 names one member, and has no list of members in its response.
+// Converts between LeaveGroup versions. Before version 3, the request identifies a single member and the response has
+// no member list.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,7 @@ namespace moldau::groups {
 
 [[nodiscard]] std::vector<protocol::LeaveGroupRequest::MemberIdentity> leaving_members(
     const protocol::LeaveGroupRequest& request, int16_t version);
-// The response in the shape of this version: an old one has the member's error as its own.
+// Converts the response to `version`. Before version 3, the member's error becomes the top-level error.
 [[nodiscard]] protocol::LeaveGroupResponse shaped(protocol::LeaveGroupResponse response, int16_t version);
 
 }  // namespace moldau::groups

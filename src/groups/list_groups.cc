@@ -1,4 +1,4 @@
-// ListGroups, versions 0 to 5. The broker reads the pages of all coordinators, and filters them.
+// ListGroups, versions 0 to 5. The broker pages through the groups of each coordinator shard and filters them.
 #include "groups/list_groups.h"
 
 #include <algorithm>
@@ -14,7 +14,7 @@ namespace {
 using protocol::ListGroupsResponse;
 
 std::string trimmed(std::string_view text) {
-  // Like Java's String.trim(), removes all characters up to and including the space.
+  // Like Java's String.trim(), strips leading and trailing characters up to U+0020.
   while (!text.empty() && static_cast<unsigned char>(text.front()) <= ' ') text.remove_prefix(1);
   while (!text.empty() && static_cast<unsigned char>(text.back()) <= ' ') text.remove_suffix(1);
   return std::string(text);
@@ -30,7 +30,7 @@ ListGroupsResponse::ListedGroup listed(const Group& group) {
   const auto* classic = std::get_if<ClassicGroup>(&group.kind);
   one.group_type = type_name(type_of(group));
   one.group_state = state_name(group);
-  // For all newer groups, Kafka uses the type's name in both fields.
+  // For non-classic groups, Kafka reports the group type as the protocol type.
   one.protocol_type = classic == nullptr ? one.group_type : classic->protocol_type.value_or("");
   return one;
 }

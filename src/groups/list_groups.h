@@ -1,4 +1,4 @@
-// GroupFilter: which groups a ListGroups request means, by state (KIP-518) and type (KIP-848).
+// GroupFilter applies the state filter (KIP-518) and type filter (KIP-848) of a ListGroups request.
 #pragma once
 
 #include <set>

@@ -8,7 +8,7 @@
 namespace moldau::groups {
 namespace {
 
-// Orders by content, and knows at once that a shared vector equals itself.
+// Compares by content, with a fast path for identical pointers.
 struct ByTopics {
   bool operator()(const std::vector<Uuid>* a, const std::vector<Uuid>* b) const { return a != b && *a < *b; }
 };
@@ -34,7 +34,7 @@ NumberedSubscriptions number_subscriptions(const AssignorInput& input) {
     MOLDAU_ASSERT(std::ranges::is_sorted(*member.topics));
     for (const Uuid& topic : *member.topics) {
       const auto number = numbers.find(topic);
-      MOLDAU_ASSERT_MSG(number != numbers.end(), "partition_counts has every subscribed topic");
+      MOLDAU_ASSERT_MSG(number != numbers.end(), "partition_counts must include every subscribed topic");
       topics.push_back(number->second);
     }
   }

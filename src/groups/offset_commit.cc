@@ -1,4 +1,4 @@
-// OffsetCommit, versions 2 to 10: from group members, and from consumers that assign partitions themselves.
+// OffsetCommit, versions 2 to 10, from group members and from consumers that use manual partition assignment.
 
 #include "base/mutant.h"
 #include "groups/commit_records.h"
@@ -17,15 +17,17 @@ using protocol::OffsetCommitResponse;
 ErrorCode validate_classic(const ClassicGroup& group, const OffsetCommitRequest& request) {
   const int32_t generation = request.generation_id_or_member_epoch;
   const bool is_empty_group = group.state == ClassicState::empty;
-  // A request without a generation comes from an administrator or a consumer that assigns partitions itself.
+  // A request without a generation comes from an admin client or a consumer that uses manual assignment.
   if (generation < 0 && is_empty_group) return ErrorCode::none;
   const bool claims_membership = generation >= 0 || !request.member_id.empty() || request.group_instance_id;
   if (!claims_membership) return ErrorCode::unknown_member_id;
   const ErrorCode error = validate_member(group, request.member_id, request.group_instance_id);
   if (error != ErrorCode::none) return error;
+  // Fence members of other generations: their commits could overwrite the offsets of a partition's current owner.
   if (generation != group.generation && !MOLDAU_MUTANT("commit-of-older-generation-taken"))
     return ErrorCode::illegal_generation;
-  // The member knows the new generation but has no assignment yet, so the offset belongs to the previous one.
+  // In CompletingRebalance, the member has the new generation but not its new assignment, so it may be committing for
+  // partitions that it no longer owns.
   return group.state == ClassicState::completing_rebalance ? ErrorCode::rebalance_in_progress : ErrorCode::none;
 }
 

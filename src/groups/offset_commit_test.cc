@@ -7,7 +7,7 @@
 namespace moldau::groups {
 namespace {
 
-TEST(OffsetCommit, a_consumer_without_membership_creates_a_simple_group) {
+TEST(OffsetCommit, non_member_commit_creates_a_simple_group) {
   TestWorld world;
   Member simple{world};
   simple.group = "simple";
@@ -45,7 +45,7 @@ TEST(OffsetCommit, is_visible_to_plain_reads_only_once_committed) {
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
-TEST(OffsetCommit, has_no_effect_if_it_cannot_be_stored) {
+TEST(OffsetCommit, failed_append_has_no_effect) {
   TestWorld world;
   Member simple{world};
   simple.commit("t", 0, 1);
@@ -58,7 +58,7 @@ TEST(OffsetCommit, has_no_effect_if_it_cannot_be_stored) {
   EXPECT_EQ(committed(world, "g", "t", 0, true), 1);
 }
 
-TEST(OffsetCommit, fails_with_the_one_before_it) {
+TEST(OffsetCommit, failed_append_also_fails_later_commits) {
   TestWorld world;
   Member simple{world}, other{.world = world, .group = "new"};
   simple.commit("t", 0, 1);
@@ -71,14 +71,14 @@ TEST(OffsetCommit, fails_with_the_one_before_it) {
   };
   world.fail(ErrorCode::kafka_storage_error);
   EXPECT_EQ(error_of(first), ErrorCode::not_coordinator);
-  EXPECT_EQ(error_of(second), ErrorCode::coordinator_not_available) << "this one is worth another try";
+  EXPECT_EQ(error_of(second), ErrorCode::coordinator_not_available) << "the error must be retriable";
   EXPECT_EQ(error_of(third), ErrorCode::coordinator_not_available);
   EXPECT_EQ(committed(world, "g", "t", 0, true), 1);
   EXPECT_EQ(world.shard().stats().offsets, 1u);
   EXPECT_TRUE(world.shard().stats().groups.contains({"classic", "Empty"}));
 }
 
-TEST(OffsetCommit, stays_in_effect_if_it_is_not_replicated_in_time) {
+TEST(OffsetCommit, can_take_effect_after_a_replication_timeout) {
   TestWorld world;
   Member simple{world};
   world.hold();
@@ -91,7 +91,7 @@ TEST(OffsetCommit, stays_in_effect_if_it_is_not_replicated_in_time) {
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
-TEST(OffsetCommit, members_need_their_id_and_generation) {
+TEST(OffsetCommit, validates_member_id_and_generation) {
   TestWorld world;
   Member a{world};
   settle(world, {&a});
@@ -108,7 +108,7 @@ TEST(OffsetCommit, members_need_their_id_and_generation) {
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
 }
 
-TEST(OffsetCommit, of_an_unknown_generation_in_an_unknown_group_depends_on_the_version) {
+TEST(OffsetCommit, unknown_group_error_depends_on_the_version) {
   TestWorld world;
   Member a{world};
   a.generation = 5;
@@ -117,7 +117,7 @@ TEST(OffsetCommit, of_an_unknown_generation_in_an_unknown_group_depends_on_the_v
   EXPECT_EQ(a.commit("t", 0, 1, 9), ErrorCode::group_id_not_found);
 }
 
-TEST(OffsetCommit, while_the_group_rebalances) {
+TEST(OffsetCommit, accepted_in_preparing_rebalance_but_not_in_completing_rebalance) {
   TestWorld world;
   Member a{world}, b{world};
   settle(world, {&a});
@@ -129,7 +129,7 @@ TEST(OffsetCommit, while_the_group_rebalances) {
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
 }
 
-TEST(OffsetCommit, metadata_is_limited_in_java_characters) {
+TEST(OffsetCommit, metadata_limit_counts_utf16_code_units) {
   TestWorld world(GroupConfig{.offset_metadata_max_length = 4});
   Member simple{world};
   auto request = simple.commit_request("t", 0, 1);
@@ -145,7 +145,7 @@ TEST(OffsetCommit, metadata_is_limited_in_java_characters) {
   EXPECT_EQ(committed(world, "g", "t", 1), -1);
 }
 
-TEST(OffsetCommit, answers_with_name_and_id_of_the_topic) {
+TEST(OffsetCommit, response_includes_topic_name_and_id) {
   TestWorld world;
   Member simple{world};
   auto request = simple.commit_request("t", 0, 1);
@@ -173,14 +173,14 @@ TEST(OffsetCommit, an_extreme_retention_time_is_harmless) {
   Member simple{world};
   auto request = simple.commit_request("t", 0, 1);
   request.retention_time_ms =
-      std::numeric_limits<int64_t>::max();  // as in Java, the sum overflows and lies in the past
+      std::numeric_limits<int64_t>::max();  // as in Java, the expiry time overflows into the past
   EXPECT_EQ(world.ask<OffsetCommitResponse>(request, 2).topics[0].partitions[0].error_code, ErrorCode::none);
   EXPECT_EQ(committed(world, "g", "t", 0), 1);
   world.advance(600'000);
   EXPECT_EQ(committed(world, "g", "t", 0), -1);
 }
 
-TEST(OffsetCommit, fifty_groups_keep_offsets_of_their_own) {
+TEST(OffsetCommit, offsets_are_isolated_between_groups) {
   TestWorld world;
   std::vector<Member> members;
   for (int i = 0; i < 50; ++i) members.push_back(Member{.world = world, .group = "group-" + std::to_string(i)});

@@ -12,7 +12,7 @@ ErrorCode validate(const Group* group) {
   if (group == nullptr) return ErrorCode::group_id_not_found;
   if (type_of(*group) == GroupType::share) return ErrorCode::group_id_not_found;
   const auto* classic = std::get_if<ClassicGroup>(&group->kind);
-  // The subscriptions of classic members with another protocol type are unknown.
+  // The coordinator cannot parse the subscriptions of a classic group with a non-consumer protocol type.
   const bool is_knowable =
       classic == nullptr || classic->state == ClassicState::empty || uses_consumer_protocol(*classic);
   return is_knowable ? ErrorCode::none : ErrorCode::non_empty_group;

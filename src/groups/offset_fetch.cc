@@ -34,9 +34,11 @@ AnsweredPartition answered(int32_t partition, const CommittedOffset& offset) {
   return one;
 }
 
-// Reads with require_stable see the latest offset, and wait until it is committed. Others see the committed one. But a
-// new leader does not know at first which that is, and must not take back what its predecessor has acknowledged. If its
-// followers are away for long, it shows the latest without waiting: who committed that has processed the records.
+// A fetch with require_stable reads the latest offset and waits for its record to be committed. Other fetches read the
+// last committed value. However, a new partition leader does not yet know which records are committed, and must not
+// return an offset older than one that the previous leader acknowledged. It therefore also reads the latest offset and
+// waits. If replication times out, it stops waiting. This is safe because the consumer that sent the offset has already
+// processed the records before it.
 bool sees_latest(const ShardState& shard, const OffsetFetchGroup& request) {
   return request.require_stable || (shard.unconfirmed != 0 && !MOLDAU_MUTANT("unconfirmed-offsets-taken-back"));
 }
@@ -62,6 +64,8 @@ void fetch_named(const ShardState& shard, const OffsetFetchGroup& request, bool 
       const OffsetEntry* entry = exists ? shard.offsets.find(id, topic.name, partition) : nullptr;
       const CommittedOffset* offset = nullptr;
       if (entry != nullptr && seen(shard, request, *entry)) offset = &*seen(shard, request, *entry);
+      // KIP-447: the client must retry until the transaction ends. If it resumed from the older offset and the
+      // transaction then committed, records would be processed twice.
       if (request.require_stable && shard.offsets.has_pending(id, topic.name, partition)) {
         out.partitions.push_back(no_offset(partition, ErrorCode::unstable_offset_commit));
       } else if (offset == nullptr || !own.includes(*offset)) {
@@ -111,7 +115,7 @@ ErrorCode validate(const Group& group, const OffsetFetchGroup& request) {
 
 void offset_fetch(Turn& turn, const Call& call, const OffsetFetchGroup& request) {
   const Group* group = find_group(turn.shard, request.group.group_id);
-  // Offsets outlive their group's kind: it may just be created anew, for members of the other protocol.
+  // Offsets survive a change of group type, so serve them even while the group is being recreated for another protocol.
   bool exists = group != nullptr;
   const bool is_known = exists && (sees_latest(turn.shard, request) || is_visible(*group));
   const ErrorCode error = is_known ? validate(*group, request) : ErrorCode::none;

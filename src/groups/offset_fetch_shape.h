@@ -1,4 +1,4 @@
-// Converts between OffsetFetch with one group (up to version 7) and with several groups (from version 8 on).
+// Converts between single-group OffsetFetch (up to version 7) and batched OffsetFetch (version 8 and later, KIP-709).
 #pragma once
 
 #include <vector>
@@ -10,7 +10,7 @@ namespace moldau::groups {
 // The requested groups; send each one to its own coordinator shard.
 [[nodiscard]] std::vector<OffsetFetchGroup> offset_fetch_groups(const protocol::OffsetFetchRequest& request,
                                                                 int16_t version);
-// Builds the response from the results, in the order of the groups; up to version 7 there must be exactly one.
+// Builds the response from the per-group results, in request order. Up to version 7 there must be exactly one.
 [[nodiscard]] protocol::OffsetFetchResponse offset_fetch_response(
     std::vector<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> groups, int16_t version);
 

@@ -17,7 +17,7 @@ TEST(OffsetFetch, a_missing_offset_is_not_an_error) {
   EXPECT_EQ(partition.error_code, ErrorCode::none);
 }
 
-TEST(OffsetFetch, null_topics_ask_for_all) {
+TEST(OffsetFetch, null_topic_list_fetches_all_offsets) {
   TestWorld world;
   Member simple{world};
   simple.commit("b", 1, 11);
@@ -36,7 +36,7 @@ TEST(OffsetFetch, null_topics_ask_for_all) {
   EXPECT_TRUE(world.ask<FetchedGroup>(request, 8).topics.empty());
 }
 
-TEST(OffsetFetch, ignores_offsets_of_a_topic_with_another_id) {
+TEST(OffsetFetch, ignores_offsets_with_a_different_topic_id) {
   TestWorld world;
   Member simple{world};
   auto commit = simple.commit_request("t", 0, 1);
@@ -102,7 +102,7 @@ TEST(OffsetDelete, removes_offsets_of_unsubscribed_topics) {
   }
 }
 
-TEST(OffsetDelete, refuses_what_kafka_refuses) {
+TEST(OffsetDelete, rejects_invalid_requests_like_kafka) {
   TestWorld world;
   OffsetDeleteRequest request;
   EXPECT_EQ(world.ask<OffsetDeleteResponse>(request, 0).error_code, ErrorCode::invalid_group_id);

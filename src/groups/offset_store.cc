@@ -95,7 +95,7 @@ void OffsetStore::settle(const OffsetKey& key, AppendId append) {
 void OffsetStore::revert(const OffsetKey& key, AppendId append) {
   if (find(key.group, key.topic, key.partition) == nullptr) return;
   OffsetEntry& at = entry(key);
-  if (at.before.empty() || at.before.back().append != append) return;  // a key that the append has changed twice
+  if (at.before.empty() || at.before.back().append != append) return;  // duplicate key, already reverted
   count_ += (at.before.back().value ? uint64_t{1} : 0) - (at.latest ? 1 : 0);
   at.latest = std::move(at.before.back().value);
   at.before.pop_back();

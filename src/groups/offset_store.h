@@ -1,8 +1,8 @@
 // The committed offsets of a coordinator shard, and the pending offsets of open transactions.
 //
-// Only replayed records change it. Offsets whose append is still in flight are in `latest`, while committed() returns
-// the previous value. When the append is committed, settle() discards the previous value; if it fails, revert()
-// restores it. Records replayed while loading are committed immediately.
+// The store changes only by replaying records. While an append is in flight, `latest` holds the new offset and
+// committed() returns the previous value. If the append commits, confirm() discards the previous value; if it fails,
+// revert() restores it. Records replayed without an append id are committed immediately.
 #pragma once
 
 #include <compare>
@@ -25,7 +25,7 @@ struct OffsetKey {
   friend auto operator<=>(const OffsetKey&, const OffsetKey&) = default;
 };
 
-// An offset, with the value before each append in flight, oldest first.
+// An offset and its undo history: the value before each in-flight append, oldest first.
 struct OffsetEntry {
   struct Before {
     AppendId append = 0;
@@ -39,7 +39,7 @@ struct OffsetEntry {
   }
 };
 
-// A pending offset before a record changed it; null if there was none. Restored if the record's append fails.
+// The previous value of a pending offset, or null if there was none. Restored if the append that changed it fails.
 struct PendingBefore {
   OffsetKey key;
   int64_t producer_id = -1;
@@ -51,7 +51,7 @@ using TopicOffsets = std::map<std::string, PartitionOffsets, std::less<>>;
 
 class OffsetStore {
  public:
-  // Apply a record; `append` is 0 if it is committed already.
+  // Applies an offset commit record. `append` is 0 if the record is already committed.
   void put(const OffsetKey& key, CommittedOffset offset, AppendId append);
   PendingBefore put_pending(const OffsetKey& key, CommittedOffset offset, int64_t producer_id);
   // Applies a tombstone. Also removes and returns the pending offsets of this partition.
@@ -59,11 +59,11 @@ class OffsetStore {
   // Removes and returns the pending offsets of a producer.
   std::vector<PendingBefore> end_transaction(int64_t producer_id);
 
-  // Call one of these for each key of an append: settle() when it is committed, revert() when it failed and all later
-  // ones have been reverted.
+  // Call one of these for each key of an append: confirm() when it commits, or revert() when it has failed and all
+  // later appends have been reverted.
   void settle(const OffsetKey& key, AppendId append);
   void revert(const OffsetKey& key, AppendId append);
-  // Undoes a change of a pending offset; the newest change first.
+  // Undoes a change to a pending offset. Changes must be undone newest first.
   void restore(PendingBefore before);
 
   // Null if the group has no offsets. Entries may lack a latest value.

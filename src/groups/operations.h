@@ -1,5 +1,5 @@
-// One function per request, each in the file of the same name. It adds the reply to the turn or parks the request.
-// Called by step() only while the shard is running.
+// Request handlers, each defined in the file of the same name. A handler either adds its response to the turn or parks
+// the request. step() calls them only while the shard is running.
 #pragma once
 
 #include <span>
@@ -31,7 +31,7 @@ void end_transaction(Turn& turn, const Call& call, const protocol::TransactionMa
 void restart_share_sessions(Turn& turn, const std::string& group_id, const ShareGroup& group);
 void share_session_expired(Turn& turn, const std::string& group_id, const std::string& member_id);
 void restart_streams_sessions(Turn& turn, const std::string& group_id, const StreamsGroup& group);
-// A member has missed its session timeout, or has not given up its tasks in time.
+// Removes a member whose session expired or that did not revoke its tasks within the rebalance timeout.
 void streams_deadline_passed(Turn& turn, const DeadlineKey& key);
 void note_initialized(Turn& turn, const std::string& group_id, const Partitions& partitions);
 
@@ -42,9 +42,9 @@ void delete_topics(Turn& turn, std::span<const DeletedTopic> topics);
 
 // The possible outcomes of an append.
 void settle_append(Turn& turn, AppendId id);
-void revert_appends(Turn& turn, AppendId first, ErrorCode error);  // this one and all later ones
+void revert_appends(Turn& turn, AppendId first, ErrorCode error);  // `first` and all later appends
 void time_out_append(Turn& turn, AppendId id);
-// Called when the new id of a static member has been stored, or could not be.
+// Called when the append that persists a static member's new id commits or fails.
 void finish_static_replacement(Turn& turn, StaticMemberReplaced& replaced, ErrorCode error);
 
 // Whether the group's creation is committed, so that readers may see it.

@@ -9,15 +9,15 @@
 namespace moldau::groups {
 namespace {
 
-// What of a topic is still to be given away, and to how many subscribers.
+// The unassigned partitions of a topic and the number of subscribers still to be served.
 struct Rest {
   int32_t first_partition = 0;
   int32_t partitions = 0;
   int32_t subscribers = 0;
 };
 
-// Returns the positions of the members: static ones by instance id, then the others by id. Static members keep their
-// partitions when they return with a new member id.
+// Returns member indexes in assignment order: static members by instance id, then dynamic members by member id. This
+// lets static members keep their partitions when they rejoin with a new member id (KIP-345).
 std::vector<std::size_t> in_order(const std::vector<SubscribedMember>& members) {
   std::vector<std::size_t> order(members.size());
   std::iota(order.begin(), order.end(), std::size_t{0});

@@ -1,4 +1,4 @@
-// The assignor `range`, see assignor.h. Returns the partitions of each member, in their order.
+// The `range` assignor; see assignor.h. Returns each member's partitions, in input order.
 #pragma once
 
 #include <vector>

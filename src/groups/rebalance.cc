@@ -21,8 +21,9 @@ void stop_waiting_for_sync(Turn& turn, const ClassicRef& at) {
   turn.shard.deadlines.cancel(sync_key(at));
 }
 
-// The first rebalance of an empty group waits for more members. The delay is extended while new members join, up to the
-// longest rebalance timeout (KIP-134).
+// The first rebalance of an empty group waits group.initial.rebalance.delay.ms, so that members starting together do
+// not each trigger a rebalance. The delay is extended while new members keep joining, up to the group's rebalance
+// timeout (KIP-134).
 void start_initial_delay(Turn& turn, const ClassicRef& at) {
   const int32_t delay = turn.shard.config.initial_rebalance_delay_ms;
   at.group.initial_delay_ms = delay;
@@ -51,7 +52,8 @@ void drop_members_not_joined(Turn& turn, const ClassicRef& at) {
     remove_member(at.group, id);
     cancel_session(turn, at, id);
   }
-  if (!gone.empty()) log_info("group {}: removed {} members that did not rejoin in time", at.id, gone.size());
+  if (!gone.empty())
+    log_info("group {}: removed {} members that did not rejoin within the rebalance timeout", at.id, gone.size());
 }
 
 void tell_new_generation(Turn& turn, const ClassicRef& at) {
@@ -61,6 +63,7 @@ void tell_new_generation(Turn& turn, const ClassicRef& at) {
     member.is_new = false;
     at.group.pending_sync.insert(id);
   }
+  // Without this deadline, a leader that heartbeats but never sends SyncGroup would block the group forever.
   turn.shard.deadlines.set(sync_key(at), turn.now_ms + rebalance_timeout_ms(at.group));
 }
 
@@ -79,7 +82,7 @@ void cancel_session(Turn& turn, const ClassicRef& at, const std::string& member_
 }
 
 void reply_join(Turn& turn, Parked to, protocol::JoinGroupResponse response) {
-  // From version 7 on the protocol name is nullable, and Kafka sends null instead of an empty name.
+  // In version 7 and later, the protocol name is nullable, and Kafka sends null instead of an empty name.
   if (to.version < 7) {
     response.protocol_type.reset();
     if (!response.protocol_name) response.protocol_name = "";
@@ -146,6 +149,7 @@ void rebalance_or_complete(Turn& turn, const ClassicRef& at) {
 
 void prepare_rebalance(Turn& turn, const ClassicRef& at) {
   ClassicGroup& group = at.group;
+  // The assignment that members are waiting for is now obsolete, so make them rejoin.
   if (group.state == completing_rebalance) fail_assignment(turn, at, ErrorCode::rebalance_in_progress);
   stop_waiting_for_sync(turn, at);
   const bool is_initial = group.state == empty;
@@ -166,7 +170,7 @@ void complete_join(Turn& turn, const ClassicRef& at) {
   turn.shard.deadlines.cancel(join_key(at));
   drop_members_not_joined(turn, at);
   if (!elect_joined_leader(group) && !group.members.empty()) {
-    // Only static members are left, and none has rejoined: wait once more.
+    // Only static members remain and none has rejoined, so there is no leader to compute an assignment. Keep waiting.
     turn.shard.deadlines.set(join_key(at), turn.now_ms + rebalance_timeout_ms(group));
     return;
   }
@@ -235,7 +239,7 @@ void session_expired(Turn& turn, const std::string& group_id, const std::string&
   if (member == nullptr) return;
   const bool is_waiting = !member->is_new && (member->awaiting_join || member->awaiting_sync);
   if (is_waiting || MOLDAU_MUTANT("session-never-ends"))
-    return;  // a waiting request proves that the client is alive; the response restarts the session
+    return;  // a parked request counts as a heartbeat; its response restarts the session timer
   log_info("group {}: removed member {}: no heartbeat within its session timeout", group_id, member_id);
   remove_and_rebalance(turn, at, member_id);
 }
@@ -261,7 +265,8 @@ void sync_deadline_passed(Turn& turn, const std::string& group_id) {
     remove_member(*group, id);
     cancel_session(turn, at, id);
   }
-  log_info("group {}: removed {} members that did not sync in time", group_id, late.size());
+  log_info("group {}: removed {} members that did not send SyncGroup within the rebalance timeout", group_id,
+           late.size());
   prepare_rebalance(turn, at);
 }
 

@@ -10,7 +10,7 @@ TEST(InitialRebalance, is_extended_while_members_join_up_to_the_rebalance_timeou
   std::vector<Member> members(10, Member{world});
   for (Member& member : members) member.rebalance_timeout_ms = 10'000;
   const int64_t start = world.now_ms;
-  for (Member& member : members) {  // one each second
+  for (Member& member : members) {  // one per second
     member.join();
     if (members[0].joined()) break;
     world.advance(1'000);
@@ -25,13 +25,13 @@ TEST(InitialRebalance, is_not_extended_without_new_members) {
   Member a{world}, b{world};
   a.join();
   b.join();
-  world.advance(3'000);  // b joined during the first delay, so there is a second one
+  world.advance(3'000);  // b joined during the first delay, which extends it
   EXPECT_FALSE(a.joined());
   world.advance(3'000);
   EXPECT_TRUE(a.joined());
 }
 
-TEST(InitialRebalance, without_a_delay_ends_immediately) {
+TEST(InitialRebalance, completes_immediately_with_zero_delay) {
   TestWorld world(GroupConfig{.initial_rebalance_delay_ms = 0});
   Member a{world};
   a.join();
@@ -51,11 +51,11 @@ TEST(Rebalance, ends_as_soon_as_all_members_have_rejoined) {
   EXPECT_EQ(a.take_join().members.size(), 3u);
 }
 
-TEST(Rebalance, removes_members_that_do_not_rejoin_within_the_longest_rebalance_timeout) {
+TEST(Rebalance, removes_members_that_do_not_rejoin_within_the_max_rebalance_timeout) {
   TestWorld world;
   Member a{world}, b{world}, c{world};
   a.rebalance_timeout_ms = 20'000;
-  b.rebalance_timeout_ms = 30'000;  // its max.poll.interval.ms; it hangs in its poll loop and only sends heartbeats
+  b.rebalance_timeout_ms = 30'000;  // max.poll.interval.ms; b is stuck in its poll loop and only heartbeats
   settle(world, {&a, &b});
   c.rebalance_timeout_ms = 5'000;
   c.join();
@@ -110,7 +110,7 @@ TEST(Session, a_commit_extends_the_session) {
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);
 }
 
-TEST(Session, a_waiting_member_needs_no_heartbeats) {
+TEST(Session, member_with_a_parked_join_needs_no_heartbeats) {
   TestWorld world;
   Member a{world}, b{world};
   a.rebalance_timeout_ms = b.rebalance_timeout_ms = 60'000;
@@ -166,7 +166,7 @@ TEST(Rebalance, the_last_member_leaving_empties_the_group) {
   TestWorld world;
   Member a{world};
   settle(world, {&a});
-  world.advance(10'000);  // its session ends
+  world.advance(10'000);  // the session expires
   const auto stats = world.shard().stats();
   EXPECT_EQ(stats.members, 0u);
   EXPECT_TRUE(stats.groups.contains({"classic", "Empty"}));

@@ -12,7 +12,8 @@ bool has(const PartitionEpochs& partitions, const Uuid& topic_id, int32_t partit
   return topic != partitions.end() && topic->second.contains(partition);
 }
 
-// Whether the member may still own one of these partitions. One that does not say counts as an owner.
+// Whether the member may still own any of `partitions`. Assumes that it does if the heartbeat omits the owned
+// partitions.
 bool may_own(const std::optional<Partitions>& owned, const PartitionEpochs& partitions) {
   if (!owned) return true;
   return std::ranges::any_of(*owned, [&](const auto& topic) {
@@ -38,6 +39,8 @@ ConsumerMember next_assignment(const ConsumerMember& member, const Reconciliatio
     }
   }
   ConsumerMember next = member;
+  // The member stays at its current epoch until it acknowledges the revocation. Until then it still owns the partitions
+  // and can commit their final offsets.
   if (!revoked.empty() && may_own(towards.owned, revoked) && !MOLDAU_MUTANT("partition-moves-before-it-is-revoked")) {
     move_to(next, epoch, MemberState::unrevoked_partitions);
     next.assigned = std::move(kept);
@@ -49,6 +52,7 @@ ConsumerMember next_assignment(const ConsumerMember& member, const Reconciliatio
     if (!towards.subscribed.contains(topic_id)) continue;
     for (const int32_t partition : partitions) {
       if (has(kept, topic_id, partition)) continue;
+      // Withhold a partition until its previous owner has released it, or both members would consume it.
       const bool is_free = towards.group.is_free({topic_id, partition}) || has(member.revoking, topic_id, partition);
       if (is_free || MOLDAU_MUTANT("partition-assigned-while-held"))
         kept[topic_id][partition] = towards.target_epoch;
@@ -62,7 +66,7 @@ ConsumerMember next_assignment(const ConsumerMember& member, const Reconciliatio
   return next;
 }
 
-// The target has not changed, but the member does not want all that it has any more.
+// Revokes the partitions of topics that the member has unsubscribed from, without waiting for a new target assignment.
 ConsumerMember drop_unsubscribed(const ConsumerMember& member, const Reconciliation& towards) {
   ConsumerMember next = member;
   PartitionEpochs revoking = member.revoking;

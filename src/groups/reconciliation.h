@@ -1,5 +1,6 @@
-// Brings one member of a consumer group closer to the target assignment (KIP-848): it first gives up what others are to
-// get, and then gets what others have given up.
+// Reconciles a consumer group member with its target assignment (KIP-848). The member first revokes the partitions that
+// are not in its target, then receives new partitions as their previous owners release them. This order ensures that a
+// partition never has two owners.
 #pragma once
 
 #include <cstdint>
@@ -13,16 +14,16 @@ namespace moldau::groups {
 
 struct Reconciliation {
   const ConsumerGroup& group;
-  const Partitions& target;  // of this member
+  const Partitions& target;  // this member's target assignment
   int32_t target_epoch = 0;
-  const std::set<Uuid>& subscribed;  // the existing topics to which the member subscribes now
+  const std::set<Uuid>& subscribed;  // existing topics in the member's current subscription
   bool has_subscription_changed = false;
-  // What the member says that it owns; null if it did not say.
+  // The owned partitions reported in the heartbeat; null if omitted.
   const std::optional<Partitions>& owned;
 };
 
-// Returns the member's next state, which equals its current one if it must wait. Fails with FENCED_MEMBER_EPOCH if a
-// newer release has left it in a state that this one does not know, and it still owns partitions.
+// Returns the member's next state, which is unchanged if it must wait. Fails with FENCED_MEMBER_EPOCH if the member is
+// in an unknown state, written by a newer release, and may still own partitions.
 [[nodiscard]] result<ConsumerMember, ErrorCode> reconcile(const ConsumerMember& member, const Reconciliation& towards);
 
 }  // namespace moldau::groups

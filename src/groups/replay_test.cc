@@ -8,7 +8,7 @@
 namespace moldau::groups {
 namespace {
 
-TEST(Restart, a_stable_group_continues) {
+TEST(Restart, restores_a_stable_group) {
   TestWorld world;
   Member a{world}, b{world};
   settle(world, {&a, &b});
@@ -23,7 +23,7 @@ TEST(Restart, a_stable_group_continues) {
   EXPECT_EQ(as_text(b.take_sync().assignment), "parts of " + b.id);
 }
 
-TEST(Restart, gives_every_member_a_full_session) {
+TEST(Restart, resets_all_session_timers) {
   TestWorld world;
   Member a{world}, b{world};
   settle(world, {&a, &b});
@@ -166,7 +166,7 @@ TEST(Replay, skips_invalid_records) {
   EXPECT_EQ(shard.durable_state(), "");
 }
 
-TEST(Replay, offsets_of_a_transaction_take_effect_with_its_marker) {
+TEST(Replay, transactional_offsets_take_effect_with_the_commit_marker) {
   CoordinatorShard shard = shard_for_test();
   const auto put = [&](int32_t partition, int64_t offset, int64_t producer_id) {
     const auto record = offset_record({"g", "t", partition}, {.offset = offset, .commit_timestamp_ms = 1});
@@ -177,7 +177,7 @@ TEST(Replay, offsets_of_a_transaction_take_effect_with_its_marker) {
   put(1, 20, 100);
   put(2, 30, 200);
   put(3, 40, 300);
-  put(3, 41, -1);  // later than the pending offset, so it stays
+  put(3, 41, -1);  // written after the pending offset, so it takes precedence
   shard.replay_transaction_marker(100, true);
   shard.replay_transaction_marker(200, false);
   shard.replay_transaction_marker(999, true);
@@ -221,7 +221,7 @@ TEST(Replay, a_tombstone_drops_pending_offsets_too) {
   EXPECT_EQ(committed(world, "g", "t", 0), -1);
 }
 
-// A new leader has all records that its predecessor acknowledged, but learns only later which those are.
+// A new leader has every record that the previous leader acknowledged, but its high watermark may not cover them yet.
 TEST(Replay, reads_wait_until_offsets_above_the_high_watermark_are_committed) {
   TestWorld world;
   Member simple{world}, other{.world = world, .group = "new"};
@@ -238,8 +238,8 @@ TEST(Replay, reads_wait_until_offsets_above_the_high_watermark_are_committed) {
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
-// The leader before may have acknowledged the second commit.
-TEST(Replay, reads_do_not_wait_for_followers_that_are_away_but_take_nothing_back) {
+// The previous leader may have acknowledged the second commit.
+TEST(Replay, reads_return_the_latest_offset_after_a_replication_timeout) {
   TestWorld world;
   Member simple{world};
   simple.commit("t", 0, 1);
@@ -253,7 +253,7 @@ TEST(Replay, reads_do_not_wait_for_followers_that_are_away_but_take_nothing_back
   EXPECT_EQ(committed(world, "g", "t", 0), 2);
 }
 
-TEST(Replay, a_group_above_the_high_watermark_is_served_at_once) {
+TEST(Replay, group_above_the_high_watermark_is_served_immediately) {
   TestWorld world;
   Member a{world};
   settle(world, {&a});
@@ -276,7 +276,8 @@ TEST(Replay, an_assignment_above_the_high_watermark_waits_until_it_is_committed)
   EXPECT_EQ(world.ask<SyncGroupResponse>(a.sync_request(), 5).error_code, ErrorCode::coordinator_not_available);
 }
 
-// A streams group (KIP-1071) as Apache Kafka 4.4 wrote it: its member "a" is to give up the tasks 0_2, 1_1 and 1_2.
+// Loads a streams group (KIP-1071) written by Apache Kafka 4.4. Member "a" has tasks 0_2, 1_1 and 1_2 pending
+// revocation.
 void load_streams_group(TestWorld& world, bool with_member) {
   load(
       world, "0017000167",
@@ -296,7 +297,7 @@ void load_streams_group(TestWorld& world, bool with_member) {
       "0000000201000502000000030231030000000100000002010009030000000300000003010100");
 }
 
-TEST(LoadedStreamsGroup, continues_where_kafka_left_it) {
+TEST(LoadedStreamsGroup, resumes_a_reconciliation_started_by_kafka) {
   TestWorld world;
   for (const char* topic : {"lines", "wc-rep", "wc-log"}) world.put_topic(topic, 3);
   load_streams_group(world, true);
@@ -306,14 +307,14 @@ TEST(LoadedStreamsGroup, continues_where_kafka_left_it) {
   request.group_id = "g";
   request.member_id = "a";
   request.member_epoch = 3;
-  EXPECT_EQ(world.ask<StreamsHeartbeatAnswer>(request, 1).response.member_epoch, 3) << "it has not given them up yet";
+  EXPECT_EQ(world.ask<StreamsHeartbeatAnswer>(request, 1).response.member_epoch, 3) << "the tasks are not revoked yet";
   put_tasks(request.active_tasks.emplace(), TaskSet{{"0", 0}, {"0", 1}, {"1", 0}});
   request.standby_tasks.emplace();
   request.warmup_tasks.emplace();
   EXPECT_GT(world.ask<StreamsHeartbeatAnswer>(request, 1).response.member_epoch, 3);
 }
 
-TEST(LoadedStreamsGroup, is_listed_and_keeps_its_offsets_from_strangers) {
+TEST(LoadedStreamsGroup, is_listed_and_rejects_commits_from_non_members) {
   TestWorld world;
   load_streams_group(world, true);
   world.restart();
@@ -347,10 +348,10 @@ TEST(LoadedStreamsGroup, is_listed_and_keeps_its_offsets_from_strangers) {
   protocol::DeleteGroupsRequest remove;
   remove.groups_names = {"g"};
   EXPECT_EQ(world.ask<protocol::DeleteGroupsResponse>(remove, 2).results[0].error_code, ErrorCode::non_empty_group);
-  EXPECT_EQ(world.log.size(), 7u);  // its own records and one commit; no tombstones
+  EXPECT_EQ(world.log.size(), 7u);  // the group's records and one offset commit; no tombstones
 }
 
-TEST(LoadedStreamsGroup, an_empty_one_becomes_classic_when_a_classic_member_joins) {
+TEST(LoadedStreamsGroup, empty_group_becomes_classic_when_a_classic_member_joins) {
   TestWorld world;
   load_streams_group(world, false);
   world.restart();
@@ -362,7 +363,7 @@ TEST(LoadedStreamsGroup, an_empty_one_becomes_classic_when_a_classic_member_join
   EXPECT_EQ(world.shard().durable_state(), before);
 }
 
-TEST(LoadedStreamsGroup, an_empty_one_can_be_deleted_and_is_restored_if_that_fails) {
+TEST(LoadedStreamsGroup, empty_group_can_be_deleted_and_is_restored_on_failure) {
   TestWorld world;
   load_streams_group(world, false);
   world.restart();

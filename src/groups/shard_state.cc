@@ -61,7 +61,7 @@ InFlight& append(Turn& turn, std::vector<CoordinatorRecord> records, std::option
   ShardState& shard = turn.shard;
   InFlight& in_flight = begin_append(shard);
   const int64_t producer_id = producer ? producer->id.value() : -1;
-  // The host fails an append that cannot be encoded, and with it all that build on it.
+  // The host fails an append that cannot be encoded, along with all later appends, which may depend on it.
   const bool is_encoded = std::ranges::all_of(records, protocol::is_encoded<CoordinatorRecord>);
   for (const CoordinatorRecord& record : std::span(records).first(is_encoded ? records.size() : 0)) {
     const bool is_group_value = load_be<int16_t>(record.key.data()) == 2 && record.value;
@@ -106,7 +106,7 @@ static Uuid random_uuid(ShardState& shard) {  // version 4
 }
 
 std::string new_member_id(ShardState& shard, std::string_view prefix) {
-  constexpr size_t longest = 32'000;  // the id must still be a string of the protocol
+  constexpr size_t longest = 32'000;  // the id must fit in a protocol string
   prefix = prefix.substr(0, longest);
   const Uuid uuid = random_uuid(shard);
   const auto high = static_cast<uint64_t>(uuid.most_significant);

@@ -1,5 +1,5 @@
-// The internal state of a coordinator shard: groups, offsets, deadlines, appends in flight, and the turn that handles
-// one event. Private to this folder.
+// The internal state of a coordinator shard: groups, offsets, deadlines, in-flight appends, and the turn that handles
+// one event. Private to this directory.
 #pragma once
 
 #include <deque>
@@ -31,7 +31,7 @@ struct Group {
   AppendId created_by = 0;  // the group is hidden from readers until this append is committed; 0: committed
 };
 
-// Continuations: work to do when an append succeeds or fails, besides sending its replies.
+// Continuations: work to do when an append commits or fails, in addition to sending its responses.
 struct AssignmentStored {  // for the leader's SyncGroup
   std::string group;
   int32_t generation = 0;
@@ -54,31 +54,31 @@ struct WaitingReply {
   int16_t version = 0;
 };
 
-// An append that has been passed to the broker and not reported back yet.
+// An append that has been submitted to the broker and has not yet committed or failed.
 struct InFlight {
   AppendId id = 0;
   std::vector<OffsetKey> offsets;      // keys changed by this append
-  std::vector<PendingBefore> pending;  // pending offsets changed by it, in order
+  std::vector<PendingBefore> pending;  // undo entries for pending offsets, in order
   std::vector<std::string> created_groups;
-  std::vector<std::unique_ptr<Group>> removed_groups;  // groups removed or changed, in their previous state, each once
+  std::vector<std::unique_ptr<Group>> removed_groups;  // previous state of each removed or changed group
   std::vector<WaitingReply> replies;
   Continuation then;
   size_t cleanup_bytes = 0;  // see cleanup.h
-  bool is_late = false;      // its commit has timed out
+  bool is_late = false;      // the append was not committed in time
 };
 
-// Tombstones that are still to be written; see cleanup.h.
+// Pending tombstone writes; see cleanup.h.
 struct Cleanup {
   struct Deletion {  // a DeleteGroups request
     Call call;
     protocol::DeleteGroupsResponse response;
-    size_t done = 0;  // of its results
+    size_t done = 0;  // number of results completed
   };
   std::deque<Deletion> deletions;
   std::optional<std::string> half_deleted_group;
   std::multimap<std::string, Uuid> deleted_topics;
-  std::string deleted_topics_from;         // the next group to search for their offsets
-  std::optional<std::string> expiry_from;  // the next group of the current round, if there is one
+  std::string deleted_topics_from;         // next group to scan for offsets of deleted topics
+  std::optional<std::string> expiry_from;  // next group to scan, if an expiration pass is in progress
 };
 
 enum class Phase : uint8_t { loading, running, unloaded };
@@ -87,7 +87,7 @@ struct ShardState {
   GroupConfig config;
   std::function<uint64_t()> random;
   std::function<metadata::MetadataImagePtr()> image;
-  TopicView topics;  // as consumer groups saw them last
+  TopicView topics;  // the topic metadata last seen by the groups
   Phase phase = Phase::loading;
   std::map<std::string, std::unique_ptr<Group>, std::less<>> groups;
   OffsetStore offsets;
@@ -95,8 +95,8 @@ struct ShardState {
   Cleanup cleanup;
   std::deque<InFlight> in_flight;
   AppendId last_append = 0;
-  // Records that were loaded above the high watermark, until it passes them; 0: none. Clients may have been told by the
-  // leader before that they are committed.
+  // The append id that represents the records loaded above the high watermark, or 0 once they are committed. The
+  // previous leader may already have acknowledged them to clients.
   AppendId unconfirmed = 0;
   bool is_confirmation_late = false;
   uint64_t replayed = 0;    // number of records replayed so far; determines their order
@@ -106,14 +106,14 @@ struct ShardState {
   uint64_t unknown_records = 0;
 };
 
-// The handling of one event.
+// The context for handling one event.
 struct Turn {
   ShardState& shard;
   int64_t now_ms = 0;
-  AlarmLevel memory_alarm = AlarmLevel::none;  // known for requests only
+  AlarmLevel memory_alarm = AlarmLevel::none;  // set only for requests
   Output output{};
 
-  // Assignments also grow by plain heartbeats, once topics appear. So during the alarm they wait.
+  // An ordinary heartbeat can grow an assignment once new topics appear, so the memory alarm defers assignment.
   [[nodiscard]] bool may_assign() const { return memory_alarm < AlarmLevel::no_growth; }
 };
 
@@ -127,31 +127,32 @@ struct Turn {
 Group& create_classic(ShardState& shard, const std::string& id, std::optional<int64_t> now_ms);
 
 void reply(Turn& turn, ReplyToken token, Response response);
-// Replies when all appends requested so far are committed; immediately if none is in flight, and with
-// COORDINATOR_NOT_AVAILABLE if the last has timed out.
+// Responds once all appends requested so far are committed, or immediately if none is in flight. Responds with
+// COORDINATOR_NOT_AVAILABLE if the last append has timed out. Waiting keeps clients from observing state that a leader
+// change could roll back.
 void reply_when_settled(Turn& turn, const Call& call, Response response);
 
-// Requests an append of `records`, which must not be empty, and applies them like replay. It does not apply values of
-// classic groups, because the group in memory is newer than its record.
+// Requests an append of `records`, which must not be empty, and applies them as replay would. Classic group metadata
+// values are skipped, because the in-memory group is newer than its record.
 InFlight& append(Turn& turn, std::vector<CoordinatorRecord> records,
                  std::optional<TransactionalProducer> producer = std::nullopt);
-// Requests an append of `records` after which the group is `next`, of any kind. They are not applied again.
+// Requests an append of `records` and replaces the group with `next`, which may be of any type and must already reflect
+// the records.
 InFlight& append_group(Turn& turn, const std::string& id, std::vector<CoordinatorRecord> records, Group::Kind next);
-// Requests the marker that ends a transaction in this partition, and applies it.
+// Requests an append of a transaction marker to this partition, and applies the marker.
 InFlight& append_marker(Turn& turn, const protocol::TransactionMarker& marker);
-// Adds an append to those in flight.
+// Registers a new in-flight append.
 InFlight& begin_append(ShardState& shard);
 
-// Applies one record. `append` is null for records that are committed; otherwise it stores what is needed to undo the
-// change.
+// Applies one record. `append` is null if the record is committed; otherwise it receives the undo information.
 bool apply_record(ShardState& shard, ByteView key, std::optional<ByteView> value, int64_t producer_id,
                   InFlight* append);
-// Applies a marker: the pending offsets of the producer take effect, or go.
+// Applies a transaction marker, which commits or discards the producer's pending offsets.
 void apply_marker(ShardState& shard, int64_t producer_id, bool committed, InFlight* append);
 
 // Returns "clientId-uuid" or "instanceId-uuid".
 [[nodiscard]] std::string new_member_id(ShardState& shard, std::string_view prefix);
-// Returns a Uuid in Kafka's notation, as members of consumer groups have.
+// Returns a consumer group member id: a random UUID in Kafka's base64 format.
 [[nodiscard]] std::string new_consumer_member_id(ShardState& shard);
 
 }  // namespace moldau::groups

@@ -6,9 +6,9 @@
 namespace moldau::groups {
 namespace {
 
-using Slot = std::pair<Uuid, int32_t>;  // a partition
+using Slot = std::pair<Uuid, int32_t>;  // topic id and partition index
 
-// Divides partitions among members that all subscribe to them.
+// Distributes a set of partitions among members that subscribe to all of them.
 class Pool {
  public:
   Pool(std::vector<Slot> slots, std::vector<size_t> members) : slots_(std::move(slots)), members_(std::move(members)) {
@@ -32,11 +32,11 @@ class Pool {
       held[member].insert(slot);
       ++holders[slot];
     };
-    // What they have, as far as it stays even.
+    // Keep current assignments where balance allows.
     for (const size_t member : members_)
       for (const Slot& slot : slots_)
         if (has(*all[member].current, slot) && holders[slot] < shares_ && may_take(member)) give(member, slot);
-    // The rest, first to those with the least.
+    // Assign the remainder to the least loaded members.
     for (const Slot& slot : slots_) {
       while (holders[slot] < shares_) {
         const size_t* poorest = nullptr;
@@ -59,15 +59,15 @@ class Pool {
 
   std::vector<Slot> slots_;
   std::vector<size_t> members_;
-  size_t shares_ = 0;  // members for each partition
-  size_t least_ = 0;   // partitions for each member
-  size_t extra_ = 0;   // members with one more
+  size_t shares_ = 0;  // members per partition
+  size_t least_ = 0;   // minimum partitions per member
+  size_t extra_ = 0;   // number of members that get one extra partition
 };
 
 }  // namespace
 
 std::vector<PartitionsPtr> assign_shared(const std::vector<SubscribedMember>& members, const Partitions& partitions) {
-  // Topics with the same subscribers are divided together, so that a member need not have a partition of each.
+  // Topics with the same subscribers are assigned together, so that a member does not need a partition of every topic.
   std::map<std::vector<size_t>, std::vector<Slot>> pools;
   for (const auto& [topic, indexes] : partitions) {
     std::vector<size_t> subscribers;

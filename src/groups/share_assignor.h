@@ -1,15 +1,16 @@
-// The assignor `simple` of share groups (KIP-932). A pure function of the members and their assignments so far.
+// The `simple` assignor for share groups (KIP-932). A pure function of the members and their current assignments.
 //
-// Members share partitions, so everybody gets at least one and none is left alone. If there are fewer partitions than
-// members, several members have the same one. Members keep what they have as far as that stays even.
+// Every member gets at least one partition, and every partition at least one member. If there are fewer partitions than
+// members, several members share a partition. Members keep their current partitions as long as the assignment stays
+// balanced.
 #pragma once
 
 #include "groups/assignor.h"
 
 namespace moldau::groups {
 
-// `partitions`: those of every subscribed topic that may be assigned, ascending. Returns one result for each member, in
-// their order.
+// `partitions` holds the sorted assignable partitions of every subscribed topic. Returns each member's assignment, in
+// input order.
 [[nodiscard]] std::vector<PartitionsPtr> assign_shared(const std::vector<SubscribedMember>& members,
                                                        const Partitions& partitions);
 

@@ -42,7 +42,7 @@ ShareMember known_or_new(const ShareGroup& group, const std::string& id) {
 
 struct ChangeOfShareGroup {
   ShareGroup& group;
-  const std::string& id;  // of the member
+  const std::string& id;  // member id
 
   void operator()(const ShareGroupMetadataValue& value) const {
     group.epoch = value.epoch;
@@ -177,7 +177,7 @@ void ShareGroupChange::write_initialized(const SharedTopicMap& topics) {
   write({value.record_type, "", std::move(value)});
 }
 
-// Kafka refuses to load a log in which a member goes before its assignments.
+// Kafka fails to load a log in which a member's tombstone precedes the tombstones of its assignments.
 void ShareGroupChange::delete_member(const std::string& member_id) {
   write({ShareGroupCurrentMemberAssignmentValue::record_type, member_id, std::nullopt});
   write({ShareGroupTargetAssignmentMemberValue::record_type, member_id, std::nullopt});

@@ -1,6 +1,6 @@
-// The state of one share group (KIP-932): its members, which partitions they read, and the partitions whose state the
-// share coordinator keeps. A group changes only by its records in __consumer_offsets. It consists of persistent maps,
-// so a copy, as kept to undo an append, costs next to nothing.
+// The state of a share group (KIP-932): its members, their assignments, and the partitions initialized in the share
+// coordinator. A group changes only by applying its __consumer_offsets records. It is built from persistent maps, so
+// the copy that is kept to undo an append is cheap.
 #pragma once
 
 #include <array>
@@ -34,7 +34,7 @@ struct ShareMember {
   std::optional<std::string> rack_id;
   std::string client_id;
   std::string client_host;
-  std::vector<std::string> topics;  // ascending, each once
+  std::vector<std::string> topics;  // sorted and unique
   int32_t epoch = 0;
   int32_t previous_epoch = -1;
   PartitionsPtr assigned = std::make_shared<const Partitions>();
@@ -43,22 +43,22 @@ using ShareMemberPtr = std::shared_ptr<const ShareMember>;
 
 struct ShareGroup {
   int32_t epoch = 1;          // the first member gets 2, as in Kafka
-  int64_t metadata_hash = 0;  // of the subscribed topics (KIP-1101)
+  int64_t metadata_hash = 0;  // hash of the subscribed topics (KIP-1101)
   int32_t target_epoch = 0;
   int64_t target_computed_ms = 0;
   PersistentMap<std::string, ShareMemberPtr> members;
   PersistentMap<std::string, PartitionsPtr> target;  // by member
   SharedTopicMap initialized;                        // only these can be assigned
 
-  // Not stored.
-  uint64_t checked_topics = 0;        // the state of the cluster's topics when `metadata_hash` was last checked
-  int64_t initializing_until_ms = 0;  // more partitions, at the share coordinator; then it is tried again
+  // Not persisted.
+  uint64_t checked_topics = 0;        // TopicView version when `metadata_hash` was last checked
+  int64_t initializing_until_ms = 0;  // when to retry an in-flight share state initialization
 
   [[nodiscard]] ShareMemberPtr find(std::string_view member_id) const;
   [[nodiscard]] PartitionsPtr target_of(std::string_view member_id) const;
 };
 
-// Kafka's name of the state: Empty or Stable.
+// The group state as Kafka names it: Empty or Stable.
 [[nodiscard]] std::string_view state_name(const ShareGroup& group);
 
 struct ShareGroupRecord {
@@ -70,17 +70,17 @@ struct ShareGroupRecord {
                                                  protocol::ShareGroupTargetAssignmentMemberValue::record_type,
                                                  protocol::ShareGroupCurrentMemberAssignmentValue::record_type};
   int16_t type = 0;
-  std::string part;            // the member id; empty if the record is about the whole group
+  std::string part;            // the member id; empty for group-level records
   std::optional<Value> value;  // null: tombstone
 };
 
-// Ends the group: its last record.
+// A tombstone of this record type deletes the group, so it is written last.
 inline constexpr int16_t share_group_epoch_record = protocol::ShareGroupMetadataValue::record_type;
 
-// The only function that changes a group, both while loading and while running.
+// The only function that modifies a group's persisted state, both during loading and at runtime.
 void apply(ShareGroup& group, const ShareGroupRecord& record);
 
-// A change in the making: the group as it will be, and the records that lead there.
+// A pending change: the updated group and the records that produce it.
 class ShareGroupChange {
  public:
   ShareGroupChange(std::string group_id, ShareGroup from) : id_(std::move(group_id)), group_(std::move(from)) {}
@@ -88,8 +88,8 @@ class ShareGroupChange {
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] const ShareGroup& group() const { return group_; }
 
-  void write_member(const ShareMember& member);      // who it is and what it subscribes to
-  void write_assignment(const ShareMember& member);  // its epoch and partitions
+  void write_member(const ShareMember& member);      // member metadata and subscription
+  void write_assignment(const ShareMember& member);  // member epoch and current assignment
   void write_epoch(int32_t epoch, int64_t metadata_hash);
   void write_target(const std::string& member_id, const Partitions& partitions);
   void write_target_epoch(int32_t epoch, int64_t computed_ms);

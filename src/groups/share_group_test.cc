@@ -1,4 +1,4 @@
-// Share groups (KIP-932): who reads which partitions.
+// Share groups (KIP-932): membership and partition assignment.
 #include <gmock/gmock.h>
 
 #include "groups/share_assignor.h"
@@ -13,7 +13,7 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::SizeIs;
 
-// A world whose share coordinator answers at once, unless it is `silent`.
+// A world whose share coordinator responds immediately, unless `is_unresponsive` is set.
 struct ShareWorld : TestWorld {
   ShareGroupHeartbeatResponse beat(const std::string& member, int32_t epoch, std::vector<std::string> topics = {}) {
     ShareGroupHeartbeatRequest request;
@@ -25,13 +25,13 @@ struct ShareWorld : TestWorld {
     Output output = shard().step(call, request, now_ms);
     asked = std::exchange(output.initialize, {});
     take(std::move(output));
-    for (const InitializeShareState& one : asked)
-      if (!is_silent) take(shard().on_initialized(one.group, one.partitions, now_ms));
+    for (const InitializeShareState& init : asked)
+      if (!is_silent) take(shard().on_initialized(init.group, init.partitions, now_ms));
     return answer<ShareGroupHeartbeatResponse>(call.token);
   }
   ReplyToken last_token = 1'000'000;
   bool is_silent = false;
-  std::vector<InitializeShareState> asked;  // by the last heartbeat
+  std::vector<InitializeShareState> asked;  // issued by the last heartbeat
 };
 
 size_t partitions_of(const ShareGroupHeartbeatResponse& response) {
@@ -41,7 +41,7 @@ size_t partitions_of(const ShareGroupHeartbeatResponse& response) {
   return count;
 }
 
-TEST(ShareGroup, AMemberGetsPartitionsOnceTheirStateExists) {
+TEST(ShareGroup, assigns_partitions_once_share_state_is_initialized) {
   ShareWorld world;
   world.put_topic("t", 4);
   world.is_silent = true;
@@ -50,7 +50,7 @@ TEST(ShareGroup, AMemberGetsPartitionsOnceTheirStateExists) {
   EXPECT_EQ(joined.member_epoch, 2);
   EXPECT_EQ(partitions_of(joined), 0U);
   EXPECT_LE(joined.heartbeat_interval_ms, 100);
-  world.take(world.shard().on_initialized("g", {}, world.now_ms));  // the coordinator could not be asked
+  world.take(world.shard().on_initialized("g", {}, world.now_ms));  // the share coordinator was unreachable
   world.is_silent = false;
   (void)world.beat("a", joined.member_epoch);
   const auto next = world.beat("a", joined.member_epoch);
@@ -59,7 +59,7 @@ TEST(ShareGroup, AMemberGetsPartitionsOnceTheirStateExists) {
   EXPECT_EQ(partitions_of(world.beat("a", next.member_epoch)), 0U);  // nothing has changed
 }
 
-TEST(ShareGroup, AsksAgainIfTheOutcomeWasLost) {
+TEST(ShareGroup, retries_initialization_after_a_lost_response) {
   ShareWorld world;
   world.put_topic("t", 4);
   world.is_silent = true;
@@ -72,7 +72,7 @@ TEST(ShareGroup, AsksAgainIfTheOutcomeWasLost) {
   EXPECT_EQ(partitions_of(world.beat("a", epoch)), 4U);
 }
 
-TEST(ShareGroup, KnowsAddedPartitionsAlsoAfterItWasEmptyAndHasMoved) {
+TEST(ShareGroup, detects_added_partitions_after_an_empty_group_is_reloaded) {
   ShareWorld world;
   world.put_topic("t", 1);
   (void)world.beat("a", 0, {"t"});
@@ -87,7 +87,7 @@ TEST(ShareGroup, KnowsAddedPartitionsAlsoAfterItWasEmptyAndHasMoved) {
   EXPECT_THAT(world.asked.at(0).known_topics, ElementsAre(topic));
 }
 
-TEST(ShareGroup, ATopicIsNewUntilAllItsPartitionsHaveAState) {
+TEST(ShareGroup, topic_is_new_until_all_partitions_are_initialized) {
   ShareWorld world;
   world.put_topic("t", 2);
   world.is_silent = true;
@@ -98,7 +98,7 @@ TEST(ShareGroup, ATopicIsNewUntilAllItsPartitionsHaveAState) {
   EXPECT_THAT(world.asked.at(0).known_topics, IsEmpty());
 }
 
-TEST(ShareGroup, MembersSharePartitions) {
+TEST(ShareGroup, members_share_partitions) {
   ShareWorld world;
   world.put_topic("t", 2);
   std::map<std::string, int32_t> epochs;
@@ -126,7 +126,7 @@ TEST(ShareGroup, MembersSharePartitions) {
   EXPECT_EQ(described[1].error_code, ErrorCode::group_id_not_found);
 }
 
-TEST(ShareGroup, SurvivesARestart) {
+TEST(ShareGroup, survives_a_restart) {
   ShareWorld world;
   world.put_topic("t", 3);
   const int32_t epoch = world.beat("a", 0, {"t"}).member_epoch;
@@ -137,7 +137,7 @@ TEST(ShareGroup, SurvivesARestart) {
   EXPECT_EQ(world.beat("a", next).error_code, ErrorCode::none);
 }
 
-TEST(ShareGroup, MembersLeaveOrMissTheirSession) {
+TEST(ShareGroup, removes_members_on_leave_or_session_timeout) {
   ShareWorld world;
   world.put_topic("t", 3);
   (void)world.beat("a", 0, {"t"});
@@ -153,7 +153,7 @@ TEST(ShareGroup, MembersLeaveOrMissTheirSession) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
-TEST(ShareGroup, RefusesWhatMakesNoSense) {
+TEST(ShareGroup, rejects_invalid_heartbeats) {
   ShareWorld world;
   world.put_topic("t", 1);
   EXPECT_EQ(world.beat("a", 5).error_code, ErrorCode::group_id_not_found);
@@ -168,7 +168,7 @@ TEST(ShareGroup, RefusesWhatMakesNoSense) {
 
 PartitionsPtr nothing() { return std::make_shared<const Partitions>(); }
 
-TEST(ShareAssignor, KeepsWhatMembersHaveAndStaysEven) {
+TEST(ShareAssignor, is_sticky_and_balanced) {
   const Uuid topic{0, 1};
   const auto topics = std::make_shared<const std::vector<Uuid>>(std::vector{topic});
   std::vector<SubscribedMember> members{{"a", {}, topics, nothing()}, {"b", {}, topics, nothing()}};
@@ -181,11 +181,11 @@ TEST(ShareAssignor, KeepsWhatMembersHaveAndStaysEven) {
   EXPECT_EQ(assign_shared(members, partitions), first);
   members.push_back({"c", {}, topics, nothing()});
   const auto second = assign_shared(members, partitions);
-  for (const PartitionsPtr& one : second) EXPECT_GE(one->at(topic).size(), 2U);
+  for (const PartitionsPtr& assignment : second) EXPECT_GE(assignment->at(topic).size(), 2U);
   for (const int32_t kept : second[0]->at(topic)) EXPECT_THAT(first[0]->at(topic), testing::Contains(kept));
 }
 
-TEST(ShareAssignor, EverybodyGetsAPartitionOfItsTopics) {
+TEST(ShareAssignor, assigns_every_member_a_subscribed_partition) {
   for (size_t count = 1; count < 30; ++count) {
     const Uuid orders{0, 1}, clicks{0, 2};
     const auto both = std::make_shared<const std::vector<Uuid>>(std::vector{orders, clicks});

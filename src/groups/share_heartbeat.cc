@@ -1,7 +1,7 @@
-// ShareGroupHeartbeat, version 1: a member of a share group joins, reports, gets its partitions, or leaves (KIP-932).
+// ShareGroupHeartbeat, version 1: a share group member joins, heartbeats, receives its assignment, or leaves (KIP-932).
 //
-// Members share partitions, so nobody waits until somebody else has given one up: each gets its target assignment with
-// its next heartbeat. Before a partition is first assigned, the share coordinator must know the group there
+// Partitions are shared, so there is no revocation step: each member receives its target assignment with its next
+// heartbeat. Before a partition is first assigned, its share state must be initialized in the share coordinator
 // (Output::initialize).
 
 #include <algorithm>
@@ -21,9 +21,9 @@ namespace {
 using protocol::ShareGroupHeartbeatRequest;
 using protocol::ShareGroupHeartbeatResponse;
 
-// A member that waits for partitions comes back soon.
+// A shorter heartbeat interval for members that are waiting for an assignment.
 constexpr int32_t soon_ms = 100;
-constexpr int64_t initializing_ms = 15'000;  // longer than the share coordinator may take
+constexpr int64_t initializing_ms = 15'000;  // exceeds the share coordinator's timeout
 
 std::unexpected<Refusal> refuse_member(ErrorCode error, std::string message) {
   return fail(Refusal{error, std::move(message)});
@@ -62,7 +62,7 @@ result<ShareGroup, Refusal> open_share_group(Turn& turn, const ShareGroupHeartbe
                                         : fmt::format("Group {} is not a share group.", request.group_id));
 }
 
-// The partitions of the group's topics, as far as they exist.
+// The partitions of all subscribed topics that exist.
 Partitions subscribed_partitions(const ShareGroup& group, const TopicView& topics) {
   Partitions partitions;
   for (const auto& [id, member] : group.members)
@@ -74,7 +74,8 @@ Partitions subscribed_partitions(const ShareGroup& group, const TopicView& topic
   return partitions;
 }
 
-// Of `partitions`, those that the share coordinator knows, or with `is_known` false the others.
+// Returns the subset of `partitions` that is initialized in the share coordinator, or the uninitialized subset if
+// `is_initialized` is false.
 Partitions initialized_ones(const ShareGroup& group, const Partitions& partitions, bool is_known) {
   Partitions some;
   for (const auto& [topic_id, indexes] : partitions) {
@@ -169,7 +170,7 @@ result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareG
     reply_after(turn, call, remove_share_member(turn, request.group_id, group, request.member_id), std::move(response));
     return {};
   }
-  // The response with the latest epoch may have been lost.
+  // Also accept the previous epoch, because the response that carried the current epoch may have been lost.
   if (known != nullptr && request.member_epoch != 0 && request.member_epoch != known->epoch &&
       request.member_epoch != known->previous_epoch)
     return refuse_member(
@@ -205,7 +206,7 @@ result<void, Refusal> serve_heartbeat(Turn& turn, const Call& call, const ShareG
   update_share_target(turn, change, partitions);
   PartitionsPtr target = change.group().target_of(member.id);
   const int32_t target_epoch = change.group().target_epoch;
-  if (target_epoch < change.group().epoch) {  // the target may have topics that are deleted or unsubscribed
+  if (target_epoch < change.group().epoch) {  // a stale target may include deleted or unsubscribed topics
     Partitions left = *target;
     const std::set<Uuid> subscribed = turn.shard.topics.ids_of(member.topics);
     std::erase_if(left, [&](const auto& topic) { return !subscribed.contains(topic.first); });
@@ -275,7 +276,8 @@ void note_initialized(Turn& turn, const std::string& group_id, const Partitions&
     const metadata::Topic* topic = turn.shard.topics.image().find_topic(topic_id);
     if (topic == nullptr) continue;
     const SharedTopic* before = topics.find(topic_id);
-    // A new topic counts only as a whole, or the rest of its partitions would be taken for added ones.
+    // Record a new topic only when all its partitions are initialized. Otherwise the remaining partitions would be
+    // mistaken for partitions added later.
     if (before == nullptr && added.size() < topic->partitions.size() && !MOLDAU_MUTANT("half-a-share-topic-is-known"))
       continue;
     SharedTopic next = before == nullptr ? SharedTopic{topic->name, {}} : *before;
@@ -287,7 +289,7 @@ void note_initialized(Turn& turn, const std::string& group_id, const Partitions&
   if (!topics.shares_all_with(share->initialized)) {
     change.write_initialized(topics);
     if (share->target_epoch >= share->epoch) change.write_epoch(share->epoch + 1, share->metadata_hash);
-    change.write_target_epoch(share->target_epoch, 0);  // the members need not wait for the next assignment
+    change.write_target_epoch(share->target_epoch, 0);  // bypass the assignment interval
   }
   commit_share(turn, std::move(change));
 }

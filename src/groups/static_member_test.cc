@@ -40,7 +40,7 @@ TEST(StaticMember, rejoins_after_a_restart_without_a_rebalance) {
   EXPECT_EQ(b.heartbeat(), ErrorCode::none);
 }
 
-TEST(StaticMember, a_returning_leader_with_version_9_is_told_to_skip_the_assignment) {
+TEST(StaticMember, rejoining_leader_gets_skip_assignment_in_version_9) {
   TestWorld world;
   Member a = static_member(world, "one"), b = static_member(world, "two");
   settle(world, {&a, &b});
@@ -52,7 +52,7 @@ TEST(StaticMember, a_returning_leader_with_version_9_is_told_to_skip_the_assignm
   EXPECT_EQ(joined.members.size(), 2u);
 }
 
-TEST(StaticMember, a_returning_leader_with_an_older_version_sees_another_leader) {
+TEST(StaticMember, rejoining_leader_gets_the_old_leader_id_before_version_9) {
   TestWorld world;
   Member a = static_member(world, "one");
   settle(world, {&a});
@@ -83,7 +83,7 @@ TEST(StaticMember, a_replaced_member_is_fenced_in_all_requests) {
   EXPECT_EQ(next.heartbeat(), ErrorCode::none);
 }
 
-TEST(StaticMember, a_waiting_request_of_a_replaced_member_is_fenced) {
+TEST(StaticMember, parked_request_of_a_replaced_member_is_fenced) {
   TestWorld world;
   Member a = static_member(world, "one"), b = static_member(world, "two");
   settle(world, {&a, &b});
@@ -97,7 +97,7 @@ TEST(StaticMember, a_waiting_request_of_a_replaced_member_is_fenced) {
   EXPECT_EQ(joined.members.size(), 2u);
 }
 
-TEST(StaticMember, rejoining_with_another_preferred_protocol_starts_a_rebalance) {
+TEST(StaticMember, rejoining_with_a_different_preferred_protocol_triggers_a_rebalance) {
   TestWorld world;
   Member a = static_member(world, "one");
   a.protocols = {{"range", {}}, {"sticky", {}}};
@@ -123,7 +123,7 @@ TEST(StaticMember, stays_in_the_group_through_a_missed_rebalance_until_its_sessi
   EXPECT_EQ(joined.members.size(), 2u);
 }
 
-TEST(StaticMember, an_administrator_can_remove_one_by_its_instance_id) {
+TEST(StaticMember, admin_can_remove_a_member_by_instance_id) {
   TestWorld world;
   Member a = static_member(world, "one"), b = static_member(world, "two");
   settle(world, {&a, &b});
@@ -143,14 +143,14 @@ TEST(StaticMember, an_administrator_can_remove_one_by_its_instance_id) {
   EXPECT_EQ(a.heartbeat(), ErrorCode::rebalance_in_progress);
 }
 
-TEST(StaticMember, keeps_the_old_id_if_the_new_one_cannot_be_stored) {
+TEST(StaticMember, keeps_the_old_member_id_if_the_append_fails) {
   TestWorld world;
   Member a = static_member(world, "one");
   settle(world, {&a});
   Member next = static_member(world, "one");
   world.hold();
   next.join();
-  EXPECT_FALSE(next.joined());  // the response waits until the new id is stored
+  EXPECT_FALSE(next.joined());  // the response waits until the new id is persisted
   world.fail(ErrorCode::not_enough_replicas);
   EXPECT_EQ(next.take_join().error_code, ErrorCode::coordinator_not_available);
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);

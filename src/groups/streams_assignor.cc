@@ -12,10 +12,10 @@ struct Process {
   size_t members = 0;
   size_t tasks = 0;
   TaskSet has;
-  std::set<std::pair<size_t, size_t>> by_tasks;  // its members: the number of tasks, and the index
+  std::set<std::pair<size_t, size_t>> by_tasks;  // (task count, index) of each member
 
   [[nodiscard]] double load() const { return static_cast<double>(tasks) / static_cast<double>(members); }
-  // The load, then the entry of its idlest member.
+  // The process load, then the entry of its least loaded member.
   using Rank = std::pair<double, std::pair<size_t, size_t>>;
   [[nodiscard]] Rank rank() const { return {load(), *by_tasks.begin()}; }
 };
@@ -28,7 +28,8 @@ struct Assignee {
   Tasks result;
 };
 
-// How many tasks a member may get, so that all get equally many. Who has that many leaves the rest to the others.
+// The maximum number of tasks per member in a balanced assignment. When a member reaches the quota, it is recomputed
+// for the remaining members and tasks.
 class Quota {
  public:
   Quota(size_t tasks, size_t members) : tasks_(tasks), members_(members) { share(); }
@@ -84,7 +85,7 @@ class StickyAssignment {
  private:
   struct Copy {
     Assignee* at = nullptr;
-    bool is_standby = false;  // else the member only has files of it
+    bool is_standby = false;  // if false, the member only has leftover state on disk
     int64_t offset = 0;
   };
 
@@ -113,7 +114,8 @@ class StickyAssignment {
     quota_.note(one);
   }
 
-  // Of those that had a copy of its state, the one with the least to do. Null: none, or none in a process without it.
+  // Returns the least loaded member with local state for the task, or null if there is none. With `in_other_process`,
+  // skips processes to which the task is already assigned.
   Assignee* find_copy(const TaskId& task, bool in_other_process) {
     const auto copies = had_copy_.find(task);
     if (copies == had_copy_.end()) return nullptr;
@@ -126,14 +128,14 @@ class StickyAssignment {
     return best;
   }
 
-  // The member with the least to do, in the process with the least to do. Null if every process has the task.
+  // Returns the least loaded member of the least loaded process that does not have the task. Null if all have it.
   Assignee* find_idlest(const TaskId& task) {
     for (const auto& [load, idlest] : ranks_)
       if (Assignee& one = assignees_[idlest.second]; !one.process->has.contains(task)) return &one;
     return nullptr;
   }
 
-  // First come the tasks that can stay, then those that find a copy of their state, then the rest.
+  // Assigns tasks first to their previous owners, then to members with local state, then to the least loaded members.
   void assign_active() {
     std::ranges::sort(active_, {}, [](const TaskId& task) { return std::tie(task.partition, task.subtopology); });
     std::erase_if(active_, [&](const TaskId& task) {
@@ -154,7 +156,7 @@ class StickyAssignment {
   }
 
   void assign_standby() {
-    std::vector<TaskId> rest;  // once for each copy
+    std::vector<TaskId> rest;  // one entry per standby replica
     std::ranges::sort(stateful_, std::greater(),
                       [](const TaskId& task) { return std::tie(task.partition, task.subtopology); });
     for (const TaskId& task : stateful_)
@@ -178,12 +180,12 @@ class StickyAssignment {
   std::vector<TaskId> stateful_;
   size_t standby_replicas_;
   Quota active_quota_;
-  Quota quota_;  // with standby copies
+  Quota quota_;  // includes standby tasks
   std::map<std::string, Process> processes_;
   std::set<Process::Rank> ranks_;
   std::deque<Assignee> assignees_;
   std::map<TaskId, Assignee*> had_active_;
-  std::map<TaskId, std::vector<Copy>> had_copy_;  // the best first
+  std::map<TaskId, std::vector<Copy>> had_copy_;  // best candidate first
 };
 
 }  // namespace

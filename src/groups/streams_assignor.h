@@ -1,7 +1,7 @@
-// The assignor `sticky` of streams groups (KIP-1071). A pure function of the members and what they have.
+// The `sticky` assignor for streams groups (KIP-1071). A pure function of the members and their current tasks.
 //
-// Every member gets equally many active tasks, as far as possible those that it has, or whose state it has a copy of. A
-// standby copy never lies in the process of its active task.
+// Active tasks are balanced across members. A task preferably stays with its current owner, or else moves to a member
+// that has local state for it. A standby task is never placed in the same process as its active task.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 namespace moldau::groups {
 
-// Returns the tasks of each member of the group, by its id.
+// Returns each member's tasks, keyed by member id.
 [[nodiscard]] std::map<std::string, Tasks> assign_tasks(const StreamsGroup& group,
                                                         const std::map<std::string, SubtopologyPlan>& subtopologies,
                                                         int32_t standby_replicas);

@@ -1,4 +1,4 @@
-// Test support: a thread of a Kafka Streams application. Like the Java client, it gives up tasks before it says so.
+// Test support: a Kafka Streams thread. Like the Java client, it revokes tasks before acknowledging the revocation.
 #pragma once
 
 #include <optional>
@@ -19,7 +19,7 @@ inline StreamsRequest::TopicInfo own_topic(const std::string& name) {
   return topic;
 }
 
-// Subtopology 0 reads `lines` and writes `words`, from which subtopology 1 keeps counts.
+// Subtopology 0 reads `lines` and writes `words`; subtopology 1 counts the words.
 inline StreamsRequest::Topology word_count() {
   StreamsRequest::Subtopology split;
   split.subtopology_id = "0";
@@ -34,7 +34,7 @@ inline StreamsRequest::Topology word_count() {
   return topology;
 }
 
-// Without the initial delay, and with a new assignment at any time.
+// Disables the initial rebalance delay and the assignment interval.
 inline GroupConfig eager_streams() {
   GroupConfig config;
   config.streams.initial_rebalance_delay_ms.value = 0;
@@ -68,7 +68,7 @@ struct StreamsClient {
     }
     return request;
   }
-  // Acts on a response. After an error, the client gives up everything and joins anew.
+  // Handles a response. After an error, the client drops all its tasks and rejoins.
   void take(const StreamsResponse& response) {
     last = response;
     epoch = response.member_epoch;
@@ -93,7 +93,7 @@ struct StreamsClient {
     has = {};
     return world.ask<StreamsHeartbeatAnswer>(leaving, 1).response.error_code;
   }
-  // What the coordinator says besides the tasks.
+  // The status codes in the last response.
   [[nodiscard]] std::vector<StreamsStatus> statuses() const {
     std::vector<StreamsStatus> all;
     for (const auto& status : last.status.value_or(std::vector<StreamsResponse::Status>{}))

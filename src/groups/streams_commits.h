@@ -1,4 +1,4 @@
-// Whether a streams group (KIP-1071) takes or shows the offsets that a request is about.
+// Validates offset commits and offset fetches for streams groups (KIP-1071).
 #pragma once
 
 #include <cstdint>
@@ -18,12 +18,12 @@ struct StreamsOffsetClaim {
   std::string member_id;
   std::optional<std::string> instance_id;
   int32_t epoch = -1;
-  std::function<std::vector<TopicPartition>()> partitions;  // called only if the epoch is not the member's
+  std::function<std::vector<TopicPartition>()> partitions;  // called only for an older member epoch
   bool is_transactional = false;
-  bool knows_epochs = true;  // false for versions of OffsetCommit that only know generations
+  bool knows_epochs = true;  // false for OffsetCommit versions that predate member epochs
 };
 
-// Those of an OffsetCommit or TxnOffsetCommit.
+// The partitions in an OffsetCommit or TxnOffsetCommit request.
 template <class Request>
 std::vector<StreamsOffsetClaim::TopicPartition> topic_partitions_of(const Request& request) {
   std::vector<StreamsOffsetClaim::TopicPartition> partitions;
@@ -32,8 +32,9 @@ std::vector<StreamsOffsetClaim::TopicPartition> topic_partitions_of(const Reques
   return partitions;
 }
 
-// A member may commit with an earlier epoch, if it already had the task then. Returns NONE, UNKNOWN_MEMBER_ID,
-// STALE_MEMBER_EPOCH or UNSUPPORTED_VERSION.
+// A commit can race with an epoch bump, so an older member epoch is accepted if the member has owned the task since
+// that epoch. Otherwise it is rejected, because it could overwrite the offsets of a later owner. Returns NONE,
+// UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH or UNSUPPORTED_VERSION.
 [[nodiscard]] ErrorCode validate_commit(const StreamsGroup& group, const StreamsOffsetClaim& claim);
 [[nodiscard]] ErrorCode validate_fetch(const StreamsGroup& group, const std::optional<std::string>& member_id,
                                        int32_t member_epoch);

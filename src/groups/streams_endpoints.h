@@ -1,5 +1,5 @@
-// Tells the members of a streams group where to query each other's state: which partitions each process has whose
-// members name an endpoint (KIP-1071, interactive queries).
+// Endpoint information for interactive queries (KIP-1071): maps each member's user endpoint to the partitions that the
+// member hosts, so that members can query each other's state stores.
 #pragma once
 
 #include <vector>

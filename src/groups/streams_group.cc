@@ -13,7 +13,7 @@ using namespace protocol;
 using TaskEpochs = std::map<TaskId, int32_t>;
 using ListedTasks = std::vector<StreamsGroupCurrentMemberAssignmentValue::TaskIds>;
 
-// Releases before 4.2 do not store when the member got each task; its epoch is the safe answer.
+// Kafka releases before 4.2 do not store per-task assignment epochs. The member epoch is a safe default.
 TaskEpochs epochs_in(const ListedTasks& listed, int32_t member_epoch) {
   TaskEpochs tasks;
   for (const auto& one : listed) {
@@ -28,7 +28,7 @@ TaskEpochs epochs_in(const ListedTasks& listed, int32_t member_epoch) {
 
 void put_epochs(ListedTasks& listed, const TaskEpochs& tasks) {
   put_tasks(listed, tasks);
-  auto next = tasks.begin();  // in the order of the list
+  auto next = tasks.begin();  // same order as the list
   for (auto& one : listed) {
     auto& epochs = one.assignment_epochs.emplace();
     while (epochs.size() < one.partitions.size()) epochs.push_back(next++->second);
@@ -60,7 +60,7 @@ StreamsMember known_or_new(const StreamsGroup& group, const std::string& id) {
 
 struct ChangeOfStreamsGroup {
   StreamsGroup& group;
-  const std::string& id;  // of the member
+  const std::string& id;  // member id
 
   void operator()(const StreamsGroupMetadataValue& value) const {
     group.epoch = value.epoch;
@@ -255,14 +255,14 @@ void StreamsGroupChange::write_target_epoch(int32_t epoch, int64_t computed_ms) 
   write({value.record_type, "", std::move(value)});
 }
 
-// Kafka refuses to load a log in which a member goes before its assignments.
+// Kafka fails to load a log in which a member's tombstone precedes the tombstones of its assignments.
 void StreamsGroupChange::delete_member(const std::string& member_id) {
   write({StreamsGroupCurrentMemberAssignmentValue::record_type, member_id, std::nullopt});
   write({StreamsGroupTargetAssignmentMemberValue::record_type, member_id, std::nullopt});
   write({StreamsGroupMemberMetadataValue::record_type, member_id, std::nullopt});
 }
 
-// In Kafka's order: it does not expect anything about the whole group after the end of its epoch but the topology.
+// Uses Kafka's tombstone order: only the topology tombstone may follow the group metadata tombstone.
 void StreamsGroupChange::delete_group() {
   const auto members = group_.members;
   for (const auto& [id, member] : members) delete_member(id);

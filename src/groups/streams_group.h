@@ -1,8 +1,8 @@
-// The state of one streams group (KIP-1071): a Kafka Streams application, its members, and who has which of its tasks.
+// The state of a streams group (KIP-1071): the members of a Kafka Streams application and their task assignments.
 //
-// The epochs have the same meaning as in a consumer group (consumer_group.h). The members send the topology: which
-// topics each part of the application reads, and which ones it needs for itself. A group changes only by its records in
-// __consumer_offsets. It consists of persistent maps, so a copy, as kept to undo an append, costs next to nothing.
+// Epochs have the same meaning as in a consumer group (consumer_group.h). Members send the topology, which lists the
+// source topics and internal topics of each subtopology. A group changes only by applying its __consumer_offsets
+// records. It is built from persistent maps, so the copy that is kept to undo an append is cheap.
 #pragma once
 
 #include <array>
@@ -33,16 +33,16 @@ class Reader;
 
 namespace moldau::groups {
 
-// The values are those of the log, and others than in consumer groups.
+// These values are persisted in the log, and differ from those of consumer groups.
 enum class StreamsMemberState : int8_t {
   stable = 1,
-  unrevoked_tasks = 2,   // it must give up tasks first
-  unreleased_tasks = 3,  // others still hold some of its tasks
+  unrevoked_tasks = 2,   // must revoke tasks before advancing
+  unreleased_tasks = 3,  // waiting for other members to release tasks
   unknown = 127,         // written by a newer release
 };
 
 struct StreamsMember {
-  // Where other members can query this one's state.
+  // The endpoint for interactive queries (application.server).
   using Endpoint = protocol::StreamsGroupMemberMetadataValue::Endpoint;
 
   std::string id;
@@ -52,14 +52,14 @@ struct StreamsMember {
   std::string client_host;
   int32_t rebalance_timeout_ms = -1;
   int32_t topology_epoch = -1;
-  std::string process_id;  // the threads of one process are members of their own
+  std::string process_id;  // each stream thread of a process is a separate member
   std::optional<Endpoint> endpoint;
   std::map<std::string, std::string> client_tags;
   int32_t epoch = 0;
   int32_t previous_epoch = 0;
   StreamsMemberState state = StreamsMemberState::stable;
   HeldTasks assigned;
-  HeldTasks revoking;  // to be given up
+  HeldTasks revoking;  // pending revocation
   friend bool operator==(const StreamsMember&, const StreamsMember&) = default;
 
   [[nodiscard]] bool is_reconciled_to(int32_t target_epoch) const {
@@ -70,7 +70,8 @@ using StreamsMemberPtr = std::shared_ptr<const StreamsMember>;
 using TasksPtr = std::shared_ptr<const Tasks>;
 using AssignmentConfigs = std::map<std::string, std::string>;
 
-// How far a member's copies of the state are, as it says: the sums of their offsets, and of the ends of the changelogs.
+// The progress of a member's local state, as reported per task: the sum of its changelog offsets and the sum of its
+// changelog end offsets.
 struct TaskOffsets {
   std::map<TaskId, int64_t> at;
   std::map<TaskId, int64_t> end;
@@ -79,9 +80,9 @@ using TaskOffsetsPtr = std::shared_ptr<const TaskOffsets>;
 
 struct StreamsGroup {
   int32_t epoch = 1;
-  int64_t metadata_hash = 0;  // of the topics that the topology needs (KIP-1101)
+  int64_t metadata_hash = 0;  // hash of the topology's topics (KIP-1101)
   int32_t validated_topology_epoch = -1;
-  AssignmentConfigs assignment_configs;  // those of the last group epoch
+  AssignmentConfigs assignment_configs;  // as of the last group epoch bump
   int32_t stored_description_epoch = -1;
   int32_t failed_description_epoch = -1;
   int32_t target_epoch = 1;
@@ -91,12 +92,12 @@ struct StreamsGroup {
   PersistentMap<std::string, std::string> static_members;  // instance id to member id
   PersistentMap<std::string, TasksPtr> target;             // by member
 
-  // Not stored.
-  uint64_t checked_topics = 0;  // the state of the cluster's topics when `plan` was made; 0: to be made
-  TopologyPlanPtr plan;         // how the topology fits the cluster's topics
-  int64_t first_join_ms = 0;    // when a member joined the empty group, which delays the first assignment
-  std::string shutdown_by;      // the member that has asked all others to stop; empty: none
-  int32_t endpoint_epoch = 0;   // rises when members with an endpoint get other tasks
+  // Not persisted.
+  uint64_t checked_topics = 0;  // TopicView version when `plan` was computed; 0: not computed
+  TopologyPlanPtr plan;         // the topology resolved against topic metadata
+  int64_t first_join_ms = 0;    // when the first member joined; starts the initial rebalance delay
+  std::string shutdown_by;      // the member that requested an application shutdown; empty if none
+  int32_t endpoint_epoch = 0;   // bumped when an endpoint or its tasks change
   PersistentMap<std::string, TaskOffsetsPtr> offsets;  // by member
 
   // Null if there is no such member.
@@ -105,9 +106,9 @@ struct StreamsGroup {
   [[nodiscard]] TasksPtr target_of(std::string_view member_id) const;
 };
 
-// Kafka's name of the state: Empty, NotReady, Assigning, Reconciling or Stable.
+// The group state as Kafka names it: Empty, NotReady, Assigning, Reconciling or Stable.
 [[nodiscard]] std::string_view state_name(const StreamsGroup& group);
-// Whether the application reads the topic, and has members.
+// Whether the group has members and its topology reads the topic.
 [[nodiscard]] bool is_subscribed(const StreamsGroup& group, std::string_view topic);
 
 struct StreamsGroupRecord {
@@ -119,37 +120,37 @@ struct StreamsGroupRecord {
                                                  protocol::StreamsGroupTargetAssignmentMemberValue::record_type,
                                                  protocol::StreamsGroupCurrentMemberAssignmentValue::record_type};
   int16_t type = 0;
-  std::string part;            // the member id; empty if the record is about the whole group
+  std::string part;            // the member id; empty for group-level records
   std::optional<Value> value;  // null: tombstone
 };
 
-// Ends the group. The tombstone of its topology may follow.
+// A tombstone of this record type deletes the group. Only the topology tombstone may follow it.
 inline constexpr int16_t streams_group_epoch_record = protocol::StreamsGroupMetadataValue::record_type;
 
-// The only function that changes what is stored of a group, both while loading and while running.
+// The only function that modifies a group's persisted state, both during loading and at runtime.
 void apply(StreamsGroup& group, const StreamsGroupRecord& record);
 
-// A change in the making: the group as it will be, and the records that lead there.
+// A pending change: the updated group and the records that produce it.
 class StreamsGroupChange {
  public:
   StreamsGroupChange(std::string group_id, StreamsGroup from) : id_(std::move(group_id)), group_(std::move(from)) {}
 
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] const StreamsGroup& group() const { return group_; }
-  // To change what is not stored.
+  // Mutable access, only for the fields that are not persisted.
   [[nodiscard]] StreamsGroup& unstored() { return group_; }
 
-  void write_member(const StreamsMember& member);      // who it is
-  void write_assignment(const StreamsMember& member);  // its epoch and tasks
+  void write_member(const StreamsMember& member);      // member metadata
+  void write_assignment(const StreamsMember& member);  // member epoch and current assignment
   void write_topology(const Topology& topology);
-  // The other values stay as they are.
+  // Leaves the other group metadata fields unchanged.
   void write_epoch(int32_t epoch);
   void write_epoch(int32_t epoch, int64_t metadata_hash, int32_t validated_topology_epoch, AssignmentConfigs configs);
   void write_target(const std::string& member_id, const Tasks& tasks);
   void write_target_epoch(int32_t epoch, int64_t computed_ms);
   void delete_member(const std::string& member_id);
   void delete_group();
-  // Records of another kind that belong to the same change; they come first.
+  // Prepends records of another group type that belong to the same change.
   void write_first(std::vector<CoordinatorRecord> records);
 
   [[nodiscard]] bool is_empty() const { return records_.empty(); }

@@ -1,6 +1,6 @@
-// Random threads of Kafka Streams applications, with lost responses, failed appends, restarts and growing topics. No
-// task may be active twice, no process may have a task twice, a restart must restore what the log says, and when all is
-// quiet every task must be active somewhere, with its standby copies.
+// Randomized test of stream threads under lost responses, failed appends and coordinator restarts. Invariants: no task
+// is active on two members, no process has the same task twice, and a restart restores the persisted state. Once the
+// faults stop, every active and standby task must be assigned.
 
 #include <gtest/gtest.h>
 
@@ -34,7 +34,7 @@ class StreamsStory {
   static constexpr int32_t partitions = 5;
   struct Client {
     StreamsClient thread;
-    ReplyToken waiting = 0;  // 0: it waits for no response
+    ReplyToken waiting = 0;  // 0 if no request is in flight
   };
   GroupConfig config() const {
     GroupConfig config = eager_streams();
@@ -50,7 +50,7 @@ class StreamsStory {
   void step() {
     Client& client = clients_[static_cast<size_t>(pick(static_cast<int>(clients_.size())))];
     switch (pick(20)) {
-      case 0:  // it dies without a word, and another one comes
+      case 0:  // the thread crashes without leaving the group and is replaced
         client.thread.id = "member-" + std::to_string(++last_id_);
         client.thread.epoch = 0;
         client.thread.has = {};
@@ -93,7 +93,7 @@ class StreamsStory {
       if (!is_lost && !may_repeat) client.thread.take(answer.response);
     }
   }
-  // A kill. Held appends were never written, and nobody gets a response.
+  // Simulates a crash: held appends are never written, and in-flight requests get no response.
   void restart() {
     is_holding_ = false;
     world_.release_hold_without_writing();
@@ -106,7 +106,7 @@ class StreamsStory {
     request.group_ids = {"g"};
     return world_.ask<protocol::StreamsGroupDescribeResponse>(request, 1).groups.at(0);
   }
-  // Those that the coordinator has removed may still believe that they have tasks.
+  // Ignores members that the coordinator has removed, since they may not have dropped their tasks yet.
   void check_tasks() {
     std::set<std::string> members;
     for (const auto& member : describe().members) members.insert(member.member_id);
@@ -161,7 +161,7 @@ class StreamsStory {
 
 class StreamsGroupModel : public ::testing::TestWithParam<uint32_t> {};
 
-TEST_P(StreamsGroupModel, runs_each_task_once) {
+TEST_P(StreamsGroupModel, each_task_has_one_active_owner) {
   SCOPED_TRACE("seed " + std::to_string(GetParam()));
   StreamsStory(GetParam()).run(500);
 }

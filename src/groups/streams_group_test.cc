@@ -1,4 +1,4 @@
-// Streams groups (KIP-1071): what members of a Kafka Streams application are told.
+// Streams groups (KIP-1071): membership, task assignment and heartbeat responses.
 #include <gmock/gmock.h>
 
 #include "groups/streams_client_for_test.h"
@@ -19,7 +19,7 @@ struct StreamsWorld : TestWorld {
   }
 };
 
-// Heartbeats until nobody gets anything else.
+// Sends heartbeats until the assignment converges.
 template <class... Clients>
 void settle_tasks(Clients&... clients) {
   for (int round = 0; round < 4; ++round) (clients.beat(), ...);
@@ -31,7 +31,7 @@ protocol::StreamsGroupDescribeResponse::DescribedGroup described(TestWorld& worl
   return world.ask<protocol::StreamsGroupDescribeResponse>(request, 1).groups.at(0);
 }
 
-TEST(StreamsGroup, names_the_topics_that_the_application_needs_and_assigns_tasks_once_they_exist) {
+TEST(StreamsGroup, reports_missing_internal_topics_and_assigns_tasks_once_they_exist) {
   TestWorld world(eager_streams());
   world.put_topic("lines", 3);
   StreamsClient a{world, "a"};
@@ -55,7 +55,7 @@ TEST(StreamsGroup, names_the_topics_that_the_application_needs_and_assigns_tasks
   EXPECT_FALSE(a.last.active_tasks) << "nothing has changed";
 }
 
-TEST(StreamsGroup, a_task_moves_only_after_its_member_has_given_it_up) {
+TEST(StreamsGroup, task_moves_only_after_its_owner_revokes_it) {
   StreamsWorld world;
   StreamsClient a{world, "a"}, b{world, "b"};
   a.beat();
@@ -69,13 +69,13 @@ TEST(StreamsGroup, a_task_moves_only_after_its_member_has_given_it_up) {
   still_working.member_epoch = a.epoch;
   a.take(world.ask<StreamsHeartbeatAnswer>(still_working, 1).response);
   b.beat();
-  EXPECT_THAT(b.has.active, IsEmpty()) << "a has not said that it has given them up";
+  EXPECT_THAT(b.has.active, IsEmpty()) << "a has not acknowledged the revocation";
   settle_tasks(a, b);
   EXPECT_THAT(b.has.active, SizeIs(4));
   EXPECT_EQ(described(world).group_state, "Stable");
 }
 
-TEST(StreamsGroup, a_member_is_told_its_tasks_again_if_the_response_was_lost) {
+TEST(StreamsGroup, resends_the_assignment_after_a_lost_response) {
   StreamsWorld world;
   StreamsClient a{world, "a"}, b{world, "b"};
   settle_tasks(a, b);
@@ -104,14 +104,14 @@ TEST(StreamsGroup, waits_for_more_members_before_the_first_assignment) {
   EXPECT_THAT(b.has.active, SizeIs(4));
 }
 
-TEST(StreamsGroup, the_tasks_of_a_member_that_is_gone_go_to_the_others) {
+TEST(StreamsGroup, reassigns_tasks_of_departed_members) {
   StreamsWorld world;
   StreamsClient a{world, "a"}, b{world, "b"}, c{world, "c"};
   settle_tasks(a, b, c);
   EXPECT_EQ(b.leave(), ErrorCode::none);
   world.advance(44'000);
   a.beat();
-  world.advance(2'000);  // c is too late
+  world.advance(2'000);  // c's session expires
   settle_tasks(a);
   EXPECT_THAT(a.has.active, SizeIs(8));
   EXPECT_EQ(c.beat(), ErrorCode::unknown_member_id);
@@ -133,7 +133,7 @@ TEST(StreamsGroup, a_static_member_gets_its_tasks_back) {
   EXPECT_EQ(a.beat(), ErrorCode::fenced_instance_id);
 }
 
-TEST(StreamsGroup, standby_copies_lie_in_other_processes) {
+TEST(StreamsGroup, standby_and_active_tasks_are_in_different_processes) {
   GroupConfig config = eager_streams();
   config.streams.num_standby_replicas.value = 1;
   StreamsWorld world(config);
@@ -141,13 +141,13 @@ TEST(StreamsGroup, standby_copies_lie_in_other_processes) {
   settle_tasks(a, b, c);
   TaskSet first = a.has.active;
   first.insert(b.has.active.begin(), b.has.active.end());
-  EXPECT_EQ(a.has.standby.size() + b.has.standby.size() + c.has.standby.size(), 4U) << "one for each count";
+  EXPECT_EQ(a.has.standby.size() + b.has.standby.size() + c.has.standby.size(), 4U) << "one per stateful task";
   for (const StreamsClient* client : {&a, &b})
     for (const TaskId& task : client->has.standby) EXPECT_FALSE(first.contains(task)) << task.partition;
   for (const TaskId& task : c.has.standby) EXPECT_FALSE(c.has.active.contains(task)) << task.partition;
 }
 
-TEST(StreamsGroup, all_hear_of_a_shutdown_until_everybody_has_left) {
+TEST(StreamsGroup, reports_a_shutdown_request_until_the_group_is_empty) {
   StreamsWorld world;
   StreamsClient a{world, "a"}, b{world, "b"};
   settle_tasks(a, b);
@@ -162,7 +162,7 @@ TEST(StreamsGroup, all_hear_of_a_shutdown_until_everybody_has_left) {
   EXPECT_THAT(b.statuses(), IsEmpty());
 }
 
-TEST(StreamsGroup, a_member_with_another_topology_is_refused) {
+TEST(StreamsGroup, rejects_a_member_with_a_different_topology) {
   StreamsWorld world;
   StreamsClient a{world, "a"}, b{world, "b"};
   a.beat();
@@ -171,10 +171,10 @@ TEST(StreamsGroup, a_member_with_another_topology_is_refused) {
   EXPECT_EQ(b.last.error_message, "Topology updates are not supported yet.");
   b.topology = word_count();
   std::swap(b.topology.subtopologies[0], b.topology.subtopologies[1]);
-  EXPECT_EQ(b.beat(), ErrorCode::none) << "only in another order";
+  EXPECT_EQ(b.beat(), ErrorCode::none) << "only the subtopology order differs";
 }
 
-TEST(StreamsGroup, a_member_may_commit_with_an_earlier_epoch_for_the_tasks_that_it_had_then) {
+TEST(StreamsGroup, accepts_older_epoch_commits_for_tasks_owned_since_that_epoch) {
   StreamsWorld world;
   StreamsClient a{world, "a"}, b{world, "b"};
   a.beat();
@@ -193,7 +193,7 @@ TEST(StreamsGroup, a_member_may_commit_with_an_earlier_epoch_for_the_tasks_that_
   EXPECT_EQ(member.commit("lines", kept, 1), ErrorCode::unknown_member_id);
 }
 
-TEST(StreamsGroup, tells_members_where_to_query_each_others_state) {
+TEST(StreamsGroup, returns_endpoints_for_interactive_queries) {
   StreamsWorld world;
   StreamsClient a{world, "a"}, b{world, "b"};
   StreamsRequest request = a.request();
@@ -219,8 +219,8 @@ TEST(StreamsGroup, tells_members_where_to_query_each_others_state) {
   EXPECT_FALSE(world.ask<StreamsHeartbeatAnswer>(known, 1).response.partitions_by_user_endpoint);
 }
 
-// Kafka fails to load a log in which a group ends before its members, or a member before its assignments.
-TEST(StreamsGroup, ends_in_the_order_that_kafka_can_load) {
+// Kafka fails to load a log in which a group is deleted before its members, or a member before its assignments.
+TEST(StreamsGroup, writes_tombstones_in_kafka_compatible_order) {
   StreamsWorld world;
   StreamsClient a{world, "a"};
   a.beat();
@@ -236,7 +236,7 @@ TEST(StreamsGroup, ends_in_the_order_that_kafka_can_load) {
   EXPECT_EQ(world.shard().durable_state(), "");
 }
 
-TEST(StreamsGroup, assigns_no_tasks_at_the_last_level_of_the_memory_alarm) {
+TEST(StreamsGroup, assigns_no_tasks_at_the_highest_memory_alarm_level) {
   TestWorld world(eager_streams());
   StreamsClient a{world, "a"};
   a.beat();

@@ -1,4 +1,4 @@
-// StreamsGroupHeartbeat, versions 0 and 1: a member of a streams group joins, reports, gets its tasks, or leaves
+// StreamsGroupHeartbeat, versions 0 and 1: a streams group member joins, heartbeats, receives its tasks, or leaves
 // (KIP-1071).
 
 #include <fmt/format.h>
@@ -20,7 +20,7 @@ namespace {
 using protocol::StreamsGroupHeartbeatRequest;
 using protocol::StreamsGroupHeartbeatResponse;
 
-// A member that waits for its tasks comes back soon.
+// A shorter heartbeat interval for members that are waiting for tasks.
 constexpr int32_t task_waiting_interval_ms = 1'000;
 
 bool is_blank(std::string_view text) { return text.find_first_not_of(" \t\r\n") == std::string_view::npos; }
@@ -50,9 +50,9 @@ result<void, Refusal> validate(const StreamsGroupHeartbeatRequest& request) {
       if (!subtopology.source_topic_regex.empty())
         return invalid("Regular expressions for source topics are not supported yet.");
   if (is_blank(request.member_id)) return invalid("MemberId can't be empty.");
-  // Each member is told the endpoints of all. The limit is that of DNS (RFC 1035).
+  // Every endpoint is sent to every member, so enforce the DNS name length limit (RFC 1035).
   if (request.user_endpoint && request.user_endpoint->host.size() > 255)
-    return invalid("The host of application.server has more than 255 bytes.");
+    return invalid("The host name in application.server exceeds 255 bytes.");
   if (is_blank(request.group_id)) return invalid("GroupId can't be empty.");
   if (request.instance_id && is_blank(*request.instance_id)) return invalid("InstanceId can't be empty.");
   if (request.rack_id && is_blank(*request.rack_id)) return invalid("RackId can't be empty.");
@@ -72,7 +72,7 @@ std::optional<Tasks> owned_by(const StreamsGroupHeartbeatRequest& request) {
   return Tasks{tasks_in(*request.active_tasks), tasks_in(*request.standby_tasks), tasks_in(*request.warmup_tasks)};
 }
 
-// The group to which a request belongs; a joining member may create it, or turn an empty classic group into it.
+// Starts a change to the request's group. A joining member may create the group or convert an empty classic group.
 result<StreamsGroupChange, Refusal> open_group(Turn& turn, const StreamsGroupHeartbeatRequest& request) {
   const std::string& id = request.group_id;
   const Group* group = find_group(turn.shard, id);
@@ -93,7 +93,8 @@ result<StreamsGroupChange, Refusal> open_group(Turn& turn, const StreamsGroupHea
 result<void, Refusal> check_epoch(const StreamsMember& member, const StreamsGroupHeartbeatRequest& request) {
   const int32_t epoch = request.member_epoch;
   if (epoch == 0 || epoch == member.epoch) return {};
-  // The response with the latest epoch may have been lost.
+  // The response that carried the current epoch may have been lost. Accepting the previous epoch is safe as long as the
+  // member owns no tasks outside its current assignment.
   if (epoch < member.epoch && epoch == member.previous_epoch) {
     const std::optional<Tasks> owned = owned_by(request);
     const HeldTasks& assigned = member.assigned;
@@ -124,7 +125,7 @@ result<StreamsMemberPtr, Refusal> find_static(const StreamsGroup& group, const S
   return member;
 }
 
-// Puts a joining member in the place of the one with the same instance id. It gets the tasks.
+// Replaces a static member with a joining member that has the same instance id. The new member inherits its tasks.
 StreamsMember take_over(StreamsGroupChange& change, const StreamsMember& replaced, const std::string& member_id) {
   const TasksPtr target = change.group().target_of(replaced.id);
   StreamsMember joining = replaced;
@@ -137,7 +138,7 @@ StreamsMember take_over(StreamsGroupChange& change, const StreamsMember& replace
   return joining;
 }
 
-// The member as the group knows it, or a new one.
+// Returns the existing member, or a new one if it is joining.
 result<StreamsMember, Refusal> find_or_make_member(StreamsGroupChange& change,
                                                    const StreamsGroupHeartbeatRequest& request) {
   const StreamsGroup& group = change.group();
@@ -160,7 +161,7 @@ result<StreamsMember, Refusal> find_or_make_member(StreamsGroupChange& change,
   return *known;
 }
 
-// The member with what the request says. Null fields mean that nothing has changed.
+// Returns the member updated from the request. Null request fields mean unchanged.
 StreamsMember updated(const StreamsMember& before, const StreamsGroupHeartbeatRequest& request, const Call& call) {
   StreamsMember member = before;
   if (request.instance_id) member.instance_id = request.instance_id;
@@ -181,13 +182,13 @@ StreamsMember updated(const StreamsMember& before, const StreamsGroupHeartbeatRe
   return member;
 }
 
-// A static member that comes back with a new address only does not change who gets what.
+// A static member that merely rejoins from a new address does not need a new assignment.
 bool matters_for_assignment(const StreamsMember& before, const StreamsMember& after) {
   return !after.instance_id || before.topology_epoch != after.topology_epoch || before.rack_id != after.rack_id ||
          before.client_tags != after.client_tags || before.process_id != after.process_id;
 }
 
-// The first member to join brings the topology.
+// The first member to join initializes the topology.
 result<void, Refusal> update_topology(StreamsGroupChange& change, const StreamsGroupHeartbeatRequest& request) {
   const TopologyPtr known = change.group().topology;
   if (!request.topology) {
@@ -203,8 +204,8 @@ result<void, Refusal> update_topology(StreamsGroupChange& change, const StreamsG
   return {};
 }
 
-// Whether a response with other tasks did not reach the member. Kafka does not tell it again, and nobody runs the
-// tasks.
+// Whether the member missed a response with a new assignment. Kafka does not resend the assignment in this case, which
+// leaves the tasks unprocessed.
 bool has_missed_tasks(const StreamsMember& member, int32_t known_epoch, const std::optional<Tasks>& owned) {
   if (known_epoch != member.epoch) return true;
   const HeldTasks& assigned = member.assigned;
@@ -259,7 +260,7 @@ void add_status(StreamsGroupHeartbeatResponse& response, StreamsStatus status, s
   one.status_detail = std::move(detail);
 }
 
-// The tags by which standby copies are spread, and which this member lacks.
+// Lists the rack.aware.assignment.tags that this member has not set.
 std::string missing_tags(const AssignmentConfigs& configs, const StreamsMember& member) {
   const auto tags = configs.find("rack.aware.assignment.tags");
   if (tags == configs.end()) return "";
@@ -320,11 +321,11 @@ result<void, Refusal> leave(Turn& turn, const Call& call, const StreamsGroupHear
   answer.response.member_epoch = request.member_epoch;
   InFlight* in_flight = nullptr;
   if (request.member_epoch == static_leave_epoch) {
-    log_info("streams group {}: static member {} left for a while", request.group_id, member->id);
+    log_info("streams group {}: static member {} left temporarily", request.group_id, member->id);
     StreamsMember away = *member;
     away.epoch = static_leave_epoch;
     away.revoking = {};
-    for (auto& [task, epoch] : away.assigned.active) epoch = 0;  // so that its successor may commit their offsets
+    for (auto& [task, epoch] : away.assigned.active) epoch = 0;  // lets its replacement commit offsets
     StreamsGroupChange change(request.group_id, *group);
     change.write_assignment(away);
     in_flight = commit_streams(turn, std::move(change));

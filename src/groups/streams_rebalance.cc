@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view standby_config = "num.standby.replicas";
 constexpr std::string_view rack_tags_config = "rack.aware.assignment.tags";
 
-// Whether this happened less than `pause_ms` ago. The clock may have been set back.
+// Whether `time_ms` is less than `interval_ms` ago. False for a future time, since the clock may have been set back.
 bool is_recent(const Turn& turn, int64_t time_ms, int32_t pause_ms) {
   const int64_t age_ms = turn.now_ms - time_ms;
   return age_ms >= 0 && age_ms < pause_ms;
@@ -80,7 +80,7 @@ std::optional<std::string> update_streams_target(Turn& turn, StreamsGroupChange&
   if (is_recent(turn, group.first_join_ms, setting("initial.rebalance.delay.ms", config.initial_rebalance_delay_ms)))
     return "Assignment delayed due to the configured initial rebalance delay.";
   if (group.target_epoch >= group.epoch) return std::nullopt;
-  if (!turn.may_assign()) return "Assignment delayed due to a memory alarm of the broker.";
+  if (!turn.may_assign()) return "Assignment delayed due to a broker memory alarm.";
   if (is_recent(turn, group.target_computed_ms, setting("assignment.interval.ms", config.assignment_interval_ms)))
     return "Assignment delayed due to the configured assignment interval.";
   std::map<std::string, Tasks> target;
@@ -160,7 +160,7 @@ void streams_deadline_passed(Turn& turn, const DeadlineKey& key) {
   if (group == nullptr || group->find(key.member) == nullptr) return;
   log_info("streams group {}: removed member {}: it {}", key.group, key.member,
            key.kind == DeadlineKind::session ? "sent no heartbeat within its session timeout"
-                                             : "did not give up its tasks within the rebalance timeout");
+                                             : "did not revoke its tasks within the rebalance timeout");
   remove_streams_member(turn, key.group, *group, key.member);
 }
 

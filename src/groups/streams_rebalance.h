@@ -1,5 +1,5 @@
-// The steps by which a streams group reacts to its members (KIP-1071). Who they are, the topology and the topics raise
-// the group epoch, that leads to a new target assignment, and each member is brought closer to it. Each step adds its
+// The rebalance steps of a streams group (KIP-1071). A change in membership, topology or topic metadata bumps the group
+// epoch, which triggers a new target assignment, toward which each member is then reconciled. Each step adds its
 // records to a StreamsGroupChange.
 #pragma once
 
@@ -12,25 +12,27 @@
 
 namespace moldau::groups {
 
-// Settings of one group: its own, else the broker's.
+// Returns the group config `streams.<name>`, falling back to the broker default.
 [[nodiscard]] int32_t streams_setting(const Turn& turn, const std::string& group_id, const std::string& name,
                                       const metadata::LimitedSetting& broker);
-// Those by which tasks are assigned. Members get a new assignment when they change.
+// The configs that affect task assignment. Changing one triggers a new assignment.
 [[nodiscard]] AssignmentConfigs assignment_configs(const Turn& turn, const std::string& group_id);
 
-// Fits the topology to the cluster's topics, if either has changed. Returns the hash of the topics. Fails with
+// Resolves the topology against the topic metadata if either has changed. Returns the metadata hash. Fails with
 // STREAMS_INVALID_TOPOLOGY.
 [[nodiscard]] result<int64_t, Refusal> update_plan(Turn& turn, StreamsGroupChange& change);
-// Raises the group epoch if the members have changed (`must_rise`), or anything else that matters.
+// Bumps the group epoch if the members (`force_bump`), metadata hash, validated topology epoch or assignment configs
+// have changed.
 void update_streams_epoch(Turn& turn, StreamsGroupChange& change, bool must_rise, int64_t metadata_hash);
-// Computes a new target assignment for a new epoch. Returns why it has to wait; null: it need not.
+// Computes a new target assignment if the group epoch has advanced. Returns the reason if the assignment is delayed,
+// otherwise null.
 std::optional<std::string> update_streams_target(Turn& turn, StreamsGroupChange& change);
-// `owned`: the tasks that the member has, as it says.
+// `owned` holds the tasks that the member reported in its heartbeat.
 [[nodiscard]] result<void, Refusal> reconcile_streams_member(Turn& turn, StreamsGroupChange& change,
                                                              const std::string& member_id,
                                                              const std::optional<Tasks>& owned);
 
-// Requests the append of a change. If there is nothing to write, returns null and only keeps what is not stored.
+// Requests an append of the change's records. If there are none, updates only the transient state and returns null.
 InFlight* commit_streams(Turn& turn, StreamsGroupChange change);
 InFlight* remove_streams_member(Turn& turn, const std::string& group_id, const StreamsGroup& group,
                                 const std::string& member_id);

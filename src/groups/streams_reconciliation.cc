@@ -13,17 +13,17 @@ bool has_any(const TaskSet& owned, const Held& of) {
   return std::ranges::any_of(of, [&](const auto& one) { return owned.contains(task_of(one)); });
 }
 
-// Whether the member may still have one of these tasks. One that does not say counts as having them.
+// Whether the member may still own any of `tasks`. Assumes that it does if the heartbeat omits the owned tasks.
 bool may_have(const std::optional<Tasks>& owned, const HeldTasks& tasks) {
   if (tasks.is_empty()) return false;
   return !owned || has_any(owned->active, tasks.active) || has_any(owned->standby, tasks.standby) ||
          has_any(owned->warmup, tasks.warmup);
 }
 
-// Those of a member's wanted tasks that other members have, or have still to give up.
+// The member's target tasks that are still assigned to, or pending revocation by, other members.
 struct Occupied {
-  TaskSet active;  // wherever
-  TaskSet here;    // in whatever role, in the member's process
+  TaskSet active;  // active in another process
+  TaskSet here;    // held in any role in the member's process
 
   Occupied(const StreamsGroup& group, const StreamsMember& member, const Tasks& wanted) {
     const auto is_wanted = [&](const TaskId& task) {
@@ -43,7 +43,7 @@ struct Occupied {
   }
 };
 
-// The member's tasks of one kind.
+// The difference between the member's current and target tasks for one role.
 struct Step {
   TaskSet kept;
   TaskSet revoked;
@@ -63,7 +63,7 @@ struct Step {
   }
 };
 
-// A copy of the state only changes its role, so nothing need be given up before.
+// Switching between standby and warm-up keeps the local state, so it requires no revocation.
 void change_role(const TaskSet& has, Step& from, Step& to) {
   for (const TaskId& task : has)
     if (to.granted.erase(task) > 0) {
@@ -93,7 +93,7 @@ StreamsMember next_assignment(const StreamsMember& member, const StreamsReconcil
   change_role(has.standby, standby, warmup);
   change_role(has.warmup, warmup, standby);
 
-  // A copy that becomes the active task stays until then.
+  // A standby or warm-up task that is being promoted stays assigned until it becomes active.
   const auto promoted = [&](const TaskSet& copies) {
     TaskSet all;
     std::ranges::set_intersection(copies, target.active, std::inserter(all, all.end()));

@@ -1,6 +1,6 @@
-// Brings one member of a streams group closer to the target assignment (KIP-1071): it first gives up what others are to
-// get, and then gets what others have given up. A process keeps the state of a task only once, so its members also wait
-// for each other.
+// Reconciles a streams group member with its target assignment (KIP-1071). The member first revokes the tasks that are
+// not in its target, then receives new tasks as their previous owners release them. A process has only one state
+// directory per task, so members of the same process also wait for each other's standby and warm-up tasks.
 #pragma once
 
 #include <cstdint>
@@ -13,14 +13,14 @@ namespace moldau::groups {
 
 struct StreamsReconciliation {
   const StreamsGroup& group;
-  const Tasks& target;  // of this member
+  const Tasks& target;  // this member's target assignment
   int32_t target_epoch = 0;
-  // What the member says that it has; null if it did not say.
+  // The owned tasks reported in the heartbeat; null if omitted.
   const std::optional<Tasks>& owned;
 };
 
-// Returns the member's next state, which equals its current one if it must wait. Fails with FENCED_MEMBER_EPOCH if a
-// newer release has left it in a state that this one does not know, and it still has tasks.
+// Returns the member's next state, which is unchanged if it must wait. Fails with FENCED_MEMBER_EPOCH if the member is
+// in an unknown state, written by a newer release, and may still own tasks.
 [[nodiscard]] result<StreamsMember, ErrorCode> reconcile(const StreamsMember& member,
                                                          const StreamsReconciliation& towards);
 

@@ -16,8 +16,8 @@ struct TaskId {
 };
 using TaskSet = std::set<TaskId>;
 
-// What a member is to have, or says that it has. A standby task keeps a copy of an active task's state; a warm-up task
-// prepares one, to become active later.
+// A member's target or reported tasks. A standby task maintains a replica of an active task's state; a warm-up task
+// restores that state in order to become active later.
 struct Tasks {
   TaskSet active;
   TaskSet standby;
@@ -25,7 +25,7 @@ struct Tasks {
   friend bool operator==(const Tasks&, const Tasks&) = default;
 };
 
-// What a member has. Active tasks with the member epoch at which it got each.
+// A member's current tasks. Each active task maps to the member epoch at which it was assigned.
 struct HeldTasks {
   std::map<TaskId, int32_t> active;
   TaskSet standby;
@@ -35,14 +35,14 @@ struct HeldTasks {
   [[nodiscard]] bool is_empty() const { return active.empty() && standby.empty() && warmup.empty(); }
 };
 
-// Of an entry in a TaskSet, or in a map by task.
+// Returns the task id of an entry in a TaskSet or in a map keyed by task.
 inline const TaskId& task_of(const TaskId& task) { return task; }
 template <class Value>
 const TaskId& task_of(const std::pair<const TaskId, Value>& entry) {
   return entry.first;
 }
 
-// Kafka's messages list the partitions of each subtopology.
+// Converts from the wire format, which lists partitions per subtopology.
 template <class TaskIds>
 TaskSet tasks_in(const TaskIds& listed) {
   TaskSet tasks;

@@ -13,7 +13,7 @@ namespace moldau::groups {
 namespace {
 
 using Subtopology = Topology::Subtopology;
-using Counts = std::map<std::string, int32_t>;  // partitions by topic
+using Counts = std::map<std::string, int32_t>;  // partition count by topic
 using Problem = TopologyPlan::Problem;
 
 template <class Names>
@@ -41,12 +41,12 @@ std::vector<std::string> sources_of(const Subtopology& subtopology) {
   return sources;
 }
 
-// All topics are looked at several times in the coordinator's turn.
+// Planning iterates over all topics several times within one coordinator turn.
 constexpr size_t max_topics = 10'000;
 constexpr size_t max_subtopologies = 2'000;
-// The assignor visits each task, and a subtopology of a few bytes has as many as its topics have partitions.
+// The assignor visits every task, and a subtopology of only a few bytes yields one task per source partition.
 constexpr int64_t max_tasks = 50'000;
-// Each task repeats it. Kafka Streams uses numbers.
+// Every task stores a copy of the id. Kafka Streams uses short numeric ids.
 constexpr size_t max_subtopology_id_bytes = 64;
 
 class Planner {
@@ -56,12 +56,12 @@ class Planner {
   result<TopologyPlan, std::string> plan() {
     TopologyPlan plan;
     if (topics_of(topology_).size() > max_topics)
-      return fail(fmt::format("The topology names more than {} topics.", max_topics));
+      return fail(fmt::format("The topology references more than {} topics.", max_topics));
     if (topology_.subtopologies.size() > max_subtopologies)
       return fail(fmt::format("The topology has more than {} subtopologies.", max_subtopologies));
     for (const Subtopology& one : topology_.subtopologies)
       if (one.subtopology_id.size() > max_subtopology_id_bytes)
-        return fail(fmt::format("The id of a subtopology has more than {} bytes.", max_subtopology_id_bytes));
+        return fail(fmt::format("A subtopology id exceeds {} bytes.", max_subtopology_id_bytes));
     if (find_missing_sources(plan)) return plan;
     MOLDAU_CHECK(count_repartition_topics());
     const int32_t common = common_number();
@@ -80,14 +80,14 @@ class Planner {
         return fail(fmt::format("The topology has more than {} tasks.", max_tasks));
       for (const auto& topic : one.state_changelog_topics) decided_[topic.name] = planned.tasks;
       if (!plan.subtopologies.emplace(one.subtopology_id, std::move(planned)).second)
-        return fail(fmt::format("Two subtopologies have the id {}.", one.subtopology_id));
+        return fail(fmt::format("Duplicate subtopology id {}.", one.subtopology_id));
     }
     find_missing_topics(plan);
     return plan;
   }
 
  private:
-  // An existing topic has what it has.
+  // The actual partition count if the topic exists, otherwise the computed count, or 0 if there is none yet.
   [[nodiscard]] int32_t partitions_of(const std::string& name) const {
     if (const metadata::Topic* topic = image_.find_topic(name)) return static_cast<int32_t>(topic->partitions.size());
     const auto decided = decided_.find(name);
@@ -112,9 +112,10 @@ class Planner {
           decided_[topic.name] = topic.partitions;
           fixed_.insert(topic.name);
         }
-    // What a subtopology writes depends on what it reads, which another one may write.
+    // Sink partition counts depend on source topics, which may be sinks of other subtopologies. Iterate to a fixed
+    // point.
     const std::vector<Subtopology>& all = topology_.subtopologies;
-    std::vector<int32_t> read(all.size());  // the most partitions among the known sources of each
+    std::vector<int32_t> read(all.size());  // max known source partition count per subtopology
     std::multimap<std::string_view, size_t> readers;
     for (size_t i = 0; i < all.size(); ++i) {
       read[i] = max_source_partitions(all[i]);
@@ -156,7 +157,7 @@ class Planner {
     return most;
   }
 
-  // The number that the application gives for all of its repartition topics with a fixed one; 0: there is none.
+  // The partition count shared by all repartition topics with an explicit count; 0 if there are none or they differ.
   [[nodiscard]] int32_t common_number() const {
     int32_t common = 0;
     for (const Subtopology& one : topology_.subtopologies)
@@ -168,9 +169,10 @@ class Planner {
     return common;
   }
 
-  // Topics that are joined have equally many partitions: as many as those that are not the application's own, or as
-  // many as it says, or as the largest of them. If it says one number for topics that are not joined with these, Kafka
-  // takes that, and would later refuse any other.
+  // Copartitioned topics must have the same partition count, so that a join sees equal keys in the same task. The count
+  // comes from the external source topics, else from an explicit count, else from the largest repartition topic. An
+  // explicit count outside this copartition group (`common`) also applies, because Kafka uses it and would later reject
+  // any other count.
   result<std::optional<Problem>, std::string> make_equal(const Subtopology& one,
                                                          const Topology::CopartitionGroup& group, int32_t common) {
     const auto wrong = [](std::string detail) {
@@ -212,7 +214,7 @@ class Planner {
   }
 
   static std::string no_such_topic(const Subtopology& one) {
-    return fmt::format("A copartition group of subtopology {} names a topic that the subtopology does not read.",
+    return fmt::format("A copartition group of subtopology {} references a topic that the subtopology does not read.",
                        one.subtopology_id);
   }
 
@@ -255,8 +257,8 @@ class Planner {
 
   const Topology& topology_;
   const metadata::MetadataImage& image_;
-  Counts decided_;               // of the application's own topics
-  std::set<std::string> fixed_;  // those for which it says the number
+  Counts decided_;               // computed partition counts of internal topics
+  std::set<std::string> fixed_;  // internal topics with an explicit partition count
 };
 
 Topology::TopicInfo stored_topic(const protocol::StreamsGroupHeartbeatRequest::TopicInfo& sent) {
@@ -307,8 +309,8 @@ bool is_same(const Topology& a, const Topology& b) {
     std::ranges::sort(all, {}, &Subtopology::subtopology_id);
     return all;
   };
-  return a.epoch == b.epoch && std::ranges::equal(in_order(a), in_order(b),
-                                                  [](const auto* one, const auto* other) { return *one == *other; });
+  return a.epoch == b.epoch &&
+         std::ranges::equal(in_order(a), in_order(b), [](const auto* lhs, const auto* rhs) { return *lhs == *rhs; });
 }
 
 std::set<std::string> topics_of(const Topology& topology) {

@@ -1,9 +1,9 @@
-// Fits the topology of a Kafka Streams application to the cluster's topics (KIP-1071): how many tasks each subtopology
-// has, and which topics the application still needs for itself. A pure function.
+// Resolves a Kafka Streams topology against the cluster's topic metadata (KIP-1071): computes the task count of each
+// subtopology and the internal topics that must still be created. A pure function.
 //
-// Repartition topics, through which subtopologies pass records to each other, have as many partitions as what their
-// writers read, unless the application says how many. Changelogs have one for each task. Topics that are joined must
-// have equally many.
+// A repartition topic carries records between subtopologies. Unless the application specifies its partition count, it
+// inherits the largest count among the upstream subtopology's source topics. A changelog topic has one partition per
+// task. Copartitioned topics must have the same partition count.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ namespace moldau::groups {
 using Topology = protocol::StreamsGroupTopologyValue;
 using TopologyPtr = std::shared_ptr<const Topology>;
 
-// What members are told besides their tasks.
+// The status codes in a StreamsGroupHeartbeat response.
 enum class StreamsStatus : int8_t {
   stale_topology = 0,
   missing_source_topics = 1,
@@ -39,7 +39,7 @@ enum class StreamsStatus : int8_t {
 struct SubtopologyPlan {
   int32_t tasks = 0;
   bool is_stateful = false;
-  std::vector<std::string> sources;  // the topics that it reads
+  std::vector<std::string> sources;  // source and repartition source topics
 };
 
 struct TopologyPlan {
@@ -47,21 +47,22 @@ struct TopologyPlan {
     StreamsStatus status = StreamsStatus::missing_source_topics;
     std::string detail;
   };
-  std::optional<Problem> problem;                        // null: the application can run
-  std::map<std::string, SubtopologyPlan> subtopologies;  // empty if topics are missing that the broker cannot create
-  std::map<std::string, int32_t> internal_topics;        // with their numbers of partitions
-  std::vector<protocol::CreateTopicsRequest::CreatableTopic> missing_topics;  // of those
+  std::optional<Problem> problem;  // null if the topology is ready
+  // Empty if source topics are missing or partition counts conflict.
+  std::map<std::string, SubtopologyPlan> subtopologies;
+  std::map<std::string, int32_t> internal_topics;                             // partition count by topic
+  std::vector<protocol::CreateTopicsRequest::CreatableTopic> missing_topics;  // internal topics to create
 };
 using TopologyPlanPtr = std::shared_ptr<const TopologyPlan>;
 
-// Fails with the reason if no topics could ever fit.
+// Fails with an error message if the topology is invalid or exceeds a limit.
 [[nodiscard]] result<TopologyPlan, std::string> plan_topology(const Topology& topology,
                                                               const metadata::MetadataImage& image);
 
 [[nodiscard]] Topology stored_topology(const protocol::StreamsGroupHeartbeatRequest::Topology& sent);
-// Whether they only differ in the order of their subtopologies.
+// Whether the topologies are equal, ignoring subtopology order.
 [[nodiscard]] bool is_same(const Topology& a, const Topology& b);
-// All topics that the application needs, existing or not.
+// All source and internal topics of the topology, whether or not they exist.
 [[nodiscard]] std::set<std::string> topics_of(const Topology& topology);
 
 }  // namespace moldau::groups

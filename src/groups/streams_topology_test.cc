@@ -1,4 +1,4 @@
-// How the topology of a Kafka Streams application fits the cluster's topics. Messages and numbers are Apache Kafka's.
+// Tests resolving a Kafka Streams topology against topic metadata. Messages and partition counts match Apache Kafka's.
 #include "groups/streams_topology.h"
 
 #include <gmock/gmock.h>
@@ -24,7 +24,7 @@ struct Planning : testing::Test {
   TestWorld world;
 };
 
-TEST_F(Planning, repartition_topics_follow_what_their_writer_reads_and_changelogs_the_tasks) {
+TEST_F(Planning, derives_partition_counts_of_repartition_and_changelog_topics) {
   world.put_topic("lines", 5);
   const TopologyPlan planned = plan(word_count());
   EXPECT_THAT(planned.internal_topics, ElementsAre(Pair("counts", 5), Pair("words", 5)));
@@ -34,14 +34,14 @@ TEST_F(Planning, repartition_topics_follow_what_their_writer_reads_and_changelog
   EXPECT_FALSE(planned.subtopologies.at("0").is_stateful);
 }
 
-TEST_F(Planning, missing_sources_are_named) {
+TEST_F(Planning, reports_missing_source_topics) {
   const TopologyPlan planned = plan(word_count());
   EXPECT_EQ(planned.problem->status, StreamsStatus::missing_source_topics);
   EXPECT_EQ(planned.problem->detail, "Source topics lines are missing.");
   EXPECT_THAT(planned.missing_topics, IsEmpty());
 }
 
-TEST_F(Planning, an_existing_topic_with_another_number_of_partitions_is_refused) {
+TEST_F(Planning, rejects_an_internal_topic_with_the_wrong_partition_count) {
   world.put_topic("lines", 5);
   world.put_topic("counts", 4);
   const TopologyPlan planned = plan(word_count());
@@ -50,7 +50,7 @@ TEST_F(Planning, an_existing_topic_with_another_number_of_partitions_is_refused)
   EXPECT_THAT(planned.missing_topics, IsEmpty());
 }
 
-TEST_F(Planning, topics_that_are_joined_have_equally_many_partitions) {
+TEST_F(Planning, enforces_copartitioning) {
   world.put_topic("orders", 6);
   world.put_topic("lines", 2);
   StreamsRequest::Topology topology = word_count();
@@ -69,8 +69,8 @@ TEST_F(Planning, topics_that_are_joined_have_equally_many_partitions) {
   EXPECT_THAT(plan(topology).problem->detail, HasSubstr("does not read"));
 }
 
-// Kafka gives the same numbers, but refuses the second application.
-TEST_F(Planning, a_number_that_the_application_gives_once_is_taken_for_its_other_joins) {
+// Kafka computes the same partition counts, but rejects the second topology.
+TEST_F(Planning, single_explicit_partition_count_applies_to_other_copartition_groups) {
   world.put_topic("lines", 2);
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[1].copartition_groups.emplace_back().repartition_source_topics = {0};
@@ -87,23 +87,23 @@ TEST_F(Planning, a_number_that_the_application_gives_once_is_taken_for_its_other
   EXPECT_EQ(plan(topology).internal_topics.at("words"), 2);
 }
 
-TEST_F(Planning, a_loop_of_repartition_topics_is_refused) {
+TEST_F(Planning, rejects_a_repartition_topic_cycle) {
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[0].source_topics.clear();
   EXPECT_THAT(plan(topology).problem->detail, HasSubstr("There may be loops in the topology"));
 }
 
-TEST_F(Planning, a_topology_with_too_many_tasks_is_refused) {
+TEST_F(Planning, rejects_too_many_tasks) {
   world.put_topic("lines", 5);
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[1].repartition_source_topics[0].partitions = 1'000'000;
   EXPECT_EQ(plan(topology).problem->detail, "The topology has more than 50000 tasks.");
 }
 
-TEST_F(Planning, a_long_subtopology_id_is_refused) {
+TEST_F(Planning, rejects_a_long_subtopology_id) {
   StreamsRequest::Topology topology = word_count();
   topology.subtopologies[0].subtopology_id.assign(65, 's');
-  EXPECT_EQ(plan(topology).problem->detail, "The id of a subtopology has more than 64 bytes.");
+  EXPECT_EQ(plan(topology).problem->detail, "A subtopology id exceeds 64 bytes.");
 }
 
 }  // namespace

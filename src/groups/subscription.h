@@ -9,8 +9,8 @@
 
 namespace moldau::groups {
 
-// Adds the subscribed topics. Returns false if the bytes are not a consumer subscription; some clients use a format of
-// their own.
+// Adds the subscribed topics to `topics`. Returns false if the bytes are not a consumer subscription; some clients use
+// a custom format.
 [[nodiscard]] bool add_subscribed_topics(ByteView metadata, std::set<std::string>& topics);
 
 }  // namespace moldau::groups

@@ -1,4 +1,5 @@
-// SyncGroup, versions 0 to 5: members wait for the leader's assignment, which must be stored before any member gets it.
+// SyncGroup, versions 0 to 5. Members wait for the leader's assignment, which is committed to the log before any member
+// receives it, so that it survives a coordinator failover.
 
 #include "base/log.h"
 #include "base/mutant.h"
@@ -33,7 +34,7 @@ void store_assignment(Turn& turn, const ClassicRef& at, const protocol::SyncGrou
     if (!at.group.members.contains(one.member_id)) continue;
     if (stored.assignments.insert_or_assign(one.member_id, one.assignment).second) --missing;
   }
-  if (missing > 0) log_warning("group {}: the leader assigned nothing to {} members", at.id, missing);
+  if (missing > 0) log_warning("group {}: the leader provided no assignment for {} members", at.id, missing);
   if (MOLDAU_MUTANT("assignment-told-before-append")) {
     append(turn, {group_record(at.id, at.group, stored.assignments)});
     return hand_out_assignment(turn, at, stored.assignments);
@@ -64,7 +65,8 @@ void sync_group(Turn& turn, const Call& call, const protocol::SyncGroupRequest& 
     response.protocol_type = group->protocol_type;
     response.protocol_name = group->protocol_name;
     response.assignment = member.assignment;
-    // A new leader may be the only one that has this generation. If it is lost, its number is given to another.
+    // After a failover, this generation may exist only in the new partition leader's log. If that record were lost, the
+    // generation id would be reused for a different assignment, so wait until it is committed.
     if (turn.shard.unconfirmed == 0) return reply_sync(turn, parked, std::move(response));
     if (turn.shard.is_confirmation_late) return refuse_sync(ErrorCode::coordinator_not_available);
     return reply_when_settled(turn, call, std::move(response));

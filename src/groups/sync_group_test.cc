@@ -18,7 +18,7 @@ struct Joined {
   }
 };
 
-TEST(SyncGroup, followers_wait_until_the_assignment_is_stored) {
+TEST(SyncGroup, followers_wait_until_the_assignment_is_committed) {
   Joined joined;
   auto& [world, a, b] = joined;
   b.sync();
@@ -47,7 +47,7 @@ TEST(SyncGroup, late_followers_get_their_assignment_from_the_stable_group) {
   EXPECT_FALSE(synced.protocol_name.has_value());  // version 4 has no such field
 }
 
-TEST(SyncGroup, refuses_what_kafka_refuses) {
+TEST(SyncGroup, rejects_invalid_requests_like_kafka) {
   Joined joined;
   auto& [world, a, b] = joined;
   const auto refused = [&](auto change, int16_t version = 5) {
@@ -68,7 +68,7 @@ TEST(SyncGroup, refuses_what_kafka_refuses) {
   EXPECT_EQ(refused([](auto&) {}), ErrorCode::rebalance_in_progress);
 }
 
-TEST(SyncGroup, a_rebalance_sends_waiting_members_back_to_join) {
+TEST(SyncGroup, new_rebalance_fails_parked_sync_requests) {
   Joined joined;
   auto& [world, a, b] = joined;
   b.sync();
@@ -78,7 +78,7 @@ TEST(SyncGroup, a_rebalance_sends_waiting_members_back_to_join) {
   EXPECT_EQ(a.heartbeat(), ErrorCode::rebalance_in_progress);
 }
 
-TEST(SyncGroup, an_assignment_that_cannot_be_stored_is_not_sent) {
+TEST(SyncGroup, assignment_is_not_sent_if_the_append_fails) {
   Joined joined;
   auto& [world, a, b] = joined;
   b.sync();
@@ -90,7 +90,7 @@ TEST(SyncGroup, an_assignment_that_cannot_be_stored_is_not_sent) {
   EXPECT_EQ(a.heartbeat(), ErrorCode::rebalance_in_progress);
 }
 
-TEST(SyncGroup, an_assignment_stored_too_late_for_its_generation_is_dropped) {
+TEST(SyncGroup, drops_an_assignment_committed_during_the_next_rebalance) {
   Joined joined;
   auto& [world, a, b] = joined;
   world.hold();
@@ -105,7 +105,7 @@ TEST(SyncGroup, an_assignment_stored_too_late_for_its_generation_is_dropped) {
   EXPECT_EQ(world.shard().stats().rebalances, 0u);
 }
 
-TEST(SyncGroup, an_assignment_stored_when_the_next_generation_has_begun_is_dropped) {
+TEST(SyncGroup, drops_an_assignment_committed_in_the_next_generation) {
   Joined joined;
   auto& [world, a, b] = joined;
   world.hold();
@@ -123,7 +123,7 @@ TEST(SyncGroup, an_assignment_stored_when_the_next_generation_has_begun_is_dropp
   EXPECT_EQ(world.shard().stats().rebalances, 0u);
 }
 
-TEST(SyncGroup, members_missing_in_the_assignment_get_an_empty_one) {
+TEST(SyncGroup, omitted_members_get_an_empty_assignment) {
   Joined joined;
   auto& [world, a, b] = joined;
   a.seen_members = {a.id, "stranger"};
@@ -134,7 +134,7 @@ TEST(SyncGroup, members_missing_in_the_assignment_get_an_empty_one) {
   EXPECT_TRUE(synced.assignment.empty());
 }
 
-TEST(Heartbeat, refuses_what_kafka_refuses) {
+TEST(Heartbeat, rejects_invalid_requests_like_kafka) {
   Joined joined;
   auto& [world, a, b] = joined;
   EXPECT_EQ(a.heartbeat(), ErrorCode::none);  // valid even before the assignment
@@ -185,7 +185,7 @@ TEST(LeaveGroup, each_member_of_a_batch_has_its_own_error) {
   EXPECT_EQ(left.members[3].error_code, ErrorCode::unknown_member_id);
 }
 
-TEST(LeaveGroup, before_version_3_the_response_has_the_members_error) {
+TEST(LeaveGroup, member_error_is_top_level_before_version_3) {
   TestWorld world;
   Member a{world};
   settle(world, {&a});

@@ -1,4 +1,4 @@
-// Test support: requests of Kafka clients, and group members that keep track of their id and generation.
+// Test support: request builders, and simulated group members that track their member id and generation.
 #pragma once
 
 #include <string>
@@ -55,7 +55,7 @@ struct Member {
   std::vector<std::pair<std::string, Bytes>> protocols = {{"range", subscription({"t"})}};
   ReplyToken waiting = 0;
   std::string leader;
-  std::vector<std::string> seen_members;  // by the leader
+  std::vector<std::string> seen_members;  // the member list from JoinGroup; leader only
 
   JoinGroupRequest join_request() const {
     JoinGroupRequest request;
@@ -72,7 +72,7 @@ struct Member {
     }
     return request;
   }
-  // Sends JoinGroup, first without an id if version 4 requires that, and leaves the request waiting.
+  // Sends JoinGroup, retrying after MEMBER_ID_REQUIRED (version 4 and later), and leaves the request pending.
   void join() {
     waiting = world.send(join_request(), join_version, client_id);
     if (!world.answered(waiting)) return;
@@ -110,7 +110,7 @@ struct Member {
     }
     return request;
   }
-  // Sends SyncGroup and leaves the request waiting. A leader assigns "parts of <id>" to each member that it knows.
+  // Sends SyncGroup and leaves the request pending. A leader assigns "parts of <id>" to each known member.
   void sync() {
     std::vector<std::pair<std::string, std::string>> assignments;
     for (const std::string& member : seen_members) assignments.emplace_back(member, "parts of " + member);
@@ -153,7 +153,7 @@ struct Member {
   }
 };
 
-// Commits an offset in the transaction of a producer. Returns the error.
+// Commits an offset in the producer's transaction. Returns the error code.
 inline ErrorCode commit_in_transaction(const Member& member, int64_t producer_id, const std::string& topic,
                                        int32_t partition, int64_t offset) {
   TransactionalCommit commit;
@@ -195,7 +195,8 @@ inline int64_t committed(TestWorld& world, const std::string& group, const std::
   return response.topics.front().partitions.front().committed_offset;
 }
 
-// Lets all members join, waits for the initial delay, and syncs them: the group becomes stable, led by the first one.
+// Joins all members, waits for the initial delay, and syncs them. The group becomes Stable, with the first member as
+// leader.
 inline void settle(TestWorld& world, const std::vector<Member*>& members) {
   for (Member* member : members) member->join();
   while (!members.front()->joined()) world.advance(500);

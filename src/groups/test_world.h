@@ -23,7 +23,7 @@ namespace moldau::groups {
 struct LoggedRecord {
   CoordinatorRecord record;
   int64_t producer_id = -1;
-  std::optional<bool> commits{};  // of a transaction marker, which has no record
+  std::optional<bool> commits{};  // set only for a transaction marker, which has no record
 };
 
 // A shard without topics.
@@ -39,7 +39,8 @@ class TestWorld {
     restart();
   }
 
-  // Replaces the shard by a new one that replays the log, of which only the first records are `committed`.
+  // Replaces the shard with a new one that replays the log. Only the first `committed` records are below the high
+  // watermark.
   void restart(std::size_t committed = SIZE_MAX) {
     shard_ = std::make_unique<CoordinatorShard>(
         config_, [this] { return random_ += 0x9E37'79B9'7F4A'7C15; }, [this] { return image_; });
@@ -51,7 +52,7 @@ class TestWorld {
     }
     take(shard_->finish_loading(now_ms));
   }
-  // The high watermark passes what restart() found uncommitted, or does not get there in time.
+  // Commits or times out the records that restart() loaded above the high watermark.
   void commit_loaded() { take(shard_->on_committed(loaded_, now_ms)); }
   void time_out_loaded() { take(shard_->on_commit_timed_out(loaded_, now_ms)); }
   static void replay_into(CoordinatorShard& shard, const LoggedRecord& one) {
@@ -60,7 +61,7 @@ class TestWorld {
     shard.replay(one.record.key, value, one.producer_id);
   }
 
-  // Sends a request and returns its token, which identifies the response. That may arrive later.
+  // Sends a request and returns the token that identifies its response, which may arrive later.
   ReplyToken send(const Request& request, int16_t version, const std::string& client = "client") {
     const Call call{++last_token_, version, client, "/127.0.0.1", memory_alarm};
     take(shard_->step(call, request, now_ms));
@@ -76,7 +77,7 @@ class TestWorld {
   Wanted answer(ReplyToken token) {
     const auto at = answers_.find(token);
     if (at == answers_.end())
-      throw std::logic_error("the request is still unanswered");  // an exception fails only this test
+      throw std::logic_error("the request has no response yet");  // an exception fails only this test
     Wanted wanted = std::get<Wanted>(at->second);
     answers_.erase(at);
     return wanted;
@@ -116,7 +117,7 @@ class TestWorld {
     write(append);
     take(shard_->on_committed(append.id, now_ms));
   }
-  // The oldest cannot be written, and so none behind it is.
+  // Fails the oldest held append and all appends after it.
   void fail(ErrorCode error) {
     const AppendId first = next_held().id;
     held_.clear();
@@ -143,7 +144,7 @@ class TestWorld {
   [[nodiscard]] std::size_t unclaimed_answers() const { return answers_.size(); }
   void forget_answers() { answers_.clear(); }
 
-  // Creates a topic, or gives it another number of partitions. Returns its id.
+  // Creates a topic or changes its partition count. Returns the topic id.
   Uuid put_topic(const std::string& name, int32_t partitions) {
     auto image = std::make_shared<metadata::MetadataImage>(*image_);
     image->offset = Offset(image->offset.value() + 1);

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::byte layout_version{0};
 
-// The hash is XXH3 over little-endian numbers and UTF-16 text, each text followed by its length.
+// The hash is XXH3 over little-endian integers and UTF-16 strings, each string followed by its length.
 class HashInput {
  public:
   template <class Integer>

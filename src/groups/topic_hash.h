@@ -1,6 +1,6 @@
-// Hashes of topics and of what a group subscribes to (KIP-1101). The coordinator stores the group's hash in its
-// metadata record, and notices by it that a topic was created, deleted or recreated, got more partitions, or moved to
-// other racks. Kafka computes the same numbers, so a group can move between both without a rebalance.
+// Topic and group metadata hashes (KIP-1101). The coordinator stores the group's hash in the group metadata record and
+// uses it to detect that a subscribed topic was created, deleted, recreated, expanded, or moved to other racks. The
+// hashes match Kafka's, so a group can migrate in either direction without a rebalance.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +15,8 @@ namespace moldau::groups {
 struct HashedTopic {
   Uuid id;
   std::string name;
-  // By partition: the racks of its replicas, without those of brokers that have none or are not registered. The order
-  // of the racks does not matter, but it does matter how often one appears.
+  // The replica racks of each partition, omitting brokers that are unregistered or have no rack. Order does not affect
+  // the hash, but duplicates do.
   std::vector<std::vector<std::string>> racks;
 };
 

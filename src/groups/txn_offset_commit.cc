@@ -12,9 +12,10 @@ namespace {
 using protocol::TxnOffsetCommitRequest;
 using protocol::TxnOffsetCommitResponse;
 
-// As Kafka, this does not look at the group's state: the offsets belong to the records that the transaction writes.
+// Like Kafka, this accepts commits during a rebalance: the offsets must commit atomically with the transaction's
+// records.
 ErrorCode validate(Turn& turn, const Group* group, const TxnOffsetCommitRequest& request, int16_t version) {
-  // Older versions have one error for both.
+  // Older versions report both STALE_MEMBER_EPOCH and an unknown group as ILLEGAL_GENERATION.
   const bool has_precise_errors = version >= 6;  // KIP-1319
   const auto for_version = [&](ErrorCode error) {
     return error == ErrorCode::stale_member_epoch && !has_precise_errors ? ErrorCode::illegal_generation : error;
@@ -26,7 +27,7 @@ ErrorCode validate(Turn& turn, const Group* group, const TxnOffsetCommitRequest&
     if (generation < 0) return ErrorCode::none;
     return has_precise_errors ? ErrorCode::group_id_not_found : ErrorCode::illegal_generation;
   }
-  // Versions below 3 do not name the member.
+  // Version 3 added the member id and generation to fence zombie consumers (KIP-447). Older requests have neither.
   const bool claims_membership = generation >= 0 || !request.member_id.empty() || request.group_instance_id;
   if (std::holds_alternative<ShareGroup>(group->kind)) return for_version(ErrorCode::group_id_not_found);
   if (const auto* streams = std::get_if<StreamsGroup>(&group->kind))

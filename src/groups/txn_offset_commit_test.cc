@@ -27,19 +27,19 @@ TEST(TxnOffsetCommit, takes_effect_with_the_commit_marker) {
   }
 }
 
-TEST(TxnOffsetCommit, vanishes_with_the_abort_marker) {
+TEST(TxnOffsetCommit, is_discarded_by_the_abort_marker) {
   TestWorld world;
   Member simple{world};
   simple.commit("t", 0, 1);
   commit_in_transaction(simple, 100, "t", 0, 5);
   commit_in_transaction(simple, 200, "t", 0, 7);
   EXPECT_EQ(end_transaction(world, 100, false), ErrorCode::none);
-  EXPECT_EQ(error_of_stable_fetch(world), ErrorCode::unstable_offset_commit) << "the other one is still open";
+  EXPECT_EQ(error_of_stable_fetch(world), ErrorCode::unstable_offset_commit) << "the other transaction is still open";
   end_transaction(world, 200, false);
   EXPECT_EQ(committed(world, "g", "t", 0, true), 1);
 }
 
-TEST(TxnOffsetCommit, has_no_effect_if_it_cannot_be_stored) {
+TEST(TxnOffsetCommit, failed_append_has_no_effect) {
   TestWorld world;
   Member simple{world};
   commit_in_transaction(simple, 100, "t", 0, 5);
@@ -74,7 +74,7 @@ TEST(TxnOffsetCommit, a_marker_takes_effect_once_it_is_committed) {
   EXPECT_EQ(committed(world, "g", "t", 0), 5);
 }
 
-TEST(TxnOffsetCommit, checks_a_member_that_it_names) {
+TEST(TxnOffsetCommit, validates_member_id_instance_id_and_generation) {
   TestWorld world;
   Member a{world};
   a.instance_id = "i";
@@ -90,8 +90,8 @@ TEST(TxnOffsetCommit, checks_a_member_that_it_names) {
   EXPECT_EQ(commit_in_transaction(other, 100, "t", 0, 1), ErrorCode::unknown_member_id);
 }
 
-// Clients before KIP-447 do not tell who they are.
-TEST(TxnOffsetCommit, takes_a_nameless_one_also_if_the_group_has_members) {
+// Clients that predate KIP-447 send no member id or generation.
+TEST(TxnOffsetCommit, accepts_a_commit_without_member_id_in_a_non_empty_group) {
   TestWorld world;
   Member a{world}, nameless{world};
   settle(world, {&a});
@@ -101,7 +101,7 @@ TEST(TxnOffsetCommit, takes_a_nameless_one_also_if_the_group_has_members) {
   EXPECT_EQ(commit_in_transaction(nameless, 100, "t", 0, 1), ErrorCode::illegal_generation);
 }
 
-TEST(TxnOffsetCommit, is_taken_while_the_group_rebalances) {
+TEST(TxnOffsetCommit, is_accepted_during_a_rebalance) {
   TestWorld world;
   Member a{world};
   settle(world, {&a});

@@ -1,12 +1,13 @@
-// Records of __consumer_offsets for groups whose state has many of them: of KIP-848, share and streams groups.
+// Encodes and decodes the __consumer_offsets records of groups whose state spans multiple records: consumer (KIP-848),
+// share and streams groups.
 //
-// Such a record's type is the number of its value's schema. Its key has the group's id, and in some types the part of
-// the group that it is about: a member or a regular expression. A struct for the records of one kind of group has
+// The record type identifies the value schema. The key contains the group id and, for some types, a `part`: a member id
+// or a regular expression. The record struct of each group type must provide:
 //
-//   using Value = std::variant<...>;                  the values of all types
+//   using Value = std::variant<...>;                  one alternative per record type
 //   static constexpr std::array types_with_part{...};
 //   int16_t type;
-//   std::string part;                                 empty if the record is about the whole group
+//   std::string part;                                 empty for group-level records
 //   std::optional<Value> value;                       null: tombstone
 #pragma once
 
@@ -26,7 +27,7 @@
 
 namespace moldau::groups {
 
-// Calls `visit.operator()<Value>()` with the alternative of `Values`, a std::variant, that belongs to this record type.
+// Calls `visit.operator()<Value>()` with the alternative of the std::variant `Values` that matches the record type.
 // Returns false if there is none.
 template <class Values, std::size_t at = 0, class Visit>
 bool with_value_of_type(int16_t type, const Visit& visit) {
@@ -45,7 +46,7 @@ template <class Record>
   return with_value_of_type<typename Record::Value>(type, []<class Value> {});
 }
 
-// Reads what follows the group id in the key, and the value.
+// Parses the rest of the key, after the group id, and the value.
 template <class Record>
 [[nodiscard]] result<Record, std::string> parse_typed_record(int16_t type, protocol::Reader& key,
                                                              std::optional<ByteView> value) {

@@ -12,10 +12,10 @@
 namespace moldau::groups {
 namespace {
 
-using MemberNumber = uint32_t;  // position in AssignorInput::members
+using MemberNumber = uint32_t;  // index into AssignorInput::members
 constexpr MemberNumber nobody = std::numeric_limits<MemberNumber>::max();
 
-using Load = std::pair<int32_t, MemberNumber>;  // how many partitions this member has
+using Load = std::pair<int32_t, MemberNumber>;  // partition count and member
 
 class UniformAssignment {
  public:
@@ -24,15 +24,14 @@ class UniformAssignment {
   void keep_current();
   void assign_free();
   void even_out();
-  // Gives partitions back to their previous owners where that leaves the assignment as even as it is. Returns false if
-  // there were none.
+  // Moves partitions back to their previous owners where that does not worsen the balance. Returns false if none moved.
   bool give_back();
   [[nodiscard]] std::vector<Partitions> result() const;
 
  private:
   struct Member {
     int32_t load = 0;
-    std::map<TopicNumber, std::vector<int32_t>> partitions;  // the latest last
+    std::map<TopicNumber, std::vector<int32_t>> partitions;  // in assignment order
   };
 
   using Owners = std::vector<std::vector<MemberNumber>>;  // by topic and partition
@@ -46,10 +45,10 @@ class UniformAssignment {
   const AssignorInput& input_;
   const NumberedSubscriptions subscriptions_;
   std::vector<std::vector<SubscriptionNumber>> subscriptions_to_;  // by topic
-  std::vector<std::set<Load>> loads_;                              // by subscription, of the members that have it
-  std::vector<int32_t> least_loads_;                               // the first of each, side by side
+  std::vector<std::set<Load>> loads_;                              // member loads by subscription
+  std::vector<int32_t> least_loads_;                               // contiguous cache of each set's minimum
   Owners owners_;
-  Owners previous_owners_;  // those who may keep their partitions
+  Owners previous_owners_;  // only owners that are still subscribed
   std::vector<Member> members_;
 };
 
@@ -90,8 +89,8 @@ void UniformAssignment::assign_free() {
   }
 }
 
-// The most loaded members give first, always to the least loaded, so that nobody gives what it has to take back. A
-// member that gives may become one to whom others can give; hence the loop.
+// Always moves partitions from the most loaded member to the least loaded, to avoid moves that must be undone. A donor
+// may then become eligible to receive partitions from others, hence the outer loop.
 void UniformAssignment::even_out() {
   for (bool has_moved = true; has_moved;) {
     has_moved = false;
@@ -100,9 +99,9 @@ void UniformAssignment::even_out() {
     while (!givers.empty()) {
       const auto [load, giver] = givers.top();
       givers.pop();
-      if (load != members_[giver].load) continue;  // this member is in the queue again, with its new load
+      if (load != members_[giver].load) continue;  // stale entry; the member was requeued with its new load
       const int32_t lowest = std::ranges::min(least_loads_);
-      if (load <= lowest + 1) break;  // nobody can take from this member, or from those after it
+      if (load <= lowest + 1) break;  // this member and all remaining ones are balanced
       const MemberNumber taker = give_one(giver, lowest);
       if (taker == nobody) continue;
       has_moved = true;
@@ -111,8 +110,8 @@ void UniformAssignment::even_out() {
   }
 }
 
-// Moves one partition to the least loaded member that can take one, if that member has at least two partitions less.
-// Returns that member, or `nobody`. No member has less than `lowest`.
+// Moves one partition from `donor` to the least loaded eligible member, if that member has at least two fewer
+// partitions. Returns the recipient, or `no_member`. `min_load` is the minimum load of all members.
 MemberNumber UniformAssignment::give_one(MemberNumber giver, int32_t lowest) {
   Load least{members_[giver].load - 1, 0};
   TopicNumber given = 0;

@@ -1,4 +1,4 @@
-// The assignor `uniform`, see assignor.h. Returns the partitions of each member, in their order.
+// The `uniform` assignor; see assignor.h. Returns each member's partitions, in input order.
 #pragma once
 
 #include <vector>
