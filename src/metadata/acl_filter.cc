@@ -34,11 +34,10 @@ bool AclFilter::matches(const Acl& acl) const {
 }
 
 std::optional<std::string> AclFilter::problem() const {
-  if (!is_term(acl_resource_types(), resource_type)) return fmt::format("There is no resource type {}.", resource_type);
-  if (pattern_type < 1 || pattern_type > 4) return fmt::format("There is no pattern type {}.", pattern_type);
-  if (!is_term(acl_operations(), operation)) return fmt::format("There is no operation {}.", operation);
-  if (permission_type < 1 || permission_type > 3)
-    return fmt::format("There is no permission type {}.", permission_type);
+  if (!is_term(acl_resource_types(), resource_type)) return fmt::format("Unknown resource type {}.", resource_type);
+  if (pattern_type < 1 || pattern_type > 4) return fmt::format("Unknown pattern type {}.", pattern_type);
+  if (!is_term(acl_operations(), operation)) return fmt::format("Unknown operation {}.", operation);
+  if (permission_type < 1 || permission_type > 3) return fmt::format("Unknown permission type {}.", permission_type);
   return std::nullopt;
 }
 
@@ -62,7 +61,7 @@ std::optional<AclSearch::Acls> AclSearch::find(const AclFilter& filter) {
     candidates = &by_principal_.at(*filter.principal);
   Acls found;
   for (const Acl* acl : *candidates) {
-    // A comparison of short names costs 1. A match is copied into the response.
+    // Comparing short names costs 1. A match costs more because it is copied into the response.
     const size_t weight = 1 + (acl->resource_name.size() + acl->principal.size() + acl->host.size()) / 256;
     const bool is_match = filter.matches(*acl);
     cost_ += is_match ? 32 * weight : weight;

@@ -1,4 +1,4 @@
-// AclFilter: which ACLs a request means (DescribeAcls, DeleteAcls).
+// AclFilter: selects the ACLs of a DescribeAcls or DeleteAcls request. Kafka: AclBindingFilter.
 #pragma once
 
 #include <cstdint>
@@ -13,29 +13,30 @@
 
 namespace moldau::metadata {
 
-// As made, it matches every ACL.
+// A default-constructed filter matches every ACL.
 struct AclFilter {
   int8_t resource_type = any_acl_term;
   std::optional<std::string> resource_name;
   int8_t pattern_type = any_acl_term;
   std::optional<std::string> principal;
-  std::optional<std::string> host;  // the text of an ACL, not an address that it applies to
+  std::optional<std::string> host;  // compared literally with the ACL's host, not matched as an address
   int8_t operation = any_acl_term;
   int8_t permission_type = any_acl_term;
 
   [[nodiscard]] bool matches(const Acl& acl) const;
-  // Says which field has a number without a meaning; null if none has.
+  // Returns an error message if a field has an unknown code; otherwise null.
   [[nodiscard]] std::optional<std::string> problem() const;
 };
 
-// Finds the ACLs of many filters. One that names a resource or a principal is compared only with the ACLs of that. The
-// image must outlive the search.
+// Evaluates many filters against one image. A filter with a resource name or principal is compared only with the ACLs
+// indexed under that key. The image must outlive the search.
 class AclSearch {
  public:
   using Acls = std::vector<const Acl*>;
 
   AclSearch(const MetadataImage& image, std::span<const AclFilter> filters);
-  // `filter` must be one of those. Null once the search has cost as much as a few passes over all ACLs.
+  // `filter` must be one of the filters passed to the constructor. Returns null once the search has exceeded its cost
+  // limit of a few passes over all ACLs.
   [[nodiscard]] std::optional<Acls> find(const AclFilter& filter);
 
  private:
@@ -45,7 +46,7 @@ class AclSearch {
   size_t cost_ = 0;
 };
 
-// Reads the filter of a DescribeAcls request, or one of a DeleteAcls request.
+// Converts a DescribeAcls request, or one filter of a DeleteAcls request.
 template <class Request>
 [[nodiscard]] AclFilter filter_of(const Request& request) {
   return {.resource_type = request.resource_type_filter,

@@ -20,7 +20,7 @@ bool is_found(AclPattern pattern, std::string name, const Acl& acl) {
   return AclFilter{.resource_name = std::move(name), .pattern_type = static_cast<int8_t>(pattern)}.matches(acl);
 }
 
-TEST(AclFilter, finds_by_the_name_in_the_acl_or_by_what_the_acl_applies_to) {
+TEST(AclFilter, matches_resource_name_according_to_pattern_type) {
   using enum AclPattern;
   EXPECT_TRUE(is_found(any, "ord", acl_on("ord", prefixed)));
   EXPECT_FALSE(is_found(any, "orders", acl_on("ord", prefixed)));
@@ -31,7 +31,7 @@ TEST(AclFilter, finds_by_the_name_in_the_acl_or_by_what_the_acl_applies_to) {
   EXPECT_FALSE(is_found(match, "orders", acl_on("ord", literal)));
 }
 
-TEST(AclFilter, compares_every_field_that_it_names) {
+TEST(AclFilter, compares_every_specified_field) {
   const Acl acl = acl_on("t", AclPattern::literal);
   EXPECT_TRUE(AclFilter().matches(acl));
   EXPECT_TRUE((AclFilter{.principal = "User:alice", .host = "10.0.0.0/8", .operation = 3}).matches(acl));
@@ -42,7 +42,7 @@ TEST(AclFilter, compares_every_field_that_it_names) {
   EXPECT_FALSE((AclFilter{.permission_type = 2}).matches(acl));
 }
 
-TEST(AclFilter, knows_which_numbers_mean_nothing) {
+TEST(AclFilter, rejects_unknown_codes) {
   EXPECT_FALSE(AclFilter().problem());
   EXPECT_TRUE((AclFilter{.resource_type = 0}).problem());
   EXPECT_TRUE((AclFilter{.pattern_type = 5}).problem());
@@ -50,7 +50,7 @@ TEST(AclFilter, knows_which_numbers_mean_nothing) {
   EXPECT_TRUE((AclFilter{.permission_type = -1}).problem());
 }
 
-TEST(AclTerms, are_found_however_they_are_written) {
+TEST(AclCodes, lookup_ignores_case_and_separators) {
   for (const char* name : {"AlterConfigs", "alter-configs", "ALTER_CONFIGS", "alterconfigs"})
     EXPECT_EQ(find_acl_term(acl_operations(), name), 11) << name;
   EXPECT_EQ(find_acl_term(acl_operations(), "any"), std::nullopt);

@@ -109,7 +109,7 @@ TEST(Metadata, lists_the_fenced_brokers_while_none_is_active) {
   EXPECT_EQ(answer.topics.at(0).partitions.at(0).offline_replicas, (Ids{1, 2}));
 }
 
-TEST(Metadata, null_topics_request_all_and_in_version_0_an_empty_list) {
+TEST(Metadata, null_topics_or_empty_v0_list_requests_all_topics) {
   protocol::MetadataRequest all;
   all.topics = std::nullopt;
   EXPECT_EQ(answer_metadata(all, *cluster(), view_of(1), true).response.topics.size(), 4U);
@@ -118,7 +118,7 @@ TEST(Metadata, null_topics_request_all_and_in_version_0_an_empty_list) {
   EXPECT_TRUE(answer_metadata(all, *cluster(), view_of(1), true).to_create.empty());
 }
 
-TEST(Metadata, a_partition_has_its_leader_and_offline_replicas) {
+TEST(Metadata, reports_partition_leader_and_offline_replicas) {
   const auto topics = answer_metadata(for_topics({"t", "failed-dir"}), *cluster(), view_of(12), true).response.topics;
   const auto& led = topics.at(0).partitions.at(0);
   EXPECT_EQ(led.error_code, ErrorCode::none);
@@ -164,7 +164,7 @@ TEST(Metadata, lists_missing_topics_last_and_creates_only_valid_names) {
   EXPECT_TRUE(answer_metadata(unwilling, *cluster(), view_of(12), true).to_create.empty());
 }
 
-TEST(Metadata, accepts_topic_ids_from_version_12_on) {
+TEST(Metadata, accepts_topic_ids_since_version_12) {
   protocol::MetadataRequest request;
   request.topics.emplace();
   request.topics->push_back({topic_id_of(1), std::nullopt, {}});
@@ -210,7 +210,7 @@ TEST(DescribeTopicPartitions, pages_through_all_topics_by_name) {
   EXPECT_EQ(seen, (std::vector<std::string>{"__consumer_offsets-0", "failed-dir-0", "hidden-0", "t-0", "t-1"}));
 }
 
-TEST(DescribeTopicPartitions, reports_missing_topics_and_refuses_an_invalid_cursor) {
+TEST(DescribeTopicPartitions, reports_missing_topics_and_rejects_an_invalid_cursor) {
   protocol::DescribeTopicPartitionsRequest request;
   for (const auto* name : {"t", "nope", "bad name"}) request.topics.push_back({name, {}});
   auto answer = answer_describe_topic_partitions(request, *cluster(), view_of(0), 2000);
@@ -239,7 +239,7 @@ TEST(DescribeCluster, lists_fenced_brokers_only_on_request) {
   EXPECT_EQ(answer.cluster_authorized_operations, 8096);
 }
 
-TEST(DescribeCluster, a_controller_names_no_unregistered_one_but_an_unformatted_one_names_itself) {
+TEST(DescribeCluster, omits_unregistered_controller_and_unformatted_node_reports_own_id) {
   protocol::DescribeClusterRequest request;
   request.endpoint_type = 2;
   ClientView view = view_of(1);
@@ -248,7 +248,7 @@ TEST(DescribeCluster, a_controller_names_no_unregistered_one_but_an_unformatted_
   EXPECT_EQ(answer_describe_cluster(request, *cluster(), view, EndpointType::controller).controller_id, view.node_id);
 }
 
-TEST(DescribeCluster, a_broker_refuses_requests_for_controller_endpoints) {
+TEST(DescribeCluster, broker_rejects_requests_for_controller_endpoints) {
   protocol::DescribeClusterRequest request;
   request.endpoint_type = 2;
   EXPECT_EQ(answer_describe_cluster(request, *cluster(), view_of(1), EndpointType::broker).error_code,

@@ -5,7 +5,7 @@
 namespace moldau::metadata {
 namespace {
 
-TEST(ClientRegex, takes_what_applications_write) {
+TEST(ClientRegex, accepts_typical_application_patterns) {
   std::string listed = "orders";
   for (int i = 0; i < 1000; ++i) listed += "|billing\\." + std::to_string(i * 7919) + "\\.events";
   for (const std::string& pattern :

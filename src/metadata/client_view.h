@@ -17,11 +17,11 @@ struct ClientView {
   std::string_view listener;  // responses contain the brokers' endpoints on this listener
   std::string_view cluster_id;
   int32_t node_id = -1;  // this broker; reported as controller if it is visible
-  int16_t version = 0;   // of the API
+  int16_t version = 0;   // API version
   const ClientAccess& access;
 };
 
-// The value for operations that the client did not request.
+// The authorized operations value when the client did not request them.
 inline constexpr int32_t operations_not_asked = std::numeric_limits<int32_t>::min();
 
 // The broker that is reported as controller, because it forwards requests to the real one (KIP-590). It must be among

@@ -24,16 +24,16 @@ std::optional<std::string> obstacle_to_joining(const FeatureLevels& finalized, s
     if (served.contains(level)) continue;
     if (name == metadata_version_feature || name == kraft_version_feature)
       return fmt::format(
-          "This broker cannot join the cluster, whose {} is {}: this release serves {} to {}, and the level cannot be "
-          "lowered. Use a newer Moldau",
+          "This broker cannot join the cluster, whose {} is {}: this release supports levels {} to {}, and the feature "
+          "cannot be downgraded. Use a newer Moldau",
           name, level, served.min, served.max);
     too_high.push_back(fmt::format("{} {}", name, level));
     options.push_back(fmt::format("--feature {}={}", name, served.max));
   }
   if (too_high.empty()) return std::nullopt;
   return fmt::format(
-      "This broker cannot join the cluster yet, because it does not serve these features: {}. It joins as soon as they "
-      "are lowered. To lower them, run: kafka-features --bootstrap-server {} downgrade {}",
+      "This broker cannot join the cluster yet, because it does not support these features: {}. It will join as soon "
+      "as they are downgraded. To downgrade them, run: kafka-features --bootstrap-server {} downgrade {}",
       fmt::join(too_high, ", "), bootstrap_server, fmt::join(options, " "));
 }
 

@@ -1,7 +1,7 @@
-// Whether this broker can join a cluster that other brokers share.
+// Checks whether this broker supports the finalized features of an existing cluster.
 //
-// The controllers refuse a broker where a higher level of a feature is finalized than it supports, but operators can
-// lower most features.
+// The controller rejects the registration of a broker that does not support a finalized feature level (KIP-584), but
+// operators can downgrade most features.
 #pragma once
 
 #include <optional>
@@ -12,9 +12,9 @@
 
 namespace moldau::metadata {
 
-// Returns null if the broker can join. Otherwise, says which features keep it out, with the command that lowers them
-// and what that breaks. `finalized` are the cluster's levels, kraft.version included; `bootstrap_server` is the
-// HOST:PORT of a broker of the cluster.
+// Returns null if the broker can join. Otherwise returns a message with the unsupported features and, where possible,
+// the command to downgrade them. `finalized` holds the cluster's levels, including kraft.version; `bootstrap_server` is
+// the HOST:PORT of one of its brokers.
 [[nodiscard]] std::optional<std::string> obstacle_to_joining(const FeatureLevels& finalized,
                                                              std::string_view bootstrap_server);
 

@@ -14,12 +14,12 @@ std::string obstacle(const FeatureLevels& levels) { return obstacle_to_joining(l
 
 FeatureLevels cluster_of(std::string release) { return levels_of_new_cluster({.release = std::move(release)}).value(); }
 
-TEST(ClusterFeatures, a_new_cluster_takes_the_broker_with_nothing_lowered) {
+TEST(ClusterFeatures, broker_joins_new_cluster_without_downgrades) {
   for (const char* release : {"3.3", "3.9", "4.0", "4.3", "4.4"})
     EXPECT_EQ(obstacle(cluster_of(release)), "") << release;
 }
 
-TEST(ClusterFeatures, a_feature_of_a_newer_kafka_can_be_lowered_but_not_its_metadata_version) {
+TEST(ClusterFeatures, suggests_downgrade_for_newer_features_except_metadata_version) {
   FeatureLevels levels;
   levels.insert_or_assign("rocket.version", 2);
   EXPECT_THAT(obstacle(levels), HasSubstr("these features: rocket.version 2."));

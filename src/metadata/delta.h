@@ -1,9 +1,9 @@
 // Builds the next image: applies records one by one and collects the changes, for components that must react to them
 // (create a log, resign leadership, apply a setting).
 //
-// Metadata changes only through replay, in the controller and in the broker. A record that contradicts the image (a
-// partition of an unknown topic) is an error: the log is damaged or not understood, and continuing would spread the
-// damage. A delta is used by one thread.
+// Metadata changes only through replay, on both controllers and brokers. A record that is inconsistent with the image
+// (a partition of an unknown topic) is an error: the log is corrupt or was misinterpreted, and continuing would spread
+// the corruption. Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -50,7 +50,7 @@ class MetadataDelta {
   [[nodiscard]] result<void, std::string> apply(const MetadataRecord& record);
 
   [[nodiscard]] const MetadataChanges& changes() const { return changes_; }
-  // Returns the image with all applied records. The parameters describe the last one.
+  // Returns the image with all records applied. The parameters describe the last record.
   [[nodiscard]] MetadataImagePtr finish(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms);
 
  private:

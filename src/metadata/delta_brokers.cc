@@ -1,4 +1,4 @@
-// Applies records about brokers and controllers.
+// Replays broker and controller records.
 #include <fmt/format.h>
 
 #include <utility>
@@ -47,9 +47,11 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::RegisterBrokerRecor
 MetadataDelta::Outcome MetadataDelta::change_broker(int32_t id, int64_t epoch,
                                                     const std::function<void(Broker&)>& change) {
   const Broker* broker = image_.find_broker(id);
-  if (broker == nullptr) return fail(fmt::format("broker {} is changed, but not registered", id));
+  if (broker == nullptr)
+    return fail(fmt::format("cannot change the registration of broker {}: it is not registered", id));
   if (broker->epoch != epoch)
-    return fail(fmt::format("broker {} is changed at epoch {}, but is registered at {}", id, epoch, broker->epoch));
+    return fail(fmt::format("cannot change the registration of broker {} with broker epoch {}: its current epoch is {}",
+                            id, epoch, broker->epoch));
   auto next = std::make_shared<Broker>(*broker);
   change(*next);
   image_.brokers.insert_or_assign(id, std::move(next));
@@ -59,10 +61,11 @@ MetadataDelta::Outcome MetadataDelta::change_broker(int32_t id, int64_t epoch,
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::UnregisterBrokerRecord& record) {
   const Broker* broker = image_.find_broker(record.broker_id);
-  if (broker == nullptr) return fail(fmt::format("broker {} is unregistered, but not registered", record.broker_id));
+  if (broker == nullptr)
+    return fail(fmt::format("cannot unregister broker {}: it is not registered", record.broker_id));
   if (broker->epoch != record.broker_epoch)
-    return fail(fmt::format("broker {} is unregistered at epoch {}, but is registered at {}", record.broker_id,
-                            record.broker_epoch, broker->epoch));
+    return fail(fmt::format("cannot unregister broker {} with broker epoch {}: its current epoch is {}",
+                            record.broker_id, record.broker_epoch, broker->epoch));
   image_.brokers.erase(record.broker_id);
   changes_.brokers.insert(record.broker_id);
   return {};
@@ -99,7 +102,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::RegisterControllerR
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::UnregisterControllerRecord& record) {
   if (!image_.controllers.erase(record.controller_id))
-    return fail(fmt::format("controller {} is unregistered, but not registered", record.controller_id));
+    return fail(fmt::format("cannot unregister controller {}: it is not registered", record.controller_id));
   changes_.controllers = true;
   return {};
 }

@@ -1,4 +1,4 @@
-// Applies records about configuration, ids and security.
+// Replays config, feature, quota, producer id and security records.
 #include <fmt/format.h>
 
 #include <utility>
@@ -25,7 +25,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::ConfigRecord& recor
 }
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::FeatureLevelRecord& record) {
-  // Kafka 3.9 and 4.0 could write such a record, which says nothing: a control record finalizes kraft.version
+  // Kafka 3.9 and 4.0 could write this record, but it has no effect: kraft.version is finalized by a control record
   // (KAFKA-18979).
   if (record.name == kraft_version_feature) return {};
   if (record.feature_level == 0) {
@@ -83,7 +83,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::AccessControlEntryR
 }
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveAccessControlEntryRecord& record) {
-  if (!image_.acls.erase(record.id)) return fail(fmt::format("ACL {} is removed, but does not exist", record.id));
+  if (!image_.acls.erase(record.id)) return fail(fmt::format("cannot remove ACL {}: it does not exist", record.id));
   changes_.acls = true;
   return {};
 }

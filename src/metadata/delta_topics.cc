@@ -1,4 +1,4 @@
-// Applies records about topics and partitions.
+// Replays topic and partition records.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -28,14 +28,19 @@ Partition with_change(const Partition& partition, const protocol::PartitionChang
                                                                       : unassigned_directory);
     }
   }
+  // Setting the leader bumps the leader epoch even if the leader stays the same, which fences requests from the
+  // previous epoch (KIP-320).
   if (change.leader != no_leader_change) {
     next.leader = change.leader;
     next.leader_epoch = partition.leader_epoch + 1;
   }
   if (change.leader_recovery_state >= 0)
     next.leader_recovery_state = static_cast<LeaderRecoveryState>(change.leader_recovery_state);
+  // A leader that is elected in the RECOVERING state was elected uncleanly (KIP-704).
   if (change.leader >= 0 && next.leader_recovery_state == LeaderRecoveryState::recovering)
     next.clean_since = {next.leader_epoch};
+  // Every change bumps the partition epoch, so that the controller can reject AlterPartition requests based on stale
+  // state.
   next.partition_epoch = partition.partition_epoch + 1;
   return next;
 }
@@ -58,9 +63,10 @@ void MetadataDelta::flush_open_topics() {
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::TopicRecord& record) {
   if (image_.topics_by_id.contains(record.topic_id))
-    return fail(fmt::format("topic {} ({}) is created a second time", record.name, record.topic_id));
+    return fail(fmt::format("cannot create topic {} ({}): the topic id already exists", record.name, record.topic_id));
   if (image_.topics_by_name.contains(record.name))
-    return fail(fmt::format("topic {} is created under a second id, {}", record.name, record.topic_id));
+    return fail(fmt::format("cannot create topic {} with id {}: it already exists with a different id", record.name,
+                            record.topic_id));
   auto topic = std::make_shared<Topic>(Topic{record.name, record.topic_id, {}});
   image_.topics_by_name.insert_or_assign(record.name, topic);
   image_.topics_by_id.insert_or_assign(record.topic_id, topic);
@@ -106,16 +112,16 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::PartitionChangeReco
   const Partition* partition = topic == nullptr ? nullptr : topic->find(record.partition_id);
   if (partition == nullptr)
     return fail(
-        fmt::format("partition {} of topic {} is changed, but does not exist", record.partition_id, record.topic_id));
+        fmt::format("cannot change partition {} of topic {}: it does not exist", record.partition_id, record.topic_id));
   topic->partitions.edit(topic->position_of(record.partition_id)) = with_change(*partition, record);
   changes_.topics[record.topic_id].partitions.insert(record.partition_id);
   return {};
 }
 
 MetadataDelta::Outcome MetadataDelta::replay(const protocol::RemoveTopicRecord& record) {
-  // Not open_topic(), which would copy it.
+  // Avoid mutable_topic(), which would copy the topic.
   const TopicPtr* stored = image_.topics_by_id.find(record.topic_id);
-  if (stored == nullptr) return fail(fmt::format("topic {} is removed, but does not exist", record.topic_id));
+  if (stored == nullptr) return fail(fmt::format("cannot remove topic {}: it does not exist", record.topic_id));
   const auto open = open_topics_.find(record.topic_id);
   const TopicPtr topic = open == open_topics_.end() ? *stored : open->second;
   image_.partition_count -= topic->partitions.size();
@@ -160,7 +166,7 @@ MetadataDelta::Outcome MetadataDelta::replay(const protocol::ClearElrRecord& rec
   } else {
     const TopicPtr* topic = image_.topics_by_name.find(record.topic_name);
     if (topic == nullptr)
-      return fail(fmt::format("the ELR of topic {} is cleared, but the topic does not exist", record.topic_name));
+      return fail(fmt::format("cannot clear the ELR of topic {}: it does not exist", record.topic_name));
     if (has_elr(**topic)) ids.push_back((*topic)->id);
   }
   for (const Uuid& id : ids) clear_elr(*open_topic(id));

@@ -14,7 +14,7 @@ using Component = protocol::DescribeClientQuotasRequest::ComponentData;
 
 enum class MatchType : int8_t { exact = 0, default_entity = 1, any = 2 };
 
-// What an entity must have, by type of its parts: a name, null for the default entity, or any of the two.
+// The filter for one entity type: matches an exact name, the default entity (null), or any entity.
 struct NameFilter {
   bool any = false;
   std::optional<std::string> name;

@@ -7,7 +7,7 @@
 
 namespace moldau::metadata {
 
-// INVALID_REQUEST or UNSUPPORTED_VERSION (an unknown type of entity) with a reason if the filter makes no sense.
+// An invalid filter yields INVALID_REQUEST, or UNSUPPORTED_VERSION for an unknown entity type, with an error message.
 [[nodiscard]] protocol::DescribeClientQuotasResponse describe_client_quotas(
     const protocol::DescribeClientQuotasRequest& request, const MetadataImage& image);
 

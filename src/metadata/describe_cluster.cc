@@ -56,15 +56,15 @@ protocol::DescribeClusterResponse answer_describe_cluster(const protocol::Descri
   if (asked == EndpointType::broker)
     response.controller_id = visible_controller(image, view);
   else if (view.cluster_id.empty())
-    response.controller_id = view.node_id;  // the voters of a new cluster check whom they have reached
+    response.controller_id = view.node_id;  // lets the voters of a new cluster verify which node they reached
   else if (std::ranges::count(response.brokers, active_controller, &DescribedNode::broker_id) > 0)
     response.controller_id = active_controller;
   response.endpoint_type = request.endpoint_type;
-  // The cluster id stays in the response, because a new node asks for nothing else.
+  // Keep the cluster id in the error response, because it is all that a new node needs.
   if (asked == EndpointType::controller && image.feature_level(metadata_version_feature) > 0 &&
       !image.metadata_version().has_controller_registration()) {
     response.error_code = ErrorCode::unsupported_version;
-    response.error_message = "Clients can use controllers only with metadata.version 3.7-IV0 or later.";
+    response.error_message = "Direct-to-controller requests require metadata.version 3.7-IV0 or later.";
   }
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations = view.access.cluster_operations();

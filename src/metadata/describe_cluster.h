@@ -1,4 +1,5 @@
-// Answers DescribeCluster for a broker or a controller (KIP-700, KIP-919, KIP-1073). A pure function of an image.
+// Builds the DescribeCluster response for a broker or a controller (KIP-700, KIP-919, KIP-1073). A pure function of an
+// image.
 #pragma once
 
 #include "metadata/client_view.h"
@@ -8,8 +9,7 @@
 
 namespace moldau::metadata {
 
-// The kind of endpoint that the request asks for, or that received it. A controller's listener only reports
-// controllers.
+// The endpoint type that a request targets or was received on. A controller listener reports only controllers.
 enum class EndpointType : int8_t { broker = 1, controller = 2 };
 
 // `active_controller`: the id that a controller's listener reports; -1 if none is known.

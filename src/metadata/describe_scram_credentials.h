@@ -7,8 +7,8 @@
 
 namespace moldau::metadata {
 
-// All users if none is named. A user without credentials gets RESOURCE_NOT_FOUND, one who is named twice
-// DUPLICATE_RESOURCE.
+// Describes all users if the request lists none. A user without credentials gets RESOURCE_NOT_FOUND, and a user listed
+// twice gets DUPLICATE_RESOURCE.
 [[nodiscard]] protocol::DescribeUserScramCredentialsResponse describe_scram_credentials(
     const protocol::DescribeUserScramCredentialsRequest& request, const MetadataImage& image);
 

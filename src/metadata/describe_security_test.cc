@@ -1,4 +1,4 @@
-// Quotas and SCRAM users that Apache Kafka left in the metadata, as its own node describes them.
+// Checks that client quotas and SCRAM credentials in the metadata are described as Apache Kafka describes them.
 #include <gtest/gtest.h>
 
 #include "metadata/delta.h"
@@ -29,7 +29,7 @@ MetadataImagePtr image_of(const MetadataRecords& records) {
   return delta.finish(Offset(0), LeaderEpoch(1), 0);
 }
 
-// The entities that a filter finds, as TYPE=NAME,... with * for the default one; or the name of the error.
+// Returns the entities that match a filter, as TYPE=NAME,... with * for the default entity, or else the error name.
 std::vector<std::string> found(const MetadataImage& image, std::vector<Component> components, bool strict = false) {
   protocol::DescribeClientQuotasRequest request;
   request.components = std::move(components);
@@ -60,7 +60,7 @@ TEST(DescribeClientQuotas, finds_entities_by_exact_default_and_any_name) {
   EXPECT_EQ(found(*image, {{"ip", any, std::nullopt}}), Entities{});
 }
 
-TEST(DescribeClientQuotas, refuses_a_filter_that_makes_no_sense) {
+TEST(DescribeClientQuotas, rejects_invalid_filters) {
   const std::vector<std::string> invalid{"INVALID_REQUEST"};
   const MetadataImage image;
   EXPECT_EQ(found(image, {{"user", any, std::nullopt}, {"user", any, std::nullopt}}), invalid);
@@ -72,7 +72,7 @@ TEST(DescribeClientQuotas, refuses_a_filter_that_makes_no_sense) {
   EXPECT_EQ(found(image, {{"planet", any, std::nullopt}}), std::vector<std::string>{"UNSUPPORTED_VERSION"});
 }
 
-TEST(DescribeScramCredentials, shows_mechanisms_and_iterations_of_all_or_of_named_users) {
+TEST(DescribeScramCredentials, describes_mechanisms_and_iterations_of_all_or_listed_users) {
   protocol::UserScramCredentialRecord record;
   record.name = "ann";
   record.mechanism = 2;

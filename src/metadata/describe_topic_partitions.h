@@ -1,5 +1,5 @@
-// Answers DescribeTopicPartitions (KIP-966): topics sorted by name, a limited number of partitions, and a cursor for
-// the next page. A pure function of an image.
+// Builds the DescribeTopicPartitions response (KIP-966): topics sorted by name, a limited number of partitions, and a
+// cursor for the next page. A pure function of an image.
 #pragma once
 
 #include "metadata/client_view.h"
@@ -9,7 +9,7 @@
 
 namespace moldau::metadata {
 
-// `most_partitions`: max.request.partition.size.limit.
+// `max_partitions`: max.request.partition.size.limit.
 [[nodiscard]] protocol::DescribeTopicPartitionsResponse answer_describe_topic_partitions(
     const protocol::DescribeTopicPartitionsRequest& request, const MetadataImage& image, const ClientView& view,
     int32_t most_partitions);

@@ -86,9 +86,9 @@ std::optional<std::string> unsupported_features(const FeatureLevels& finalized) 
   }
   if (reasons.empty()) return std::nullopt;
   return reasons +
-         ". Use a newer Moldau. If the directory is not in use yet, format it anew for an older release (kafka-storage "
-         "format --release-version 4.4). Otherwise try to lower the feature with the Kafka that wrote the directory "
-         "(kafka-features downgrade)";
+         ". Use a newer Moldau. If the directory is not in use yet, reformat it for an older release (kafka-storage "
+         "format --release-version 4.4). Otherwise, try to downgrade the feature with the Kafka version that wrote the "
+         "directory (kafka-features downgrade)";
 }
 
 std::optional<std::string> unmet_dependency(std::string_view feature, int16_t level, const FeatureLevels& others) {

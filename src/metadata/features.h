@@ -24,7 +24,8 @@ using FeatureLevels = PersistentMap<std::string, int16_t>;
 struct Feature {
   std::string_view name;
   protocol::VersionRange supported;
-  // The metadata.version from which a new cluster starts with level 1, and with level 2. 0: there is no such level.
+  // The lowest metadata.version at which levels 1 and 2 are the default for a new cluster; 0 if the level does not
+  // exist.
   std::array<int16_t, 2> default_since;
 };
 
@@ -49,13 +50,13 @@ struct MetadataVersion {
   [[nodiscard]] bool has_cordoned_log_dirs() const { return level >= 30; }
   [[nodiscard]] bool has_subnets_in_acls() const { return level >= 32; }
   [[nodiscard]] bool has_controller_unregistration() const { return level >= 33; }
-  // Kafka before 4.4 looks for the first records of a new cluster in bootstrap.checkpoint, not in the first snapshot.
+  // Kafka before 4.4 reads a new cluster's bootstrap records from bootstrap.checkpoint, not from the first snapshot.
   [[nodiscard]] bool has_bootstrap_file() const { return level <= 30; }
 };
 
 inline constexpr int16_t minimum_metadata_version = 7;
 inline constexpr int16_t latest_metadata_version = 33;
-inline constexpr int16_t default_metadata_version = 33;  // of a new cluster
+inline constexpr int16_t default_metadata_version = 33;  // for new clusters
 
 // Null for unknown levels.
 [[nodiscard]] const MetadataVersion* find_metadata_version(int16_t level);

@@ -21,7 +21,7 @@ TEST(Features, the_defaults_of_every_release_are_supported_and_consistent) {
   }
 }
 
-TEST(Features, refuses_newer_features_by_name_and_says_what_to_do) {
+TEST(Features, rejects_newer_features_with_name_and_advice) {
   const auto newer =
       unsupported_features(levels({{"metadata.version", 34}, {"group.version", 1}, {"rocket.version", 2}}));
   ASSERT_TRUE(newer);
@@ -37,14 +37,14 @@ TEST(Features, elr_requires_a_metadata_version_that_supports_it) {
   EXPECT_FALSE(unmet_dependency(eligible_leader_replicas_feature, 0, levels({})));
 }
 
-TEST(Features, knows_all_metadata_versions_up_to_the_latest) {
+TEST(Features, defines_all_metadata_versions_up_to_the_latest) {
   for (int16_t level = minimum_metadata_version; level <= latest_metadata_version; ++level)
     EXPECT_NE(find_metadata_version(level), nullptr) << level;
   EXPECT_EQ(find_metadata_version(6), nullptr);
   EXPECT_EQ(find_metadata_version(34), nullptr);
 }
 
-TEST(Features, finds_a_metadata_version_by_the_name_of_its_release) {
+TEST(Features, finds_metadata_version_by_release_name) {
   EXPECT_EQ(find_metadata_version("3.7")->level, 19);
   EXPECT_EQ(find_metadata_version("4.4.0")->level, 33);
   EXPECT_EQ(find_metadata_version("4.4-IV1")->level, 32);

@@ -1,4 +1,4 @@
-// The feature levels that a list of records would finalize. Used to refuse unsupported bootstrap records before
+// The feature levels that a list of records would finalize. Used to reject unsupported bootstrap records before
 // anything is written.
 #pragma once
 

@@ -1,5 +1,5 @@
-// The settings of one group: its own (`kafka-configs --entity-type groups`), else the broker's effective
-// configuration.
+// Resolves a group's effective config: its group-level override (`kafka-configs --entity-type groups`), or else the
+// broker's effective config.
 #pragma once
 
 #include <string>
@@ -9,11 +9,10 @@
 
 namespace moldau::metadata {
 
-// `name` is that of the group's setting; the broker's begins with `group.`. Values outside the broker's limits count as
-// the nearest limit.
+// `name` is the group config key; the broker key has a `group.` prefix. The value is clamped to the broker's limits.
 [[nodiscard]] int32_t group_setting(const MetadataImage& image, const std::string& group_id, const std::string& name,
                                     const LimitedSetting& broker);
-// For a setting that only groups have.
+// For a group config without a broker-level default.
 [[nodiscard]] std::string group_setting(const MetadataImage& image, const std::string& group_id,
                                         const std::string& name, std::string otherwise);
 

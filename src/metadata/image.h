@@ -1,8 +1,8 @@
 // The cluster's metadata as of one offset of the metadata log: brokers, topics, configuration, ids, quotas, security.
 // Created by replaying records (delta.h) and immutable, so any thread may read it.
 //
-// All sections are persistent maps, so a new image costs little more than its changes. It also keeps data that Moldau
-// does not use yet (tokens), because snapshots must contain it.
+// All sections are persistent maps, so a new image costs little more than its changes. The image also retains data that
+// Moldau does not use, because snapshots must preserve it.
 #pragma once
 
 #include <array>
@@ -47,8 +47,8 @@ struct Partition {
   int32_t leader_epoch = -1;
   int32_t partition_epoch = -1;
 
-  // No leader was elected uncleanly after this leader epoch. No record stores it: a snapshot knows only the epoch that
-  // it was taken in. So it takes no part in comparisons.
+  // There has been no unclean leader election after this leader epoch. This is not persisted in any record: after a
+  // snapshot is loaded, it is the leader epoch at the time of the snapshot. It is therefore ignored in comparisons.
   struct CleanSince {
     int32_t leader_epoch = INT32_MAX;
     friend bool operator==(const CleanSince&, const CleanSince&) { return true; }
@@ -70,14 +70,14 @@ struct Topic {
   PersistentVector<Partition> partitions;  // sorted by index; normally 0, 1, 2, ...
 
   [[nodiscard]] const Partition* find(int32_t index) const;
-  // Where in `partitions` the one with this index is, or belongs.
+  // The position of this partition in `partitions`, or its insertion point.
   [[nodiscard]] size_t position_of(int32_t index) const;
   friend bool operator==(const Topic&, const Topic&) = default;
 };
 using TopicPtr = std::shared_ptr<const Topic>;
 
 struct Endpoint {
-  std::string name;  // of the listener
+  std::string name;  // listener name
   std::string host;
   uint16_t port = 0;
   int16_t security_protocol = 0;
@@ -167,7 +167,7 @@ struct DelegationToken {
   friend bool operator==(const DelegationToken&, const DelegationToken&) = default;
 };
 
-// The parts of an image that clients can fill; see section_sizes.h.
+// The sections of an image that clients can grow; see section_sizes.h.
 enum class Section : uint8_t {
   topic_configs,
   group_configs,

@@ -1,5 +1,5 @@
-// What 100,000 partitions with three replicas cost a controller: memory for each, the time to load them from their
-// records, and the time to apply a change of one ISR.
+// Measures the controller's cost for 100,000 partitions with three replicas: memory per partition, the time to load
+// them from records, and the time to apply one ISR change.
 #include <benchmark/benchmark.h>
 #include <malloc.h>
 

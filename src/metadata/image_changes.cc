@@ -13,9 +13,9 @@ bool is_same(const std::shared_ptr<const Value>& a, const std::shared_ptr<const 
   return a == b || *a == *b;
 }
 
-// Calls `note(key)` for each entry that is new, gone or different.
-template <class Map, class Note>
-void compare(const Map& before, const Map& after, const Note& note) {
+// Calls `on_change(key)` for each added, removed or modified entry.
+template <class Map, class Callback>
+void compare(const Map& before, const Map& after, const Callback& note) {
   if (before.shares_all_with(after)) return;
   for (const auto& [key, value] : after)
     if (const auto* old = before.find(key); old == nullptr || !is_same(*old, value)) note(key);

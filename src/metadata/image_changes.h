@@ -1,4 +1,5 @@
-// The differences between two images, for a node that takes a newer snapshot instead of the records in between.
+// The differences between two images, for a node that loads a newer snapshot instead of replaying the intervening
+// records.
 #pragma once
 
 #include "metadata/delta.h"
@@ -6,8 +7,8 @@
 
 namespace moldau::metadata {
 
-// What replaying the records between the two images would have reported. A topic that was deleted and created again has
-// another id, so it appears as deleted and as new.
+// Returns the changes that replaying the intervening records would have reported. A topic that was deleted and
+// recreated has a different id, so it appears as both deleted and new.
 [[nodiscard]] MetadataChanges changes_between(const MetadataImage& before, const MetadataImage& after);
 
 }  // namespace moldau::metadata

@@ -13,7 +13,7 @@ namespace {
 
 // --- records --------------------------------------------------------------------------------------------------------
 
-TEST(MetadataRecord, names_the_unknown_type_or_version_of_a_newer_kafka) {
+TEST(MetadataRecord, reports_unknown_record_type_or_version) {
   const auto unknown_type = decode_record(from_hex("012a00"));
   ASSERT_FALSE(unknown_type);
   EXPECT_NE(unknown_type.error().find("type 42"), std::string::npos) << unknown_type.error();
@@ -25,7 +25,7 @@ TEST(MetadataRecord, names_the_unknown_type_or_version_of_a_newer_kafka) {
   EXPECT_FALSE(decode_record({}));
 }
 
-TEST(MetadataRecord, refuses_truncated_records_and_trailing_bytes) {
+TEST(MetadataRecord, rejects_truncated_records_and_trailing_bytes) {
   const Bytes whole = encode_record(register_record(1, 5));
   for (size_t size = 0; size < whole.size(); ++size) EXPECT_FALSE(decode_record(ByteView(whole).first(size))) << size;
   Bytes longer = whole;
@@ -94,7 +94,7 @@ TEST(Replay, a_change_copies_few_partitions_of_a_large_topic) {
   EXPECT_LT(std::ranges::count_if(old_topic.partitions, is_copied), 100);
 }
 
-TEST(Replay, sorts_partitions_that_come_in_any_order_and_with_gaps) {
+TEST(Replay, sorts_out_of_order_and_sparse_partitions) {
   MetadataRecords records{topic_record("t", id_of(1))};
   for (int32_t i = 0; i < 100; ++i) records.push_back(new_partition_record(id_of(1), i * 37 % 100 * 2));
   const MetadataImagePtr image = image_of(records, Offset(0), LeaderEpoch(1), 0).value();
@@ -133,7 +133,7 @@ TEST(Replay, a_record_that_contradicts_the_image_is_an_error) {
   EXPECT_NE(error_of({{protocol::UnregisterControllerRecord{}, 0}}), "");
 }
 
-TEST(Replay, a_transaction_takes_effect_at_its_end_or_not_at_all) {
+TEST(Replay, transactions_are_applied_atomically) {
   MetadataLoader loader;
   const MetadataRecord begin{protocol::BeginTransactionRecord{}, 0};
   const MetadataRecord end{protocol::EndTransactionRecord{}, 0};

@@ -104,7 +104,7 @@ std::string told(const MetadataImage& image) {
   return fmt::format("{}\n", fmt::join(lines, "\n"));
 }
 
-TEST(KafkasMetadataLog, records_round_trip_byte_for_byte) {
+TEST(KafkaMetadataLog, records_round_trip_byte_for_byte) {
   for (const std::string file :
        {"clean/00000000000000000000.log", "killed/00000000000000000000.log", "restarted/00000000000000000000.log",
         "clean/bootstrap.checkpoint", "clean/00000000000000000258-0000000001.checkpoint",
@@ -117,13 +117,13 @@ TEST(KafkasMetadataLog, records_round_trip_byte_for_byte) {
       }
 }
 
-TEST(KafkasMetadataLog, replay_gives_what_clients_saw) {
+TEST(KafkaMetadataLog, replay_matches_state_observed_by_clients) {
   // At offset 277 the node began to shut down; the clients' requests came before that.
   EXPECT_EQ(told(*replayed("clean", Offset(277))), vector_file("clean/expected.txt"));
   EXPECT_EQ(told(*replayed("killed")), vector_file("killed/expected.txt"));
 }
 
-TEST(KafkasMetadataLog, after_a_clean_shutdown_partitions_have_an_eligible_leader) {
+TEST(KafkaMetadataLog, after_a_clean_shutdown_partitions_have_an_eligible_leader) {
   const MetadataImagePtr image = replayed("clean");
   EXPECT_TRUE(image->find_broker(1)->fenced);
   EXPECT_TRUE(image->find_broker(1)->in_controlled_shutdown);
@@ -134,7 +134,7 @@ TEST(KafkasMetadataLog, after_a_clean_shutdown_partitions_have_an_eligible_leade
   EXPECT_EQ(partition.eligible_leader_replicas, std::vector<int32_t>{1});
 }
 
-TEST(KafkasMetadataLog, its_snapshot_equals_the_log_up_to_that_offset) {
+TEST(KafkaMetadataLog, snapshot_equals_log_replayed_to_its_offset) {
   const auto batches = batches_of(vector_file("clean/00000000000000000258-0000000001.checkpoint"));
   MetadataRecords records;
   for (const Batch& batch : batches) std::ranges::move(decoded(batch.values), std::back_inserter(records));

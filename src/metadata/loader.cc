@@ -49,16 +49,16 @@ result<std::optional<PublishedMetadata>, std::string> MetadataLoader::load(std::
   for (const MetadataRecord& record : records) {
     if (std::holds_alternative<protocol::BeginTransactionRecord>(record.message)) {
       if (in_transaction_)
-        return fail(fmt::format("a metadata transaction begins at offset {} inside another", offset));
+        return fail(fmt::format("nested metadata transaction: unexpected BeginTransactionRecord at offset {}", offset));
       settle(offset - 1, epoch, timestamp_ms);
       in_transaction_ = true;
     } else if (std::holds_alternative<protocol::EndTransactionRecord>(record.message)) {
       if (!in_transaction_)
-        return fail(fmt::format("a metadata transaction ends at offset {} without a begin", offset));
+        return fail(fmt::format("EndTransactionRecord at offset {} without an open metadata transaction", offset));
       in_transaction_ = false;
     } else if (std::holds_alternative<protocol::AbortTransactionRecord>(record.message)) {
       if (!in_transaction_)
-        return fail(fmt::format("a metadata transaction is aborted at offset {} without a begin", offset));
+        return fail(fmt::format("AbortTransactionRecord at offset {} without an open metadata transaction", offset));
       delta_.reset();
       in_transaction_ = false;
     } else {
@@ -69,6 +69,8 @@ result<std::optional<PublishedMetadata>, std::string> MetadataLoader::load(std::
     }
     ++offset;
   }
+  // Publishing now would expose a partial operation, which the next active controller aborts if this one fails
+  // (KIP-868).
   if (in_transaction_) return std::nullopt;
 
   settle(offset - 1, epoch, timestamp_ms);

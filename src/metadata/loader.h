@@ -1,7 +1,8 @@
-// Follows the metadata log: applies complete batches in order and publishes an image after each one. The records of a
-// metadata transaction (KIP-868) take effect together at its end, or not at all.
+// Loads the metadata log: applies complete batches in order and publishes an image after each one. The records of a
+// metadata transaction (KIP-868) take effect atomically when it ends, or not at all if it is aborted.
 //
-// The owner passes committed batches; the controller passes batches as it appends them. Used by one thread.
+// The owner passes in committed batches, except for the controller, which passes batches as it appends them. Not
+// thread-safe.
 #pragma once
 
 #include <optional>
@@ -43,9 +44,9 @@ class MetadataLoader {
   void settle(Offset last_offset, LeaderEpoch epoch, int64_t timestamp_ms);
 
   MetadataImagePtr image_;              // published
-  MetadataImagePtr settled_;            // all final changes, including unpublished ones; excludes an open transaction
-  MetadataChanges changes_;             // difference between image_ and settled_
-  std::optional<MetadataDelta> delta_;  // based on settled_
+  MetadataImagePtr settled_;            // includes unpublished changes, but not those of an open transaction
+  MetadataChanges changes_;             // difference between image_ and stable_image_
+  std::optional<MetadataDelta> delta_;  // based on stable_image_
   bool in_transaction_ = false;
   std::optional<int16_t> kraft_version_;
 };

@@ -24,7 +24,7 @@ bool MetadataRecord::operator==(const MetadataRecord&) const = default;
 
 namespace {
 
-// What decoding needs to know of a type.
+// The information needed to decode a record type.
 struct RecordType {
   std::string_view name;  // empty: there is no such type
   protocol::VersionRange versions;
@@ -68,7 +68,7 @@ static std::string describe(const protocol::DecodeError& error) {
     case protocol::DecodeError::Reason::malformed:
       return "a metadata record has an invalid type or version";
     default:
-      return "a metadata record ends within its header";
+      return "a metadata record has a truncated header";
   }
 }
 
@@ -78,8 +78,7 @@ result<MetadataRecord, std::string> decode_record(ByteView value) {
   if (!frame) return fail(describe(frame.error()));
   const auto type = static_cast<size_t>(frame->type);
   if (type > highest_type || record_types[type].name.empty())
-    return fail(
-        fmt::format("metadata record type {} is unknown here: the log was written by a newer Kafka or Moldau", type));
+    return fail(fmt::format("unknown metadata record type {}: the log was written by a newer Kafka or Moldau", type));
   const auto& [name, versions, read_new] = record_types[type];
   if (!versions.contains(frame->version))
     return fail(
@@ -89,8 +88,8 @@ result<MetadataRecord, std::string> decode_record(ByteView value) {
   MetadataRecord record;
   record.version = frame->version;
   read_new(reader, record.message, record.version);
-  if (reader.failed()) return fail(fmt::format("{} does not parse: {}", name, reader.error().to_string()));
-  if (reader.remaining() != 0) return fail(fmt::format("{} is followed by {} stray bytes", name, reader.remaining()));
+  if (reader.failed()) return fail(fmt::format("cannot parse {}: {}", name, reader.error().to_string()));
+  if (reader.remaining() != 0) return fail(fmt::format("{} has {} trailing bytes", name, reader.remaining()));
   return record;
 }
 

@@ -56,7 +56,7 @@ struct MetadataRecord {
                    protocol::RemoveDelegationTokenRecord, protocol::RegisterControllerRecord, protocol::ClearElrRecord,
                    protocol::UnregisterControllerRecord>;
 
-  // Not inline, because a copy of so many types in every source that holds records took long to compile.
+  // Defined out of line, because instantiating this large variant in every user slowed down compilation.
   MetadataRecord();
   MetadataRecord(Message with_message, int16_t in_version);
   MetadataRecord(const MetadataRecord&);

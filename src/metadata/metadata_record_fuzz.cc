@@ -1,4 +1,4 @@
-// Decodes arbitrary bytes as a metadata record; whatever decodes must survive another round trip.
+// Decodes arbitrary bytes as a metadata record; any record that decodes must survive a round trip.
 #include <cstddef>
 #include <cstdint>
 

@@ -22,7 +22,7 @@ using ResponsePartition = MetadataResponse::MetadataResponsePartition;
 constexpr int16_t first_version_with_topic_ids_in_request = 12;
 constexpr int16_t last_version_with_cluster_operations = 10;
 
-// Version 0 has no field for offline replicas: omits them, and the partition gets an error.
+// Filters out offline replicas. Version 0 omits them and reports REPLICA_NOT_AVAILABLE for the partition.
 std::vector<int32_t> visible_ones(const MetadataImage& image, const std::vector<int32_t>& brokers,
                                   std::string_view listener) {
   std::vector<int32_t> visible;
@@ -82,8 +82,9 @@ bool is_malformed(const MetadataRequest& request, int16_t version) {
              *request.topics, [](const auto& topic) { return !topic.name || !topic.topic_id.is_zero(); });
 }
 
-// Adds the active brokers, and one of them as the controller. Clients send their next Metadata request to one of the
-// listed brokers. So while all are fenced, as after a restart of the whole cluster, it adds those, and no controller.
+// Adds the unfenced brokers, and reports one of them as the controller. Clients send their next Metadata request to a
+// listed broker, so if all brokers are fenced (as after a full cluster restart), this lists the fenced ones and no
+// controller.
 void add_brokers(const MetadataImage& image, const ClientView& view, MetadataResponse& response) {
   response.controller_id = visible_controller(image, view);
   const bool are_all_fenced = response.controller_id < 0;

@@ -1,4 +1,4 @@
-// Answers Metadata requests of all versions from an image. Pure functions.
+// Builds Metadata responses of all versions from an image. Pure functions.
 #pragma once
 
 #include <string>

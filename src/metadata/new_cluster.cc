@@ -11,7 +11,7 @@ namespace moldau::metadata {
 static result<int16_t, std::string> metadata_version_of(const NewClusterFeatures& features) {
   const auto chosen = features.chosen.find(metadata_version_feature);
   if (chosen != features.chosen.end() && features.release)
-    return fail(std::string("the release determines metadata.version: choose one of them, not both"));
+    return fail(std::string("specify either a release version or metadata.version, not both"));
   if (chosen != features.chosen.end()) return chosen->second;
   if (!features.release) return default_metadata_version;
   if (const MetadataVersion* version = find_metadata_version(*features.release)) return version->level;
@@ -21,13 +21,13 @@ static result<int16_t, std::string> metadata_version_of(const NewClusterFeatures
 static result<void, std::string> check_chosen(const std::string& name, int16_t level, bool has_dynamic_quorum) {
   const Feature* feature = find_feature(name);
   if (feature == nullptr)
-    return fail(fmt::format("there is no feature {}: the features are {}", name,
+    return fail(fmt::format("unknown feature {}: the features are {}", name,
                             fmt::join(supported_features() | std::views::transform(&Feature::name), ", ")));
   if (!feature->supported.contains(level))
     return fail(fmt::format("{} cannot be {}: this release supports {} to {}", name, level, feature->supported.min,
                             feature->supported.max));
   if (name == kraft_version_feature && level != (has_dynamic_quorum ? 1 : 0))
-    return fail(std::string("kraft.version is 0 where controller.quorum.voters is set, and 1 elsewhere"));
+    return fail(std::string("kraft.version must be 0 if controller.quorum.voters is set, and 1 otherwise"));
   return {};
 }
 

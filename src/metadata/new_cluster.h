@@ -1,4 +1,4 @@
-// What a new cluster starts with: its feature levels, and the records that finalize them. The rules are those of
+// The initial feature levels of a new cluster, and the bootstrap records that finalize them. Follows the rules of
 // `kafka-storage format`.
 #pragma once
 
@@ -15,12 +15,12 @@
 namespace moldau::metadata {
 
 struct NewClusterFeatures {
-  std::optional<std::string> release;                  // 4.4 or 4.4-IV2; null: that of default_metadata_version
-  std::map<std::string, int16_t, std::less<>> chosen;  // levels by name; the others follow from the release
-  bool has_dynamic_quorum = true;                      // the metadata names the voters (KIP-853), not a setting
+  std::optional<std::string> release;                  // 4.4 or 4.4-IV2; null: default_metadata_version
+  std::map<std::string, int16_t, std::less<>> chosen;  // levels by feature name; the rest use the release's defaults
+  bool has_dynamic_quorum = true;                      // voters are stored in the log (KIP-853), not in the config
 };
 
-// Includes kraft.version. The error names the choice that is wrong, and says what to do.
+// Includes kraft.version. The error identifies the invalid option and how to fix it.
 [[nodiscard]] result<FeatureLevels, std::string> levels_of_new_cluster(const NewClusterFeatures& features);
 
 // Returns the FeatureLevelRecords that an empty metadata log begins with: metadata.version first, the others by name.

@@ -15,7 +15,7 @@ std::string text_of(const result<FeatureLevels, std::string>& levels) {
   return text;
 }
 
-TEST(NewCluster, each_release_starts_with_the_levels_that_kafka_chooses) {
+TEST(NewCluster, default_levels_match_kafka_for_each_release) {
   const auto levels_of = [](std::string release) { return text_of(levels_of_new_cluster({.release = release})); };
   const std::string of_4_3 =
       "eligible.leader.replicas.version=1 group.version=1 kraft.version=1 metadata.version=30 share.version=1 "
@@ -31,7 +31,7 @@ TEST(NewCluster, each_release_starts_with_the_levels_that_kafka_chooses) {
   EXPECT_EQ(levels_of("4.0-IV0"), "group.version=1 kraft.version=1 metadata.version=22 ");
 }
 
-TEST(NewCluster, a_chosen_level_replaces_the_default) {
+TEST(NewCluster, explicit_level_overrides_default) {
   EXPECT_EQ(
       text_of(levels_of_new_cluster({.release = "4.0", .chosen = {{"transaction.version", 1}, {"group.version", 0}}})),
       "kraft.version=1 metadata.version=25 transaction.version=1 ");
@@ -39,7 +39,7 @@ TEST(NewCluster, a_chosen_level_replaces_the_default) {
             "group.version=1 metadata.version=22 ");
 }
 
-TEST(NewCluster, refuses_choices_that_no_node_could_open) {
+TEST(NewCluster, rejects_unsupported_releases_and_levels) {
   const auto error_of = [](NewClusterFeatures features) { return text_of(levels_of_new_cluster(features)); };
   EXPECT_THAT(error_of({.release = "3.0"}), HasSubstr("release 3.0 is unknown"));
   EXPECT_THAT(error_of({.release = "4"}), HasSubstr("release 4 is unknown"));
@@ -51,7 +51,7 @@ TEST(NewCluster, refuses_choices_that_no_node_could_open) {
   EXPECT_THAT(error_of({.chosen = {{"kraft.version", 0}}}), HasSubstr("controller.quorum.voters"));
 }
 
-TEST(NewCluster, its_records_name_metadata_version_first_and_omit_kraft_version) {
+TEST(NewCluster, bootstrap_records_start_with_metadata_version_and_omit_kraft_version) {
   std::vector<std::string> names;
   for (const MetadataRecord& record : bootstrap_records(levels_of_new_cluster({}).value()))
     names.push_back(std::get<protocol::FeatureLevelRecord>(record.message).name);

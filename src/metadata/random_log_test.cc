@@ -125,7 +125,7 @@ class RandomLog {
   uint64_t acls_ = 0;
 };
 
-TEST(RandomLog, a_snapshot_and_the_rest_of_the_log_give_the_same_image_as_the_whole_log) {
+TEST(RandomLog, snapshot_plus_log_suffix_equals_full_replay) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     RandomLog log(seed);
     MetadataRecords records{feature_record("metadata.version", latest_metadata_version)};
@@ -150,7 +150,7 @@ TEST(RandomLog, a_snapshot_and_the_rest_of_the_log_give_the_same_image_as_the_wh
     MetadataLoader continued(image_with(snapshot));
     const auto published = continued.load(all.subspan(cut), Offset(static_cast<int64_t>(cut)), LeaderEpoch(1), 0);
     ASSERT_TRUE(published) << published.error();
-    EXPECT_TRUE(same_content(*whole.image(), *continued.image())) << "seed " << seed << " cut " << cut;
+    EXPECT_TRUE(same_content(*whole.image(), *continued.image())) << "seed " << seed << " split " << cut;
   }
 }
 

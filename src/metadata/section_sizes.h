@@ -1,5 +1,5 @@
-// Estimates the memory that settings, ACLs, quotas, credentials and delegation tokens take in an image. The estimate
-// depends only on the content, so it is the same after a snapshot.
+// Estimates the memory used by configs, ACLs, quotas, credentials and delegation tokens in an image. The estimate
+// depends only on the content, so it is the same after loading a snapshot.
 #pragma once
 
 #include "metadata/image.h"
@@ -7,7 +7,7 @@
 
 namespace moldau::metadata {
 
-// Adds to `bytes` by how much the record would make `image` larger or smaller.
+// Adds to `bytes` the size delta of applying `record` to `image`.
 void add_size_change(const MetadataImage& image, const MetadataRecord& record, SectionBytes& bytes);
 
 [[nodiscard]] int64_t stored_bytes(const DelegationToken& token);

@@ -6,8 +6,9 @@ namespace moldau::metadata {
 
 namespace {
 
-// Tries both separators in each place of `candidate` from `decided` on, as long as some topic begins that way. Most
-// clusters use one separator in one place, so this takes a few lookups, however many topics share a prefix.
+// Backtracking search: tries both separators at each separator position from `start` onward, and prunes prefixes that
+// no topic has. Most clusters use separators consistently, so this takes only a few lookups, no matter how many topics
+// share a prefix.
 bool find_collision(const MetadataImage& image, std::string_view name, std::string& candidate, size_t decided) {
   const size_t place = candidate.find_first_of("._", decided);
   if (place == std::string::npos) return candidate != name && image.topics_by_name.contains(candidate);

@@ -1,5 +1,5 @@
-// Finds colliding topic names. Kafka replaces '.' by '_' in metric names, so topics whose names differ only in these
-// characters would share their metrics.
+// Finds colliding topic names. Kafka replaces '.' with '_' in metric names, so topics whose names differ only in these
+// characters would share metrics.
 #pragma once
 
 #include <optional>

@@ -40,11 +40,11 @@ std::string_view operation_name(Operation operation) {
     case Operation::subtract:
       return "SUBTRACT";
   }
-  MOLDAU_UNREACHABLE("every operation has a name");
+  MOLDAU_UNREACHABLE("invalid config operation");
 }
 
-// Null for a key that the type does not have. Kafka's schema has no client metrics keys: none of them is a
-// list to it.
+// Returns null for a key that is unknown for this resource type. Kafka's config schema omits client metrics keys, so it
+// treats none of them as a list.
 const ConfigKey* find_key(ResourceType type, std::string_view name) {
   switch (type) {
     case ResourceType::topic:
@@ -69,7 +69,7 @@ std::vector<std::string> entries(std::string_view list) {
   return out;
 }
 
-// What APPEND or SUBTRACT makes of a list; a setting that is not there yet starts from the default.
+// Applies APPEND or SUBTRACT to a list config; an unset config starts from its default.
 result<std::string, ApiError> changed_list(ResourceType type, const Change& change, const std::string* current) {
   const auto* key = find_key(type, change.name);
   if (!key || key->type != ConfigType::list_)
@@ -82,7 +82,7 @@ result<std::string, ApiError> changed_list(ResourceType type, const Change& chan
     for (const auto& each : changed)
       if (known.insert(each).second) list.push_back(each);
   } else {
-    std::multiset<std::string> removed(changed.begin(), changed.end());  // each removes the first that is equal
+    std::multiset<std::string> removed(changed.begin(), changed.end());  // each entry removes only its first occurrence
     std::erase_if(list, [&removed](const std::string& each) { return !removed.extract(each).empty(); });
   }
   return fmt::format("{}", fmt::join(list, ","));
@@ -109,15 +109,15 @@ class Alteration {
     MOLDAU_ASSERT(context.fixed);
   }
 
-  // Applies the changes to what the resource has; the records are added only if everything is in order. With
-  // `replace_all` what is not among the changes goes.
+  // Applies the changes to the resource's current configs, and appends the records only if validation succeeds. With
+  // `replace_all`, configs that are not in `changes` are deleted.
   ApiError change(const ConfigResource& resource, const std::vector<Change>& changes, bool replace_all,
                   MetadataRecords& records) {
     if (auto error = check_resource(resource); !error.is_none()) return error;
     const auto& current = image_.find_configs(resource);
     ConfigMap next = replace_all ? ConfigMap{} : current;
     if (replace_all && resource.type == ResourceType::topic) next = settings_kept_if_omitted(current);
-    // A key that an earlier release has stored, and that is gone since, must not prevent every change.
+    // An obsolete key stored by an earlier release must not block all further changes.
     if (resource.type == ResourceType::topic || resource.type == ResourceType::group)
       std::erase_if(next, [&](const auto& stored) { return find_key(resource.type, stored.first) == nullptr; });
     MetadataRecords own;
@@ -133,17 +133,17 @@ class Alteration {
       }
       if (value && value->size() > value_max_bytes)
         return invalid_config(
-            fmt::format("The value of {} is longer than the {} bytes that are allowed", each.name, value_max_bytes));
+            fmt::format("The value of {} exceeds the maximum of {} bytes", each.name, value_max_bytes));
       if (auto error = check_eligible_replicas_rule(resource, each); !error.is_none()) return error;
       const bool cordons =
           resource.type == ResourceType::broker && !resource.name.empty() && each.name == "cordoned.log.dirs";
       if (cordons && !image_.metadata_version().has_cordoned_log_dirs())
-        return invalid_config("cordoned.log.dirs cannot be set before metadata.version is 4.3-IV0 or later");
+        return invalid_config("cordoned.log.dirs requires metadata.version 4.3-IV0 or later");
       if (value)
         next[each.name] = *value;
       else
         next.erase(each.name);
-      // A broker's record is written even if nothing changes, so that it reloads what the value points to
+      // Write broker config records even if the value is unchanged, so that the broker reloads files such as keystores
       // (KAFKA-14136).
       const bool same = before ? value == *before : !value.has_value();
       if (!same || resource.type == ResourceType::broker)
@@ -159,7 +159,7 @@ class Alteration {
     return {};
   }
 
-  // The logger is no part of the metadata: the level is handed to the caller.
+  // Log levels are not stored in the metadata, so the new level is returned to the caller.
   ApiError change_logger(const std::string& name, const std::vector<Change>& changes,
                          std::optional<std::string>& level) const {
     if (auto error = check_node(name); !error.is_none()) return error;
@@ -185,7 +185,7 @@ class Alteration {
   }
 
  private:
-  // An implied setting replaces what `records` say about its key.
+  // An implied config replaces any record for the same key in `records`.
   ApiError apply_schedule_rules(const ConfigResource& topic, const ConfigMap& requested, MetadataRecords& records) {
     const size_t partitions = image_.find_topic(topic.name)->partitions.size();
     ConfigMap completed = requested;
@@ -218,7 +218,8 @@ class Alteration {
     return {ErrorCode::broker_id_not_registered, fmt::format("No node with id {} found.", node)};
   }
 
-  // With eligible leader replicas min.insync.replicas belongs to the cluster and to topics (KIP-966).
+  // With ELR (KIP-966), min.insync.replicas may be set only at the cluster or topic level: the controller and the
+  // leader must agree on its value, or the ELR could contain replicas that lack committed records.
   [[nodiscard]] ApiError check_eligible_replicas_rule(const ConfigResource& resource, const Change& change) const {
     if (resource.type != ResourceType::broker || change.name != "min.insync.replicas" ||
         image_.feature_level(eligible_leader_replicas_feature) < 1)
@@ -258,7 +259,7 @@ class Alteration {
       case ResourceType::unknown:
         break;
     }
-    MOLDAU_UNREACHABLE("other types do not come this far");
+    MOLDAU_UNREACHABLE("unexpected resource type");
   }
 
   const ConfigContext& context_;
@@ -268,7 +269,7 @@ class Alteration {
   ScheduleRules schedules_;
 };
 
-// The settings of a resource in a request as changes; for both requests alike.
+// Converts a resource's configs to changes; shared by both request types.
 template <class Configs>
 result<std::vector<Change>, ApiError> read_changes(const Configs& configs) {
   std::vector<Change> changes;

@@ -1,9 +1,8 @@
-// IncrementalAlterConfigs and AlterConfigs: from a request and an image to ConfigRecords and the answer. Pure
-// functions; only replaying the records changes anything. Access is checked by the caller, resource by
-// resource.
+// IncrementalAlterConfigs and AlterConfigs: computes the ConfigRecords and the response from a request and an image.
+// Pure functions; nothing changes until the records are replayed. The caller authorizes each resource.
 //
-// As in Kafka, a broker's settings pass here twice: on that broker, which alone knows its file and drops the records,
-// and then on the active controller (ConfigContext::is_controller).
+// As in Kafka, broker configs are validated twice: first on the broker itself, which alone knows its static config and
+// discards the records, and then on the active controller (ConfigContext::is_controller).
 #pragma once
 
 #include <optional>
@@ -21,16 +20,16 @@ namespace moldau::metadata {
 
 template <class Response>
 struct AlteredConfigs {
-  MetadataRecords records;  // ConfigRecords; none if the request only validates
+  MetadataRecords records;  // ConfigRecords; empty for validate_only requests
   Response response;
-  std::optional<std::string> log_level;  // what the logger "root" is to be set to; nothing of it is stored
+  std::optional<std::string> log_level;  // the new root logger level; not persisted
 };
 
-// KIP-339. A resource whose change is refused changes nothing, the others go through.
+// KIP-339. Atomic per resource: a rejected resource is left unchanged, and the others are still altered.
 [[nodiscard]] AlteredConfigs<protocol::IncrementalAlterConfigsResponse> incremental_alter_configs(
     const protocol::IncrementalAlterConfigsRequest& request, const ConfigContext& context, const MetadataImage& image);
 
-// KIP-133. The settings of a request replace all that a resource has.
+// KIP-133. The configs in the request replace all existing configs of a resource.
 [[nodiscard]] AlteredConfigs<protocol::AlterConfigsResponse> alter_configs(const protocol::AlterConfigsRequest& request,
                                                                            const ConfigContext& context,
                                                                            const MetadataImage& image);

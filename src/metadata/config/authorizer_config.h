@@ -1,4 +1,4 @@
-// What an authorizer is told: the keys that Kafka's StandardAuthorizer reads.
+// Authorizer configuration: the keys that Kafka's StandardAuthorizer reads.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 namespace moldau::metadata {
 
 struct AuthorizerConfig {
-  std::vector<std::string> super_users;  // TYPE:NAME each; they may do everything
+  std::vector<std::string> super_users;  // TYPE:NAME principals that bypass ACL checks
   bool allow_everyone_if_no_acl_found = false;
 };
 

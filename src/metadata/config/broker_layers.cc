@@ -12,8 +12,7 @@ bool is_per_broker_only(std::string_view name) {
   const auto* key = find_node_key(name);
   if (!key) return false;
   if (key->name == name) return key->update_mode == UpdateMode::per_broker;
-  // With a listener's prefix every key is that of one broker, but for the limits that a whole cluster can
-  // share.
+  // Listener-prefixed configs are per-broker, except for these limits, which may also be cluster-wide.
   return key->name != "max.connections" && key->name != "max.connection.creation.rate" &&
          key->name != "num.network.threads";
 }

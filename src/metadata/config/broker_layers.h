@@ -1,5 +1,5 @@
-// A broker's configuration in layers: the file, the cluster's dynamic defaults, the broker's own dynamic
-// values. Made from an image when a request needs it; plain data, one thread.
+// The layers of a broker's configuration (KIP-226): static, dynamic cluster-wide defaults, and dynamic per-broker
+// values. Built from an image on demand; plain data, not thread-safe.
 #pragma once
 
 #include <optional>
@@ -12,7 +12,7 @@
 
 namespace moldau::metadata {
 
-// Where a value comes from; the numbers of DescribeConfigsResponse.
+// The source of a config value, with the codes used in DescribeConfigsResponse.
 enum class ConfigSource : int8_t {
   unknown = 0,
   topic = 1,
@@ -26,16 +26,16 @@ enum class ConfigSource : int8_t {
 };
 
 struct BrokerLayers {
-  const ConfigMap* fixed;     // what the node was started with
-  ConfigMap dynamic_default;  // of all brokers; what cannot apply is left out
-  ConfigMap dynamic_broker;   // of this broker; likewise
+  const ConfigMap* fixed;     // the config that the node was started with
+  ConfigMap dynamic_default;  // cluster-wide; inapplicable values are omitted
+  ConfigMap dynamic_broker;   // per-broker; inapplicable values are omitted
   ConfigMap effective;        // all three, merged
 };
 
 [[nodiscard]] BrokerLayers broker_layers(const ConfigMap& fixed, const MetadataImage& image, int32_t node_id);
 
-// The stored dynamic values that a broker goes by: not those which only the file may set, nor those of one
-// broker alone among the defaults of all, nor bad values.
+// Returns the stored dynamic configs that a broker applies. Drops read-only keys, per-broker keys in the cluster-wide
+// defaults, and invalid values.
 [[nodiscard]] ConfigMap applicable_dynamic_values(const ConfigMap& stored, bool of_one_broker);
 
 struct ConfigSynonymValue {
@@ -44,13 +44,13 @@ struct ConfigSynonymValue {
   ConfigSource source;
 };
 
-// Every place where a key of the broker or one of its synonyms is set, the one that counts first. Starts with
-// the first place where the key itself is set, as Kafka shows it; empty if that is nowhere.
+// Returns the synonyms of a broker config, with their values and sources, in order of precedence. As in Kafka, the list
+// starts at the first entry for `key` itself; it is empty if there is none.
 [[nodiscard]] std::vector<ConfigSynonymValue> places_where_set(const BrokerLayers& layers, std::string_view key);
 
-// Whether a name may be set only for one broker and not for all: listeners, security.
+// Whether a config can be set only per broker and not cluster-wide, such as listener and security configs.
 [[nodiscard]] bool is_per_broker_only(std::string_view name);
-// Whether only the file may set it. Names that are not known may be set while running.
+// Whether a config can be set only statically. Unknown keys may be set dynamically.
 [[nodiscard]] bool is_read_only(std::string_view name);
 
 }  // namespace moldau::metadata

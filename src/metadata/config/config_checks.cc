@@ -18,7 +18,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-// Every key known to the table and every value allowed by it; `noun` is for the message.
+// Checks that every key is in the table and every value is valid; `noun` is used in the error message.
 ApiError check_each(const ConfigMap& settings, ConfigTable table, std::string_view noun) {
   for (const auto& [name, text] : settings)
     if (!find_config_key(table, name)) return invalid_config(fmt::format("Unknown {} config name: {}", noun, name));
@@ -33,7 +33,7 @@ const ConfigKey* find_dynamic_key(std::string_view name) {
   return key ? key : find_config_key(ConfigTable::broker_dynamic, name);
 }
 
-// Kafka lets a pool of threads at most double or halve in one step.
+// Kafka allows a thread pool to at most double or halve in size per update.
 constexpr std::string_view thread_counts[] = {"background.threads", "num.io.threads", "num.network.threads",
                                               "num.recovery.threads.per.data.dir", "num.replica.fetchers"};
 
@@ -55,21 +55,21 @@ ApiError check_thread_counts(const ConfigMap& now, const ConfigMap& then) {
   return {};
 }
 
-// What Moldau cannot honour at all must not be accepted from a client either.
+// Configs that Moldau does not support must also be rejected when they are set dynamically.
 ApiError check_standing(const ConfigMap& dynamic) {
   for (const auto& [name, text] : dynamic) {
     if (auto checked = check_java_classes(name, text); !checked) return invalid_request(std::move(checked.error()));
     const auto* key = find_node_key(name);
     if (!key || key->standing != Standing::refused) continue;
     if (const auto value = parse_config_value(*key, text); value && *value == default_config_value(*key)) continue;
-    return invalid_request(fmt::format("{} is not built: this node cannot honour it", name));
+    return invalid_request(fmt::format("{} is not supported by Moldau", name));
   }
   return {};
 }
 
 struct Bounds {
   std::string_view key;
-  std::string_view least;  // the broker's key; empty: none
+  std::string_view least;  // broker config key; empty: unbounded
   std::string_view most;
 };
 
@@ -132,12 +132,13 @@ ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defa
         fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
                     config.min_compaction_lag_ms, config.max_compaction_lag_ms));
   if (config.remote_storage_enable)
-    return invalid_config("Tiered storage is not built: a topic cannot have remote.storage.enable=true");
+    return invalid_config("Tiered storage is not supported: a topic cannot have remote.storage.enable=true");
   return {};
 }
 
 ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker) {
-  // Unknown keys are stored too, for plugins. Each replayed record copies all settings of its resource.
+  // Unknown keys are stored too, for plugins. Limit their number, because replaying a record copies all configs of its
+  // resource.
   constexpr size_t max_settings = 1000;
   if (dynamic.size() > max_settings)
     return invalid_request(fmt::format("A broker can have at most {} dynamic settings.", max_settings));

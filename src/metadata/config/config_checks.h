@@ -1,6 +1,5 @@
-// Whether a resource may have a whole set of settings: what AlterConfigs, IncrementalAlterConfigs and
-// CreateTopics ask before records are written. Pure functions, any thread. Codes are those that Apache
-// Kafka 4.4 answers.
+// Validates the complete config of a resource before AlterConfigs, IncrementalAlterConfigs or CreateTopics writes any
+// records. Pure, thread-safe functions. Error codes match those of Apache Kafka 4.4.
 #pragma once
 
 #include "metadata/api_error.h"
@@ -9,20 +8,21 @@
 
 namespace moldau::metadata {
 
-// All overrides of a topic, existing and new. INVALID_CONFIG. `defaults` is from topic_defaults().
+// Validates all overrides of a topic, both existing and new. Fails with INVALID_CONFIG. `defaults` comes from
+// topic_defaults().
 [[nodiscard]] ApiError check_topic_configs(const ConfigMap& overrides, const TopicConfig& defaults);
 
-// All dynamic values of one broker, or of all if `of_one_broker` is false, as far as no broker's file matters.
-// INVALID_REQUEST.
+// Validates the dynamic configs of one broker, or the cluster-wide ones if `per_broker` is false. Covers only checks
+// that are independent of the static config. Fails with INVALID_REQUEST.
 [[nodiscard]] ApiError check_broker_configs(const ConfigMap& dynamic, bool of_one_broker);
 
-// The rest: `now` is the broker's effective configuration, and `then` what it would be. INVALID_REQUEST.
+// The remaining broker checks, on the `current` and `proposed` effective configs. Fails with INVALID_REQUEST.
 [[nodiscard]] ApiError check_broker_change(const ConfigMap& now, const ConfigMap& then);
 
-// All settings of a group; `broker` gives the bounds. INVALID_CONFIG.
+// Validates all configs of a group against the bounds in `broker`. Fails with INVALID_CONFIG.
 [[nodiscard]] ApiError check_group_configs(const ConfigMap& settings, const ConfigMap& broker);
 
-// All settings of a client metrics subscription (KIP-714). INVALID_REQUEST or INVALID_CONFIG.
+// Validates all configs of a client metrics subscription (KIP-714). Fails with INVALID_REQUEST or INVALID_CONFIG.
 [[nodiscard]] ApiError check_client_metrics_configs(const ConfigMap& settings);
 
 }  // namespace moldau::metadata

@@ -1,6 +1,6 @@
-// What is known of one configuration key: its type, default, allowed values, who may change it while the node
-// runs, and what it does in Moldau. The tables are generated from schema/configs and live for the whole
-// process; this header is plain data and knows no values (config_value.h) and no lookup (config_tables.h).
+// The definition of a config key: its type, default, valid values, dynamic update mode, and level of support in Moldau.
+// The tables are generated from schema/configs and have static lifetime. This header is plain data; see config_value.h
+// for parsing and config_tables.h for lookup.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace moldau::metadata {
 
-// The numbers are those of DescribeConfigsResponse.ConfigType (KIP-569).
+// The values match DescribeConfigsResponse.ConfigType (KIP-569).
 enum class ConfigType : int8_t {
   boolean_ = 1,
   string_ = 2,
@@ -26,13 +26,13 @@ enum class ConfigType : int8_t {
 
 enum class Importance : uint8_t { high, medium, low };
 
-// The widest scope in which a running node's value can be changed.
+// The widest scope in which a config can be updated dynamically (KIP-226).
 enum class UpdateMode : uint8_t { read_only, per_broker, cluster_wide };
 
-// What a key does here. A `refused` key stops the start when set to anything but the default.
+// Moldau's support for a key. Startup fails if a `refused` key has a non-default value.
 enum class Standing : uint8_t { effective, none, refused };
 
-// The unit in which a broker key gives a topic's milliseconds; `same` for everything else.
+// The unit of a broker synonym for a topic config in milliseconds; `same` if no conversion is needed.
 enum class TimeUnit : uint8_t { same, minutes, hours };
 
 struct BrokerSynonym {
@@ -45,8 +45,8 @@ struct Allowed {
     any,
     range,               // minimum <= value <= maximum, or value == also
     one_of,              // choices
-    one_of_in_any_case,  // choices, letters in any case
-    list_of,             // entries non-empty, from choices unless that is empty; repeats are dropped
+    one_of_in_any_case,  // choices, case-insensitive
+    list_of,             // non-empty entries, from choices if there are any; duplicates are dropped
     non_empty_text,      // null is allowed
     non_null,
     quorum_voters,       // ID@HOST:PORT,...
@@ -72,15 +72,15 @@ struct ConfigKey {
   Importance importance;
   UpdateMode update_mode;
   Standing standing;
-  bool internal;                               // never described
+  bool internal;                               // hidden from DescribeConfigs unless set
   std::span<const std::string_view> synonyms;  // broker keys: the same setting in other units
-  std::span<const BrokerSynonym> broker_keys;  // topic and group keys: what gives the default, first one first
-  std::string_view description;                // what it means, in one or two sentences
+  std::span<const BrokerSynonym> broker_keys;  // topic and group keys: sources of the default, by precedence
+  std::string_view description;                // one or two sentences of documentation
 };
 
 [[nodiscard]] constexpr bool is_sensitive(const ConfigKey& key) { return key.type == ConfigType::password_; }
 
-// A key that Kafka 4.4 does not define: one of earlier releases, or of an authorizer. `name` may end in '*'.
+// A key that Kafka 4.4 does not define: either removed, or specific to an authorizer. `name` may end in '*'.
 struct RemovedKey {
   std::string_view name;
   bool is_of_authorizer;

@@ -8,7 +8,7 @@
 namespace moldau::metadata {
 namespace {
 
-// Keys that set the same thing, the finer unit first.
+// Synonym groups, finest unit first.
 constexpr std::string_view retention[] = {"log.retention.ms", "log.retention.minutes", "log.retention.hours"};
 constexpr std::string_view roll[] = {"log.roll.ms", "log.roll.hours"};
 constexpr std::string_view roll_jitter[] = {"log.roll.jitter.ms", "log.roll.jitter.hours"};
@@ -18,7 +18,7 @@ void lay_over(ConfigMap& config, const ConfigMap& dynamic) {
   for (const auto& [name, text] : dynamic) {
     const auto* key = find_node_key(name);
     if (key && !parse_config_value(*key, text)) continue;
-    if (key && key->name != name) continue;  // a listener's own value says nothing of other listeners
+    if (key && key->name != name) continue;  // a listener-specific value does not affect other listeners
     for (const auto synonym : broker_synonyms(name))
       if (const auto found = config.find(synonym); found != config.end()) config.erase(found);
   }
@@ -51,11 +51,11 @@ ConfigMap effective_broker_config(const ConfigMap& fixed, const ConfigMap& dynam
 
 ConfigValue node_value(const ConfigMap& given, std::string_view name) {
   const auto* key = find_node_key(name);
-  MOLDAU_ASSERT_MSG(key, "a key that the schema does not have");
+  MOLDAU_ASSERT_MSG(key, "config key is not in the schema");
   const auto* text = find_given(given, name);
   if (!text) return default_config_value(*key);
   auto value = parse_config_value(*key, *text);
-  MOLDAU_ASSERT_MSG(value.has_value(), "values are checked before they are used");
+  MOLDAU_ASSERT_MSG(value.has_value(), "config values must be validated before use");
   return std::move(*value);
 }
 

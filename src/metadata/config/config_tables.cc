@@ -15,12 +15,12 @@ const ConfigKey* search(std::span<const ConfigKey> keys, std::string_view name) 
   return found != keys.end() && found->name == name ? &*found : nullptr;
 }
 
-// Keys that are set for one mechanism of a listener: listener.name.LISTENER.MECHANISM.KEY.
+// Keys that are set per SASL mechanism of a listener: listener.name.LISTENER.MECHANISM.KEY.
 constexpr std::string_view mechanism_keys[] = {"sasl.jaas.config", "sasl.login.callback.handler.class",
                                                "sasl.login.class", "sasl.server.callback.handler.class",
                                                "connections.max.reauth.ms"};
 
-// "KEY" of "listener.name.LISTENER.KEY", or empty.
+// Returns KEY for "listener.name.LISTENER.KEY"; otherwise an empty string.
 std::string_view without_listener_prefix(std::string_view name) {
   constexpr std::string_view prefix = "listener.name.";
   if (!name.starts_with(prefix)) return {};
@@ -29,7 +29,7 @@ std::string_view without_listener_prefix(std::string_view name) {
   const auto rest = name.substr(dot + 1);
   for (const auto key : mechanism_keys)
     if (rest.ends_with(key)) return key;
-  constexpr std::string_view oauthbearer = "oauthbearer.";  // all its settings, in Kafka too
+  constexpr std::string_view oauthbearer = "oauthbearer.";  // may prefix any OAuth config, as in Kafka
   if (rest.starts_with("oauthbearer.sasl.oauthbearer.")) return rest.substr(oauthbearer.size());
   return rest;
 }
@@ -55,7 +55,7 @@ std::span<const ConfigKey> config_keys(ConfigTable table) {
     case ConfigTable::ip_quota:
       return generated::ip_quota_table;
   }
-  MOLDAU_UNREACHABLE("every table has its case");
+  MOLDAU_UNREACHABLE("invalid config table");
 }
 
 const ConfigKey* find_config_key(ConfigTable table, std::string_view name) { return search(config_keys(table), name); }

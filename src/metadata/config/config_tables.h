@@ -1,4 +1,4 @@
-// The tables of configuration keys and the search in them. Constant data, any thread.
+// Config key tables and lookup functions. Constant data; thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -20,23 +20,23 @@ enum class ConfigTable : uint8_t {
   ip_quota
 };
 
-// All keys of a table, by name. `broker` holds what Kafka takes from a file, `broker_dynamic` what
-// it takes only while running, `moldau` the keys that begin with "moldau.".
+// Returns all keys of a table, sorted by name. `broker` holds the keys that Kafka accepts in server.properties,
+// `broker_dynamic` the dynamic-only keys, and `moldau` the keys that start with "moldau.".
 [[nodiscard]] std::span<const ConfigKey> config_keys(ConfigTable table);
 
 // Null if the table does not hold the key.
 [[nodiscard]] const ConfigKey* find_config_key(ConfigTable table, std::string_view name);
 
-// A key of the node: Kafka's or Moldau's, also with a listener's prefix
-// ("listener.name.internal.num.network.threads" is num.network.threads,
-// "listener.name.sasl.plain.sasl.jaas.config" is sasl.jaas.config). Null if unknown.
+// Looks up a Kafka or Moldau node config, with or without a listener prefix
+// ("listener.name.internal.num.network.threads" resolves to num.network.threads, and
+// "listener.name.sasl.plain.sasl.jaas.config" to sasl.jaas.config). Returns null if unknown.
 [[nodiscard]] const ConfigKey* find_node_key(std::string_view name);
 
-// What earlier releases of Kafka knew by this name. Null if they did not.
+// Looks up a key from an earlier Kafka release, or an authorizer key. Returns null if there is none.
 [[nodiscard]] const RemovedKey* find_removed_key(std::string_view name);
 
-// The known name nearest to a mistyped one (edit distance up to a third of its length, and up to 8), or
-// empty.
+// Returns the known key closest to a mistyped one (edit distance at most 8 and at most a third of its length), or an
+// empty string.
 [[nodiscard]] std::string_view nearest_node_key(std::string_view name);
 
 }  // namespace moldau::metadata

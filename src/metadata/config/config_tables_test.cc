@@ -15,14 +15,14 @@ int keys_of_kafka(ConfigTable table) {
       std::ranges::count_if(config_keys(table), [](const ConfigKey& key) { return !key.name.starts_with("moldau."); }));
 }
 
-TEST(ConfigTables, hold_every_key_of_4_4) {
+TEST(ConfigTables, contain_every_kafka_4_4_key) {
   EXPECT_EQ(keys_of_kafka(ConfigTable::broker), 379);
   EXPECT_EQ(keys_of_kafka(ConfigTable::topic), 38);
   EXPECT_EQ(keys_of_kafka(ConfigTable::group), 27);
   EXPECT_EQ(keys_of_kafka(ConfigTable::client_metrics), 3);
 }
 
-TEST(ConfigTables, a_key_carries_what_the_schema_says) {
+TEST(ConfigTables, key_definition_matches_schema) {
   const auto* key = find_node_key("log.segment.bytes");
   ASSERT_NE(key, nullptr);
   EXPECT_EQ(key->type, ConfigType::int_);
@@ -36,13 +36,13 @@ TEST(ConfigTables, a_key_carries_what_the_schema_says) {
   EXPECT_EQ(retention->broker_keys[2].unit, TimeUnit::hours);
 }
 
-TEST(ConfigTables, every_broker_key_that_gives_a_default_exists) {
+TEST(ConfigTables, every_broker_synonym_exists) {
   for (const auto table : {ConfigTable::topic, ConfigTable::group})
     for (const auto& key : config_keys(table))
       for (const auto& broker : key.broker_keys) EXPECT_NE(find_node_key(broker.name), nullptr) << broker.name;
 }
 
-TEST(ConfigTables, a_listeners_prefix_is_seen_through) {
+TEST(ConfigTables, lookup_strips_listener_prefix) {
   ASSERT_NE(find_node_key("listener.name.internal.num.network.threads"), nullptr);
   EXPECT_EQ(find_node_key("listener.name.internal.num.network.threads")->name, "num.network.threads");
   EXPECT_EQ(find_node_key("listener.name.sasl.plain.sasl.jaas.config")->name, "sasl.jaas.config");
@@ -50,13 +50,13 @@ TEST(ConfigTables, a_listeners_prefix_is_seen_through) {
   EXPECT_EQ(find_node_key("listener.name.x.nothing"), nullptr);
 }
 
-TEST(ConfigTables, a_mistyped_key_finds_its_neighbour) {
+TEST(ConfigTables, suggests_nearest_key_for_typo) {
   EXPECT_EQ(nearest_node_key("log.retention.hour"), "log.retention.hours");
   EXPECT_EQ(nearest_node_key("moldau.shard"), "moldau.shards");
   EXPECT_EQ(nearest_node_key("completely.unrelated.thing.here"), "");
 }
 
-// Levenshtein's, the whole table.
+// Reference Levenshtein distance, using the full matrix.
 std::size_t distance_of(std::string_view a, std::string_view b) {
   std::vector<std::vector<std::size_t>> cells(a.size() + 1, std::vector<std::size_t>(b.size() + 1));
   for (std::size_t i = 0; i <= a.size(); ++i)
@@ -67,7 +67,7 @@ std::size_t distance_of(std::string_view a, std::string_view b) {
   return cells[a.size()][b.size()];
 }
 
-TEST(ConfigTables, no_key_is_nearer_than_the_one_that_is_named) {
+TEST(ConfigTables, suggestion_has_minimum_edit_distance) {
   std::mt19937 random(1);
   const auto below = [&random](std::size_t end) { return random() % end; };
   const auto keys = config_keys(ConfigTable::broker);
@@ -78,7 +78,7 @@ TEST(ConfigTables, no_key_is_nearer_than_the_one_that_is_named) {
       if (below(2) == 0) name.erase(name.begin() + at);
       if (below(2) == 0) name.insert(name.begin() + at, static_cast<char>('a' + below(26)));
     }
-    std::size_t nearest = std::min<std::size_t>(name.size() / 3, 8) + 1;  // further ones are no suggestion
+    std::size_t nearest = std::min<std::size_t>(name.size() / 3, 8) + 1;  // more distant keys are not suggested
     for (const auto table : {ConfigTable::moldau, ConfigTable::broker})
       for (const auto& key : config_keys(table))
         if (!key.internal) nearest = std::min(nearest, distance_of(name, key.name));
@@ -88,7 +88,7 @@ TEST(ConfigTables, no_key_is_nearer_than_the_one_that_is_named) {
   }
 }
 
-TEST(ConfigTables, keys_of_earlier_releases_are_remembered) {
+TEST(ConfigTables, recognizes_removed_keys) {
   EXPECT_NE(find_removed_key("zookeeper.connect"), nullptr);
   EXPECT_EQ(find_removed_key("node.id"), nullptr);
   EXPECT_TRUE(find_removed_key("super.users")->is_of_authorizer);

@@ -49,20 +49,20 @@ std::string_view type_words(ConfigType type) {
     case ConfigType::double_:
       return "a number";
     case ConfigType::list_:
-      return "a list with commas between its entries";
+      return "a comma-separated list";
     case ConfigType::class_:
-      return "the name of a Java class";
+      return "a Java class name";
     case ConfigType::string_:
       return "text";
     case ConfigType::password_:
       return "text";
   }
-  MOLDAU_UNREACHABLE("every type has its words");
+  MOLDAU_UNREACHABLE("invalid config type");
 }
 
 std::string number_text(double bound) { return fmt::format("{}", bound); }
 
-// Null, or what is wrong with a list.
+// Returns an error message, or null if the list is valid.
 std::optional<std::string> list_problem(const Allowed& allowed, const std::vector<std::string>& list) {
   if (list.empty() && !allowed.empty_list) return "the list must not be empty";
   for (const auto& entry : list) {
@@ -73,7 +73,7 @@ std::optional<std::string> list_problem(const Allowed& allowed, const std::vecto
   return std::nullopt;
 }
 
-// Kafka 4 drops an entry that stands there again.
+// Kafka 4 ignores duplicate entries.
 void drop_repeats(std::vector<std::string>& list) {
   std::unordered_set<std::string> seen;
   std::erase_if(list, [&](const std::string& entry) { return !seen.insert(entry).second; });
@@ -95,7 +95,7 @@ bool is_offset_reset(std::string_view text) {
   return duration && *duration >= 0;
 }
 
-// Null if the value is allowed; else in which way it is not.
+// Returns the reason why the value is invalid, or null if it is valid.
 std::optional<std::string> problem(const ConfigKey& key, const ConfigValue& value) {
   const auto& allowed = key.allowed;
   switch (allowed.kind) {
@@ -141,7 +141,7 @@ std::optional<std::string> problem(const ConfigKey& key, const ConfigValue& valu
       if (is_offset_reset(std::get<std::string>(value))) return std::nullopt;
       return fmt::format("it must be {}", allowed_text(key));
   }
-  MOLDAU_UNREACHABLE("every kind has its check");
+  MOLDAU_UNREACHABLE("invalid validator kind");
 }
 
 std::optional<ConfigValue> typed(ConfigType type, std::string_view text) {
@@ -172,7 +172,7 @@ std::optional<ConfigValue> typed(ConfigType type, std::string_view text) {
     case ConfigType::password_:
       return std::string(text);
   }
-  MOLDAU_UNREACHABLE("every type is read");
+  MOLDAU_UNREACHABLE("invalid config type");
 }
 
 }  // namespace
@@ -223,7 +223,7 @@ result<ConfigValue, ConfigError> parse_config_value(const ConfigKey& key, std::s
 ConfigValue default_config_value(const ConfigKey& key) {
   if (!key.default_value) return {};
   auto value = typed(key.type, *key.default_value);
-  MOLDAU_ASSERT_MSG(value.has_value(), "a default that is not of its key's type");
+  MOLDAU_ASSERT_MSG(value.has_value(), "default value does not match the key's type");
   return std::move(*value);
 }
 
@@ -278,7 +278,7 @@ std::string allowed_text(const ConfigKey& key) {
     case Allowed::Kind::one_of:
       return fmt::format("one of: {}", fmt::join(allowed.choices, ", "));
     case Allowed::Kind::one_of_in_any_case:
-      return fmt::format("one of: {} (in any case)", fmt::join(allowed.choices, ", "));
+      return fmt::format("one of: {} (case-insensitive)", fmt::join(allowed.choices, ", "));
     case Allowed::Kind::throttled_replicas:
       return "* or a list of PARTITION:BROKER";
     case Allowed::Kind::offset_reset:

@@ -1,5 +1,5 @@
-// One configuration value: from text, checked against its key as Kafka's ConfigDef checks it, and back to the
-// text that DescribeConfigs shows. Pure functions, any thread.
+// Config values: parsing and validation as in Kafka's ConfigDef, and formatting for DescribeConfigs. Pure, thread-safe
+// functions.
 #pragma once
 
 #include <cstdint>
@@ -18,34 +18,35 @@ namespace moldau::metadata {
 // null: monostate.
 using ConfigValue = std::variant<std::monostate, bool, int64_t, double, std::string, std::vector<std::string>>;
 
-// Why a value was refused: the key, the value (hidden when sensitive) and what is allowed, in one sentence.
+// A validation error. The message is one sentence with the key, the value (hidden if sensitive) and the valid values.
 struct ConfigError {
   std::string key;
   std::string message;
 };
 
-// The typed value of `text`. Blanks around it do not count.
+// Parses and validates `text`, ignoring surrounding whitespace.
 [[nodiscard]] result<ConfigValue, ConfigError> parse_config_value(const ConfigKey& key, std::string_view text);
 
-// The default, typed. Null for a key without one.
+// Returns the parsed default, or null if the key has none.
 [[nodiscard]] ConfigValue default_config_value(const ConfigKey& key);
 
-// As Kafka prints it: lists joined with commas, doubles as Java writes them. Empty for null.
+// Formats a value as Kafka does: lists are comma-separated, doubles use Java's format, and null is empty.
 [[nodiscard]] std::string config_value_text(const ConfigValue& value);
 
-// What is allowed, for people: "an integer of at least 1".
+// A human-readable description of the valid values: "a 32-bit integer of at least 1".
 [[nodiscard]] std::string allowed_text(const ConfigKey& key);
 
 // Java's Double.toString.
 [[nodiscard]] std::string java_double_text(double value);
 
-// Without the characters up to the blank at both ends, as Java's String.trim.
+// Strips leading and trailing characters up to U+0020, like Java's String.trim.
 [[nodiscard]] std::string_view trimmed(std::string_view text);
 
-// Entries between commas and the blanks around them; nothing for blank text.
+// Splits on commas and trims each entry; a blank string yields an empty list.
 [[nodiscard]] std::vector<std::string> split_list(std::string_view text);
 
-// A decimal number as Java's Integer.parseInt and Long.parseLong take it ("+5" too), within [least, most].
+// Parses a decimal integer in [min, max], with the syntax of Java's Integer.parseInt and Long.parseLong (including
+// "+5").
 [[nodiscard]] std::optional<int64_t> parse_integer(std::string_view text, int64_t least, int64_t most);
 
 }  // namespace moldau::metadata

@@ -25,10 +25,10 @@ bool takes(std::string_view name, std::string_view text) { return parse_config_v
 
 std::string refusal(std::string_view name, std::string_view text) {
   const auto value = parse_config_value(key(name), text);
-  return value ? "taken" : value.error().message;
+  return value ? "accepted" : value.error().message;
 }
 
-TEST(ConfigValue, numbers_keep_to_their_type_and_range) {
+TEST(ConfigValue, validates_numeric_type_and_range) {
   EXPECT_EQ(parse_config_value(key("num.partitions"), " 12 ").value(), ConfigValue(int64_t{12}));
   EXPECT_TRUE(takes("num.partitions", "+1"));
   EXPECT_FALSE(takes("num.partitions", "+-1"));
@@ -43,10 +43,10 @@ TEST(ConfigValue, numbers_keep_to_their_type_and_range) {
   EXPECT_FALSE(takes("compression.gzip.level", "10"));
   EXPECT_TRUE(takes("min.cleanable.dirty.ratio", "1e-1"));
   EXPECT_FALSE(takes("min.cleanable.dirty.ratio", "1.01"));
-  EXPECT_FALSE(takes("min.cleanable.dirty.ratio", "NaN")) << "Kafka takes it; nothing good comes of it";
+  EXPECT_FALSE(takes("min.cleanable.dirty.ratio", "NaN")) << "Kafka accepts NaN, but it is never useful";
 }
 
-TEST(ConfigValue, a_refusal_names_key_value_and_what_is_allowed) {
+TEST(ConfigValue, error_includes_key_value_and_valid_values) {
   const auto text = refusal("log.segment.bytes", "100");
   EXPECT_THAT(text, HasSubstr("log.segment.bytes"));
   EXPECT_THAT(text, HasSubstr("Invalid value 100"));
@@ -55,14 +55,14 @@ TEST(ConfigValue, a_refusal_names_key_value_and_what_is_allowed) {
   EXPECT_THAT(refusal("auto.create.topics.enable", "yes"), HasSubstr("true or false"));
 }
 
-TEST(ConfigValue, a_refusal_does_not_grow_with_the_value) {
+TEST(ConfigValue, error_truncates_long_values) {
   EXPECT_LT(refusal("num.partitions", std::string(100000, 'x')).size(), 400U);
 }
 
-TEST(ConfigValue, lists_lose_repeats_and_have_no_empty_entries) {
+TEST(ConfigValue, lists_drop_duplicates_and_reject_empty_entries) {
   EXPECT_EQ(parse_config_value(key("cleanup.policy"), "compact , delete").value(),
             ConfigValue(std::vector<std::string>{"compact", "delete"}));
-  EXPECT_TRUE(takes("cleanup.policy", "")) << "kept for ever";
+  EXPECT_TRUE(takes("cleanup.policy", "")) << "infinite retention";
   EXPECT_EQ(parse_config_value(key("cleanup.policy"), "delete,delete").value(),
             ConfigValue(std::vector<std::string>{"delete"}));
   EXPECT_FALSE(takes("cleanup.policy", "delete,"));
@@ -74,7 +74,7 @@ TEST(ConfigValue, lists_lose_repeats_and_have_no_empty_entries) {
   EXPECT_FALSE(takes("follower.replication.throttled.replicas", "0-1"));
 }
 
-TEST(ConfigValue, voters_and_servers_are_addresses) {
+TEST(ConfigValue, validates_voter_and_bootstrap_addresses) {
   EXPECT_TRUE(takes("controller.quorum.voters", "1@localhost:9093,2@[::1]:9093"));
   EXPECT_TRUE(takes("controller.quorum.voters", ""));
   EXPECT_FALSE(takes("controller.quorum.voters", "localhost:9093"));
@@ -87,7 +87,7 @@ TEST(ConfigValue, voters_and_servers_are_addresses) {
   EXPECT_TRUE(is_ipv6("::1"));
 }
 
-TEST(ConfigValue, doubles_print_as_java_prints_them) {
+TEST(ConfigValue, formats_doubles_like_java) {
   EXPECT_EQ(java_double_text(0.5), "0.5");
   EXPECT_EQ(java_double_text(1), "1.0");
   EXPECT_EQ(java_double_text(std::numeric_limits<double>::max()), "1.7976931348623157E308");
@@ -98,7 +98,7 @@ TEST(ConfigValue, doubles_print_as_java_prints_them) {
   EXPECT_EQ(java_double_text(std::nan("")), "NaN");
 }
 
-TEST(ConfigValue, every_default_is_of_its_type_and_allowed) {
+TEST(ConfigValue, every_default_is_valid) {
   for (const auto table : {ConfigTable::broker, ConfigTable::moldau, ConfigTable::topic, ConfigTable::group,
                            ConfigTable::client_metrics, ConfigTable::user_client_quota, ConfigTable::ip_quota}) {
     for (const auto& each : config_keys(table)) {
@@ -110,7 +110,7 @@ TEST(ConfigValue, every_default_is_of_its_type_and_allowed) {
   }
 }
 
-TEST(IsoDuration, is_read_as_java_reads_it) {
+TEST(IsoDuration, parses_like_java) {
   EXPECT_EQ(parse_iso_duration_ms("PT1H"), 3600000);
   EXPECT_EQ(parse_iso_duration_ms("P2DT3H4M5.5S"), 2 * 86400000 + 3 * 3600000 + 4 * 60000 + 5500);
   EXPECT_EQ(parse_iso_duration_ms("-PT1S"), -1000);

@@ -1,4 +1,4 @@
-// The settings group.consumer.*: groups of the consumer protocol (KIP-848).
+// The group.consumer.* configs, for groups that use the consumer rebalance protocol (KIP-848).
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ struct ConsumerGroupsConfig {
   int32_t max_size = INT32_MAX;
   std::vector<std::string> assignors{"uniform", "range"};  // the first is the default
   bool may_upgrade = true;                                 // group.consumer.migration.policy
-  bool may_downgrade = true;                               // likewise
+  bool may_downgrade = true;                               // group.consumer.migration.policy
   int32_t regex_refresh_interval_ms = 600'000;
 };
 

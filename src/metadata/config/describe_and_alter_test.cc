@@ -54,7 +54,7 @@ MetadataRecord setting_record(ResourceType type, std::string resource, std::stri
   return {std::move(record), 0};
 }
 
-// A cluster of one whose metadata changes by records alone.
+// A single-node cluster whose metadata changes only by replaying records.
 struct Cluster {
   ConfigMap fixed;
   MetadataImagePtr image = std::make_shared<MetadataImage>();
@@ -131,7 +131,7 @@ std::vector<std::string> lines_of(const protocol::DescribeConfigsResponse& respo
   return lines;
 }
 
-TEST(DescribeAndAlter, answer_as_apache_kafka_answered) {
+TEST(DescribeAndAlter, match_recorded_kafka_responses) {
   std::ifstream file(MOLDAU_SOURCE_DIR "/src/metadata/config/testdata/describe_and_alter.tsv");
   ASSERT_TRUE(file);
   auto cluster = fresh_cluster();
@@ -178,13 +178,13 @@ TEST(DescribeAndAlter, answer_as_apache_kafka_answered) {
   EXPECT_GT(altered, 90);
 }
 
-TEST(DescribeConfigs, names_only_the_keys_that_were_asked_for) {
+TEST(DescribeConfigs, returns_only_requested_keys) {
   auto cluster = fresh_cluster();
   EXPECT_THAT(lines_of(cluster.describe(topic, "plain", {"retention.ms", "no.such.key"})),
               ElementsAre(HasSubstr("retention.ms\t604800000")));
 }
 
-TEST(DescribeConfigs, every_entry_of_a_broker_has_moldaus_own_keys_too) {
+TEST(DescribeConfigs, broker_configs_include_moldau_keys) {
   auto cluster = fresh_cluster();
   const auto response = cluster.describe(broker, "1", {"moldau.shards", "moldau.http.listener"});
   ASSERT_EQ(response.results[0].configs.size(), 2U);
@@ -192,7 +192,7 @@ TEST(DescribeConfigs, every_entry_of_a_broker_has_moldaus_own_keys_too) {
   EXPECT_EQ(response.results[0].configs[1].value, std::nullopt);
 }
 
-TEST(DescribeConfigs, another_broker_or_a_resource_type_that_is_none_is_an_invalid_request) {
+TEST(DescribeConfigs, wrong_broker_or_unknown_resource_type_is_invalid_request) {
   auto cluster = fresh_cluster();
   for (const auto& [type, name] : std::vector<std::pair<int8_t, std::string>>{
            {broker, "2"}, {broker, "x"}, {logger, ""}, {logger, "2"}, {1, "x"}, {64, "x"}, {group, ""}}) {
@@ -202,7 +202,7 @@ TEST(DescribeConfigs, another_broker_or_a_resource_type_that_is_none_is_an_inval
   }
 }
 
-TEST(AlterConfigs, a_setting_that_does_not_change_leaves_no_record_but_for_brokers) {
+TEST(AlterConfigs, unchanged_value_writes_no_record_except_for_brokers) {
   auto cluster = fresh_cluster();
   EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "retention.ms", "5"}}).records.size(), 1U);
   EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "retention.ms", "5"}}).records.size(), 0U);
@@ -211,7 +211,7 @@ TEST(AlterConfigs, a_setting_that_does_not_change_leaves_no_record_but_for_broke
   EXPECT_EQ(cluster.alter(broker, "", {{op_set, "message.max.bytes", "5"}}).records.size(), 1U);
 }
 
-TEST(AlterConfigs, a_controller_changes_the_settings_of_every_broker) {
+TEST(AlterConfigs, controller_alters_configs_of_any_registered_node) {
   auto cluster = fresh_cluster();
   protocol::RegisterBrokerRecord registered;
   registered.broker_id = 7;
@@ -229,10 +229,10 @@ TEST(AlterConfigs, a_controller_changes_the_settings_of_every_broker) {
   EXPECT_EQ(altered.response.responses[0].error_code, ErrorCode::none)
       << altered.response.responses[0].error_message.value_or("");
   EXPECT_EQ(altered.response.responses[1].error_code, ErrorCode::broker_id_not_registered);
-  EXPECT_EQ(altered.response.responses[2].error_code, ErrorCode::none) << "its own";
+  EXPECT_EQ(altered.response.responses[2].error_code, ErrorCode::none) << "the controller itself";
 }
 
-TEST(AlterConfigs, a_controller_judges_no_broker_by_its_own_file) {
+TEST(AlterConfigs, controller_does_not_validate_brokers_against_its_static_config) {
   auto cluster = fresh_cluster();
   const auto error_of = [&](bool is_controller, std::string name, std::string value) {
     protocol::IncrementalAlterConfigsRequest request;
@@ -243,17 +243,18 @@ TEST(AlterConfigs, a_controller_judges_no_broker_by_its_own_file) {
   };
   EXPECT_EQ(error_of(false, "num.io.threads", "40"), ErrorCode::invalid_request) << "more than double";
   EXPECT_EQ(error_of(true, "num.io.threads", "40"), ErrorCode::none);
-  EXPECT_EQ(error_of(true, "log.retention.ms", "0"), ErrorCode::invalid_request) << "wrong with any file";
+  EXPECT_EQ(error_of(true, "log.retention.ms", "0"), ErrorCode::invalid_request)
+      << "invalid regardless of the static config";
 }
 
-TEST(AlterConfigs, a_stored_key_that_kafka_4_has_removed_prevents_no_change) {
+TEST(AlterConfigs, stored_key_removed_in_kafka_4_does_not_block_changes) {
   auto cluster = fresh_cluster();
   cluster.replay({setting_record(ResourceType::topic, "plain", "message.format.version", "2.8")});
   EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "retention.ms", "5"}}).records.size(), 1U);
   EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "message.format.version", "3.0"}}).records.size(), 0U);
 }
 
-TEST(AlterConfigs, one_refused_setting_refuses_the_resource_and_leaves_the_others) {
+TEST(AlterConfigs, invalid_config_fails_only_its_own_resource) {
   auto cluster = fresh_cluster();
   protocol::IncrementalAlterConfigsRequest request;
   for (const auto* name : {"plain", "own"}) {
@@ -270,7 +271,7 @@ TEST(AlterConfigs, one_refused_setting_refuses_the_resource_and_leaves_the_other
   EXPECT_EQ(altered.response.responses[1].error_code, ErrorCode::none);
 }
 
-TEST(AlterConfigs, a_resource_or_a_key_that_stands_there_twice_is_refused) {
+TEST(AlterConfigs, rejects_duplicate_resources_and_keys) {
   auto cluster = fresh_cluster();
   EXPECT_EQ(cluster.alter(topic, "plain", {{op_set, "retention.ms", "5"}, {op_set, "retention.ms", "6"}})
                 .response.responses[0]
@@ -310,7 +311,7 @@ TEST(AlterConfigs, the_legacy_request_replaces_everything) {
             ErrorCode::invalid_request);
 }
 
-// Consoles show it beside the value.
+// Admin UIs display the documentation next to the value.
 TEST(DescribeConfigs, documents_every_setting_on_request) {
   const auto cluster = fresh_cluster();
   protocol::DescribeConfigsRequest request;
@@ -328,12 +329,12 @@ TEST(DescribeConfigs, documents_every_setting_on_request) {
   }
 }
 
-TEST(AlterConfigs, validating_only_leaves_no_records) {
+TEST(AlterConfigs, validate_only_writes_no_records) {
   auto cluster = fresh_cluster();
   EXPECT_TRUE(cluster.alter(topic, "plain", {{op_set, "retention.ms", "5"}}, true).records.empty());
 }
 
-TEST(AlterConfigs, what_is_not_built_cannot_be_switched_on_while_running) {
+TEST(AlterConfigs, rejects_unsupported_plugin_classes) {
   auto cluster = fresh_cluster();
   for (const auto& [key, value] : std::vector<std::pair<std::string, std::string>>{
            {"principal.builder.class", "com.example.Principals"},
@@ -344,7 +345,7 @@ TEST(AlterConfigs, what_is_not_built_cannot_be_switched_on_while_running) {
         << key;
 }
 
-TEST(AlterConfigs, the_log_level_goes_to_the_caller_and_not_into_records) {
+TEST(AlterConfigs, log_level_is_returned_and_not_persisted) {
   auto cluster = fresh_cluster();
   const auto altered = cluster.alter(logger, "1", {{op_set, "root", "DEBUG"}});
   EXPECT_EQ(altered.log_level, "DEBUG");
@@ -357,7 +358,7 @@ TEST(AlterConfigs, the_log_level_goes_to_the_caller_and_not_into_records) {
             ErrorCode::invalid_config);
 }
 
-TEST(NewTopic, has_its_overrides_checked_and_all_settings_described) {
+TEST(NewTopic, validates_overrides_and_describes_all_configs) {
   auto cluster = fresh_cluster();
   const TopicConfig defaults = topic_defaults({{"log.cleaner.max.compaction.lag.ms", "10"}});
   EXPECT_TRUE(check_topic_configs({{"min.compaction.lag.ms", "10"}}, defaults).is_none());
@@ -367,7 +368,7 @@ TEST(NewTopic, has_its_overrides_checked_and_all_settings_described) {
   EXPECT_EQ(configs.size(), 37U);
 }
 
-TEST(GroupConfigs, stay_within_the_limits_of_the_broker) {
+TEST(GroupConfigs, must_be_within_broker_limits) {
   const auto error = [](const std::string& key, const std::string& value) {
     ConfigMap settings;
     settings.insert_or_assign(key, value);
@@ -382,7 +383,7 @@ TEST(GroupConfigs, stay_within_the_limits_of_the_broker) {
             "streams.assignor.name: 'other' is not a registered task assignor. Use sticky.");
 }
 
-TEST(ListConfigResources, lists_what_there_is_by_type) {
+TEST(ListConfigResources, lists_resources_by_type) {
   auto cluster = fresh_cluster();
   cluster.replay({setting_record(ResourceType::group, "g", "consumer.session.timeout.ms", "50000"),
                   setting_record(ResourceType::client_metrics, "m", "interval.ms", "1000")});

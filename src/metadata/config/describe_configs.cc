@@ -22,13 +22,13 @@ using Entry = Response::DescribeConfigsResourceResult;
 using Synonym = Response::DescribeConfigsSynonym;
 using protocol::ErrorCode;
 
-// What is asked of every resource of a request, and what the answers are made of.
+// The request and the state needed to describe its resources.
 struct Asked {
   const Request& request;
   const ConfigContext& context;
   const MetadataImage& image;
   const BrokerLayers& layers;
-  std::set<std::string_view> keys{};  // of the resource that is described; empty: all
+  std::set<std::string_view> keys{};  // requested for the current resource; empty: all
 
   [[nodiscard]] bool wants(std::string_view key) const { return keys.empty() || keys.contains(key); }
 };
@@ -38,13 +38,13 @@ std::optional<std::string> text_or_null(const ConfigValue& value) {
   return config_value_text(value);
 }
 
-// What people read beside the value, so it also says when the value does nothing here.
+// Users see this next to the value, so it also says if the config has no effect in Moldau.
 std::string documentation_of(const ConfigKey& key) {
   const bool has_effect = key.standing == Standing::effective;
   return fmt::format("{}{}", key.description, has_effect ? "" : " It has no effect on this node yet.");
 }
 
-// An entry but for its place: source and synonyms are those of `places`.
+// Builds a config entry, taking its source from the first of `synonyms`.
 Entry entry(const Asked& asked, std::string_view name, std::optional<std::string> value, const ConfigKey* key,
             bool read_only, const std::vector<ConfigSynonymValue>& places) {
   const bool sensitive = !key || is_sensitive(*key);
@@ -66,8 +66,8 @@ Entry entry(const Asked& asked, std::string_view name, std::optional<std::string
   return entry;
 }
 
-// The places of a topic's or group's key: its own override, then those of the broker key that gives the
-// default.
+// The synonyms of a topic or group config: its override, followed by the synonyms of the broker config that supplies
+// its default.
 std::vector<ConfigSynonymValue> places_of(const BrokerLayers& layers, const ConfigKey& key, const ConfigMap& overrides,
                                           const std::string& value, ConfigSource own) {
   std::vector<ConfigSynonymValue> places;
@@ -76,13 +76,13 @@ std::vector<ConfigSynonymValue> places_of(const BrokerLayers& layers, const Conf
   return places;
 }
 
-// Moldau's topic settings can be altered. But MirrorMaker 2 copies all that are not read-only: Apache Kafka would
-// refuse them, and the mirror of a schedule topic would deliver its records again.
+// Moldau's topic configs can be altered, but are reported as read-only because MirrorMaker 2 syncs all others: Apache
+// Kafka would reject them, and the mirror of a schedule topic would deliver its records again.
 bool is_shown_read_only(ConfigTable table, const ConfigKey& key) {
   return table == ConfigTable::topic && key.name.starts_with("moldau.");
 }
 
-// The override if it is good, else what the broker gives.
+// Returns the override if it is valid; otherwise the broker-level default.
 ConfigValue own_or_default(const ConfigKey& key, const ConfigMap& overrides, const BrokerLayers& layers) {
   if (const auto* text = find_given(overrides, key.name))
     if (auto value = parse_config_value(key, *text)) return std::move(*value);
@@ -92,11 +92,11 @@ ConfigValue own_or_default(const ConfigKey& key, const ConfigMap& overrides, con
 void describe_overridable(const Asked& asked, ConfigTable table, const ConfigMap& overrides, ConfigSource own,
                           Result& result) {
   for (const auto& key : config_keys(table)) {
-    if (!asked.wants(key.name)) continue;  // tools ask for a few keys of thousands of topics
+    if (!asked.wants(key.name)) continue;  // tools request a few keys for thousands of topics
     if (key.internal && !find_given(overrides, key.name)) continue;
     auto value = text_or_null(own_or_default(key, overrides, asked.layers));
     auto places = places_of(asked.layers, key, overrides, value.value_or(""), own);
-    // A group's key that no broker key gives a default shows its own, also below an override.
+    // A group config without a broker-level default lists its built-in default as a synonym, even if it is overridden.
     if (own == ConfigSource::group && (places.empty() || key.broker_keys.empty())) {
       const auto fallback = text_or_null(topic_default_value(key, asked.layers.effective));
       places.push_back({std::string(key.name), fallback.value_or(""), ConfigSource::default_config});
@@ -120,7 +120,7 @@ void describe_this_broker(const Asked& asked, Result& result) {
       value = text_or_null(node_value(effective, name));
     else if (const auto* text = find_given(effective, name))
       value = *text;
-    // With a listener's prefix a key is read-only to Kafka's eyes, and so is one that it does not know.
+    // Kafka reports listener-prefixed and unknown keys as read-only.
     const bool read_only = !key || key->name != name || key->update_mode == UpdateMode::read_only;
     result.configs.push_back(
         entry(asked, name, std::move(value), key, read_only, places_where_set(asked.layers, name)));
@@ -158,7 +158,7 @@ void describe_logger(const Asked& asked, Result& result) {
   result.configs.push_back(std::move(root));
 }
 
-// `or_empty`: the message for an empty name is that of describing a broker.
+// `or_empty` is inserted into the message for BROKER resources, which also allow an empty name.
 ApiError check_this_node(const Asked& asked, const std::string& name, std::string_view or_empty) {
   const auto id = parse_integer(name, INT32_MIN, INT32_MAX);
   if (!id) return invalid_request(fmt::format("Broker id must be an integer, but it is: {}", name));
@@ -168,14 +168,14 @@ ApiError check_this_node(const Asked& asked, const std::string& name, std::strin
   return {};
 }
 
-// Whoever is to remove them must be able to see them.
+// Retired configs stay visible so that operators can find and remove them.
 void describe_retired(const Asked& asked, const ConfigMap& overrides, Result& result) {
   for (const std::string_view name : retired_topic_keys) {
     const std::string* text = find_given(overrides, name);
     if (text == nullptr) continue;
     ConfigKey key{};
     key.type = ConfigType::long_;
-    key.standing = Standing::effective;  // or the description would promise an effect for later
+    key.standing = Standing::effective;  // otherwise the documentation would imply future support
     key.description = retired_keys_advice;
     result.configs.push_back(entry(asked, name, *text, &key, true, {{std::string(name), *text, ConfigSource::topic}}));
   }

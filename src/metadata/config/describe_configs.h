@@ -1,5 +1,5 @@
-// DescribeConfigs and ListConfigResources: from a request, the node's configuration and an image to the
-// answer. Pure functions, any thread; access is checked by the caller, resource by resource.
+// DescribeConfigs and ListConfigResources: builds the response from a request, the node's config and an image. Pure,
+// thread-safe functions; the caller authorizes each resource.
 #pragma once
 
 #include <cstdint>
@@ -14,26 +14,26 @@
 
 namespace moldau::metadata {
 
-// What there is to know of a node beside its image.
+// Node state that is not part of the metadata image.
 struct ConfigContext {
   int32_t node_id = 1;
-  const ConfigMap* fixed = nullptr;     // LoadedConfig::given
-  bool is_controller = false;           // it changes the settings of every node, and judges none of them by `fixed`
-  std::string_view log_level = "INFO";  // of the one logger, "root": TRACE, DEBUG, INFO, WARN, ERROR, FATAL
+  const ConfigMap* fixed = nullptr;     // LoadedConfig::static_config
+  bool is_controller = false;           // may alter any node's configs, and skips checks against `static_config`
+  std::string_view log_level = "INFO";  // of "root", the only logger: TRACE, DEBUG, INFO, WARN, ERROR, FATAL
 };
 
-// Errors, as Kafka's: an unknown topic, a broker that is not this one, an empty name, a resource type that is
-// none.
+// Returns the same errors as Kafka for an unknown topic, another broker's id, an empty name or an unknown resource
+// type.
 [[nodiscard]] protocol::DescribeConfigsResponse describe_configs(const protocol::DescribeConfigsRequest& request,
                                                                  const ConfigContext& context,
                                                                  const MetadataImage& image);
 
-// All settings of a topic with these overrides, by name, as CreateTopics answers them.
+// Returns all configs of a topic with these overrides, sorted by name, for the CreateTopics response (KIP-525).
 [[nodiscard]] std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> describe_new_topic(
     const ConfigMap& overrides, const ConfigContext& context, const MetadataImage& image);
 
-// Version 0 lists client metrics subscriptions alone (KIP-714), version 1 what has the asked types, or
-// everything (KIP-1142); an unknown type is UNSUPPORTED_VERSION.
+// Version 0 lists only client metrics subscriptions (KIP-714). Version 1 lists resources of the requested types, or of
+// all types if none is given (KIP-1142). An unknown type fails with UNSUPPORTED_VERSION.
 [[nodiscard]] protocol::ListConfigResourcesResponse list_config_resources(
     const protocol::ListConfigResourcesRequest& request, int16_t version, const MetadataImage& image);
 

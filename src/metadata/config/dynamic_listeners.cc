@@ -11,7 +11,7 @@
 namespace moldau::metadata {
 namespace {
 
-// Each takes a descriptor, and perhaps a copy of the trusted certificates.
+// Each listener uses a file descriptor, and possibly a copy of the truststore.
 constexpr size_t max_added_listeners = 64;
 constexpr size_t max_problem_bytes = 1000;
 
@@ -24,8 +24,8 @@ auto protocol_is_fixed(std::string_view name) {
   return fail(fmt::format("Security protocol cannot be updated for existing listener {}", name));
 }
 
-// Whether clients would be sent to an address that the listener has left. If the advertised address is not the bound
-// one, something forwards between them, and only its operator knows where to.
+// Whether clients would be directed to an address that the listener is no longer bound to. If the advertised address
+// differs from the bound one, there is a proxy or NAT in between, whose target we cannot check.
 bool leaves_advertised_address(const ListenerEndpoint& advertised, const ListenerEndpoint& before,
                                const ListenerEndpoint& after) {
   const bool is_wildcard = after.host.empty() || after.host == "0.0.0.0" || after.host == "::";
@@ -34,7 +34,8 @@ bool leaves_advertised_address(const ListenerEndpoint& advertised, const Listene
   return leaves_host || (is_port_advertised && after.port != before.port && after.port != 0);
 }
 
-// The settings with a listener's prefix, except those that Kafka changes for an existing listener: stores and limits.
+// Returns the listener-prefixed configs, except those that Kafka can update on an existing listener: keystores,
+// truststores and limits.
 ConfigMap fixed_listener_settings(const ConfigMap& config, std::string_view listener_name) {
   const std::string prefix = fmt::format("listener.name.{}.", lower_case(listener_name));
   ConfigMap settings;
@@ -58,31 +59,34 @@ result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const Netwo
                                                                      const EffectiveConfig& effective) {
   const size_t in_file = started.listeners.size() + started.controller_listeners.size();
   if (node_list(effective, "listeners").size() > in_file + max_added_listeners)
-    return fail(fmt::format("listeners: at most {} can be added at run time", max_added_listeners));
+    return fail(fmt::format("listeners: at most {} can be added dynamically", max_added_listeners));
   NetworkConfig next;
   std::vector<std::string> problems;
   read_listeners(effective, "localhost", next, problems);
-  // It quotes the value, and may stay in the log and the health check.
+  // Truncate the message: it quotes the value, and may end up in the log and the health check.
   if (!problems.empty()) return fail(problems.front().substr(0, max_problem_bytes));
   if (next.controller_protocol != started.controller_protocol)
     return protocol_is_fixed(started.controller_listener_name);
   for (const ListenerEndpoint& before : started.controller_listeners) {
     const ListenerEndpoint* after = find_listener(next.controller_listeners, before.name);
-    MOLDAU_ASSERT_MSG(after != nullptr, "read_listeners() requires every listener of a controller");
+    MOLDAU_ASSERT_MSG(after != nullptr, "read_listeners() requires all controller listeners");
     if (after->protocol != before.protocol) return protocol_is_fixed(before.name);
     if (!has_same_address(before, *after))
-      return fail(fmt::format("listeners: the controller's listener {} can move only in the node's file", before.name));
+      return fail(
+          fmt::format("listeners: the address of controller listener {} can be changed only in the static config file",
+                      before.name));
   }
   for (const ListenerEndpoint& advertised : started.advertised_listeners) {
     const ListenerEndpoint* after = find_listener(next.listeners, advertised.name);
     if (after == nullptr)
-      return fail(
-          fmt::format("Advertised listeners must be a subset of listeners: {} can be removed only in the node's file",
-                      advertised.name));
+      return fail(fmt::format(
+          "Advertised listeners must be a subset of listeners: {} can be removed only in the static config file",
+          advertised.name));
     if (after->protocol != advertised.protocol) return protocol_is_fixed(advertised.name);
     if (leaves_advertised_address(advertised, *find_listener(started.listeners, advertised.name), *after))
       return fail(
-          fmt::format("listeners: {} is advertised at its present address, so it can move only in the node's file",
+          fmt::format("listeners: {} is advertised at its current address, which can therefore be changed only in the "
+                      "static config file",
                       advertised.name));
   }
   return std::move(next.listeners);

@@ -1,7 +1,7 @@
-// The rules for changing a node's listeners at run time (KIP-226). Pure functions, any thread.
+// Validation rules for dynamic listener updates (KIP-226). Pure, thread-safe functions.
 //
-// As in Apache Kafka with KRaft, a broker advertises only the listeners that it registered with at its start. These
-// cannot go, and those of a controller cannot change.
+// As in Apache Kafka with KRaft, a broker advertises only the listeners that it registered at startup. These cannot be
+// removed, and controller listeners cannot be changed.
 #pragma once
 
 #include <string>
@@ -13,21 +13,22 @@
 
 namespace moldau::metadata {
 
-// The listeners for clients that `effective` asks for, of a node whose file gave `started`. The error is a sentence.
+// Returns the broker listeners configured in `effective`, for a node that started with `initial`. The error is a
+// user-facing message.
 [[nodiscard]] result<std::vector<ListenerEndpoint>, std::string> dynamic_listeners(const NetworkConfig& started,
                                                                                    const EffectiveConfig& effective);
 
-// A node's listeners for clients, and the configuration that they come from.
+// A node's broker listeners, and the config that they were derived from.
 struct ConfiguredListeners {
   std::vector<ListenerEndpoint> endpoints;
   EffectiveConfig config;
 };
 
-// Whether one request may change `before` into `after`. The error is a sentence.
+// Checks that a single request may change `before` into `after`. The error is a user-facing message.
 [[nodiscard]] result<void, std::string> check_listener_change(const ConfiguredListeners& before,
                                                               const ConfiguredListeners& after);
 
-// Whether a socket that was bound for `bound` also serves `wanted`. Port 0 stands for any port.
+// Whether a socket bound for `bound` can also serve `desired`. Port 0 matches any port.
 [[nodiscard]] bool has_same_address(const ListenerEndpoint& bound, const ListenerEndpoint& wanted);
 
 }  // namespace moldau::metadata

@@ -1,7 +1,7 @@
 // EffectiveConfig: a node's configuration with the dynamic settings applied. Plain data.
 //
-// Code that follows changes of a setting at run time takes this type, which the file's ConfigMap does not convert to.
-// tools/check_config_readers.py relies on that.
+// Code that supports dynamic reconfiguration takes this type, to which the static ConfigMap does not implicitly
+// convert. tools/check_config_readers.py relies on that.
 #pragma once
 
 #include <utility>

@@ -13,7 +13,7 @@
 namespace moldau::metadata {
 namespace {
 
-// Reads keys into fields; the field's type says how many bits count.
+// Reads config values into fields, narrowing them to the field's type.
 struct Reader {
   const ConfigMap& given;
 
@@ -36,29 +36,28 @@ void fill_network(const Reader& read, NetworkConfig& network, std::vector<std::s
   read("connections.max.idle.ms", network.connections_max_idle_ms);
   read("request.timeout.ms", network.request_timeout_ms);
   read("max.request.partition.size.limit", network.max_request_partition_size_limit);
-  // Any number is a valid value to Kafka, which then fails when it binds.
+  // Kafka accepts any number here, and fails later when it binds the socket.
   for (const std::string_view key : {"socket.send.buffer.bytes", "socket.receive.buffer.bytes"})
     if (const int64_t size_bytes = node_integer(read.given, key); size_bytes < 1 && size_bytes != -1)
       problems.push_back(
-          fmt::format("{}: {} is no size of a buffer; give at least 1, or -1 for the system's own", key, size_bytes));
+          fmt::format("{}: {} is not a valid buffer size; use at least 1, or -1 for the OS default", key, size_bytes));
 }
 
-// The list itself comes without repeats, as Kafka takes it; here somebody meant another disk.
+// List parsing drops duplicates, as in Kafka, but a duplicate log directory is probably a typo for another disk.
 void refuse_repeats(const ConfigMap& given, std::string_view key, std::vector<std::string>& problems) {
   const auto* text = find_given(given, key);
   if (!text) return;
   auto entries = split_list(*text);
   std::ranges::sort(entries);
   const auto again = std::ranges::adjacent_find(entries);
-  if (again != entries.end())
-    problems.push_back(fmt::format("{} names {} twice: name every directory once", key, *again));
+  if (again != entries.end()) problems.push_back(fmt::format("{} lists {} twice: remove the duplicate", key, *again));
 }
 
 void fill_logs(const Reader& read, LogDirsConfig& logs, std::vector<std::string>& problems) {
   const std::string_view key = find_given(read.given, "log.dirs") ? "log.dirs" : "log.dir";
   logs.log_dirs = named_log_dirs(read.given);
   refuse_repeats(read.given, key, problems);
-  if (logs.log_dirs.empty()) problems.push_back("log.dirs: at least one directory must be named");
+  if (logs.log_dirs.empty()) problems.push_back("log.dirs: at least one directory must be specified");
   logs.metadata_log_dir = node_text(read.given, "metadata.log.dir");
   if (logs.metadata_log_dir.empty() && !logs.log_dirs.empty()) logs.metadata_log_dir = logs.log_dirs.front();
   read("log.retention.check.interval.ms", logs.log_retention_check_interval_ms);
@@ -132,11 +131,12 @@ void fill_replication(const Reader& read, ReplicationConfig& replication) {
   read("replica.socket.timeout.ms", replication.socket_timeout_ms);
   read("replica.lag.time.max.ms", replication.lag_time_max_ms);
   read("replica.high.watermark.checkpoint.interval.ms", replication.high_watermark_checkpoint_interval_ms);
-  // The only class that is built in is RackAwareReplicaSelector.
+  // RackAwareReplicaSelector is the only built-in selector.
   replication.selects_by_rack = !node_text(read.given, "replica.selector.class").empty();
 }
 
-// The node's value and its limits for groups. For group.TYPE.NAME they are group.TYPE.min.NAME and group.TYPE.max.NAME.
+// Reads a broker-level group config and its bounds. The bounds of group.TYPE.NAME are group.TYPE.min.NAME and
+// group.TYPE.max.NAME.
 void fill_limited(const Reader& read, std::string_view key, LimitedSetting& limited) {
   const size_t name = key.find('.', std::string_view("group.").size()) + 1;
   read(key, limited.value);
@@ -154,7 +154,7 @@ void fill_consumer_groups(const Reader& read, ConsumerGroupsConfig& consumer) {
   read("group.consumer.max.size", consumer.max_size);
   read("group.consumer.regex.refresh.interval.ms", consumer.regex_refresh_interval_ms);
   consumer.assignors.clear();
-  for (const std::string& assignor : node_list(read.given, "group.consumer.assignors"))  // a name or a class
+  for (const std::string& assignor : node_list(read.given, "group.consumer.assignors"))  // short name or class name
     consumer.assignors.emplace_back(assignor == "range" || assignor.ends_with(".RangeAssignor") ? "range" : "uniform");
   const std::string policy = lower_case(node_text(read.given, "group.consumer.migration.policy"));
   consumer.may_upgrade = policy == "upgrade" || policy == "bidirectional";
@@ -233,8 +233,8 @@ void fill_own(const Reader& read, OwnConfig& own, std::vector<std::string>& prob
     own.http_host = std::move(address->host);
     own.http_port = address->port;
   } else {
-    problems.push_back(
-        fmt::format("moldau.http.listener: {} is not of the form HOST:PORT; empty turns it off", listener));
+    problems.push_back(fmt::format(
+        "moldau.http.listener: {} is not of the form HOST:PORT; leave it empty to disable the listener", listener));
   }
   read("moldau.connections.max", own.connections_max);
   if (find_given(read.given, "moldau.memory.limit.bytes"))

@@ -1,4 +1,4 @@
-// The plain part of loading: each field of NodeConfig from its key. The listeners are listeners.h's.
+// Populates each NodeConfig field from its config key. Listeners are handled in listeners.h.
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@
 
 namespace moldau::metadata {
 
-// Every given value must be valid by itself. Problems: a quorum that is not this node alone, no directory, an
-// HTTP listener that is no address.
+// Each value must already be individually valid. Appends to `errors` for an inconsistent quorum config, missing or
+// duplicate log directories, and invalid socket buffer sizes, HTTP listener or super.users.
 void fill_node_config(const ConfigMap& given, NodeConfig& node, std::vector<std::string>& problems);
 
 }  // namespace moldau::metadata

@@ -1,4 +1,4 @@
-// Addresses in configuration: HOST:PORT, [IPv6]:PORT and ID@HOST:PORT. Nothing is looked up here.
+// Parses addresses in configs: HOST:PORT, [IPv6]:PORT and ID@HOST:PORT. Performs no DNS lookups.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ struct IdHostPort {
   HostPort address;
 };
 
-// The characters that Kafka takes in a host: letters, digits and - % . _ :
+// Whether `host` has only characters that Kafka accepts: letters, digits and - % . _ :
 [[nodiscard]] bool is_host_text(std::string_view host);
 
 [[nodiscard]] std::optional<HostPort> parse_host_port(std::string_view text);

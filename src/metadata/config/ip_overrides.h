@@ -1,4 +1,4 @@
-// max.connections.per.ip.overrides: addresses and how many connections each may have, "10.0.0.1:5,::1:100".
+// Parses max.connections.per.ip.overrides: per-address connection limits, such as "10.0.0.1:5,::1:100".
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace moldau::metadata {
 
-// Of a value that was checked before; what is no number counts as 0.
+// Expects a validated value; a non-numeric limit is treated as 0.
 [[nodiscard]] std::vector<std::pair<std::string, int32_t>> parse_ip_overrides(std::string_view text);
 
 }  // namespace moldau::metadata

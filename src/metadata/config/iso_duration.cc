@@ -14,8 +14,8 @@ struct Unit {
 constexpr Unit date_units[] = {{'D', 86400000}};
 constexpr Unit time_units[] = {{'H', 3600000}, {'M', 60000}, {'S', 1000}};
 
-// Takes "[sign]digits[.fraction]LETTER" for each unit in turn where it stands; false on overflow. `taken`
-// counts them.
+// Consumes an optional "[sign]digits[.fraction]LETTER" for each unit in order, counting them in `components`. Returns
+// false on overflow.
 template <std::size_t n>
 bool take_units(std::string_view& text, const Unit (&units)[n], int64_t& total_ms, int& taken) {
   for (const auto& unit : units) {

@@ -1,4 +1,4 @@
-// ISO 8601 durations, PnDTnHnMn.nS, as java.time.Duration.parse takes them.
+// Parses ISO 8601 durations (PnDTnHnMn.nS), like java.time.Duration.parse.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 
 namespace moldau::metadata {
 
-// Milliseconds, rounded towards zero; nullopt for anything else, also where it does not fit.
+// Returns milliseconds, rounded toward zero, or nullopt on invalid input or overflow.
 [[nodiscard]] std::optional<int64_t> parse_iso_duration_ms(std::string_view text);
 
 }  // namespace moldau::metadata

@@ -11,7 +11,7 @@
 
 namespace moldau::metadata {
 
-// By the end of the name, because the names of listeners and mechanisms are free.
+// Matches by suffix, because listener and mechanism names are arbitrary.
 static const JavaClassKey* find_java_class_key(std::string_view name) {
   for (const JavaClassKey& key : generated::java_class_table) {
     if (!name.ends_with(key.name)) continue;
@@ -30,7 +30,7 @@ result<void, std::string> check_java_classes(std::string_view name, std::string_
     constexpr size_t max_quoted_bytes = 200;
     const std::string choice =
         key->built_in.empty() ? "" : fmt::format(" Built in: {}", fmt::join(key->built_in, ", "));
-    return fail(fmt::format("{}: {} cannot run here, because Moldau loads no Java classes. {}{}",
+    return fail(fmt::format("{}: {} is not supported, because Moldau cannot load Java classes. {}{}",
                             name.substr(0, max_quoted_bytes), named.substr(0, max_quoted_bytes), key->advice, choice));
   }
   return {};

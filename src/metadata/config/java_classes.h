@@ -1,6 +1,6 @@
-// Settings that name Java classes. Moldau has the behavior of some of Kafka's own, and must not ignore any other: a
-// policy or a callback handler may be all that protects a cluster. The table is schema/configs/classes. Pure functions,
-// any thread.
+// Configs whose values are Java class names. Moldau implements the behavior of some of Kafka's built-in classes, and
+// must not silently ignore any others: a policy or callback handler may be a cluster's only protection. The table is in
+// schema/configs/classes. Pure, thread-safe functions.
 #pragma once
 
 #include <span>
@@ -14,11 +14,11 @@ namespace moldau::metadata {
 struct JavaClassKey {
   std::string_view name;
   std::span<const std::string_view> built_in;
-  std::string_view advice;  // for any other class
+  std::string_view advice;  // reported for unsupported classes
 };
 
-// Fails if the setting names a class that is not built in. `name` may have the prefix of a listener and a mechanism.
-// The error begins with `name`, and says what to do.
+// Fails if the config refers to a class that is not built in. `name` may have a listener and mechanism prefix. The
+// error starts with `name` and includes advice.
 [[nodiscard]] result<void, std::string> check_java_classes(std::string_view name, std::string_view text);
 
 }  // namespace moldau::metadata

@@ -1,5 +1,5 @@
-// A node's value of a group setting, and the limits within which a group may have another
-// (`kafka-configs --entity-type groups`).
+// The broker-level default of a group config, and the bounds for per-group overrides (`kafka-configs --entity-type
+// groups`).
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@ struct LimitedSetting {
   int32_t value;
   int32_t min;
   int32_t max;
-  int32_t node_id = -1;  // whose dynamic settings override `value`
+  int32_t node_id = -1;  // the broker whose dynamic configs override `value`
 };
 
 }  // namespace moldau::metadata

@@ -34,7 +34,7 @@ ProtocolMap read_protocol_map(const ConfigMap& given, const std::vector<std::str
     protocols[upper_case(trimmed(std::string_view(entry).substr(0, colon)))] = *protocol;
   }
   if (find_given(given, key)) return protocols;
-  // Without a map of its own, a controller listener is PLAINTEXT as long as nothing asks for protection.
+  // Without an explicit map, controller listeners default to PLAINTEXT, unless any listener uses SSL or SASL.
   const auto is_protected = [](std::string_view name) {
     return find_security_protocol(name).value_or(SecurityProtocol::plaintext) != SecurityProtocol::plaintext;
   };
@@ -58,9 +58,9 @@ std::optional<ListenerEndpoint> read_endpoint(std::string_view key, std::string_
   ListenerEndpoint endpoint{upper_case(text.substr(0, mark)), address->host, address->port, {}};
   const auto protocol = protocols.find(endpoint.name);
   if (protocol == protocols.end()) {
-    problems.push_back(
-        fmt::format("{0}: listener {1} has no protocol: add {1}:PLAINTEXT or {1}:SSL to listener.security.protocol.map",
-                    key, endpoint.name));
+    problems.push_back(fmt::format(
+        "{0}: listener {1} has no security protocol: add {1}:PLAINTEXT or {1}:SSL to listener.security.protocol.map",
+        key, endpoint.name));
     return std::nullopt;
   }
   endpoint.protocol = protocol->second;
@@ -75,21 +75,21 @@ std::vector<ListenerEndpoint> read_endpoints(std::string_view key, const std::ve
     if (!endpoint) continue;
     if (std::ranges::find(endpoints, endpoint->name, &ListenerEndpoint::name) != endpoints.end())
       problems.push_back(
-          fmt::format("{}: {} stands there twice; each listener needs a name of its own", key, endpoint->name));
+          fmt::format("{}: duplicate listener name {}; each listener must have a different name", key, endpoint->name));
     else
       endpoints.push_back(std::move(*endpoint));
   }
   return endpoints;
 }
 
-// One port may be bound once by IPv4 and once by IPv6.
+// Two listeners may share a port only if one is IPv4 and the other IPv6 (KIP-797).
 void check_ports(const std::vector<ListenerEndpoint>& endpoints, std::vector<std::string>& problems) {
   for (std::size_t i = 0; i < endpoints.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
       const auto &a = endpoints[j], &b = endpoints[i];
       if (a.port != b.port || a.port == 0) continue;
       if ((is_ipv4(a.host) && is_ipv6(b.host)) || (is_ipv6(a.host) && is_ipv4(b.host))) continue;
-      problems.push_back(fmt::format("listeners: {} and {} share port {}; that needs one IPv4 and one IPv6 address",
+      problems.push_back(fmt::format("listeners: {} and {} share port {}, which requires one IPv4 and one IPv6 address",
                                      a.name, b.name, a.port));
     }
   }
@@ -115,26 +115,25 @@ void read_inter_broker_name(const ConfigMap& given, NetworkConfig& network, std:
       name ? upper_case(trimmed(*name)) : node_text(given, "security.inter.broker.protocol");
   if (!has(network.advertised_listeners, network.inter_broker_listener_name))
     problems.push_back(fmt::format(
-        "inter.broker.listener.name is {}, which is none of the broker's advertised listeners: set it to one "
-        "of {}",
+        "inter.broker.listener.name is {}, which is not one of the broker's advertised listeners: set it to one of {}",
         network.inter_broker_listener_name, fmt::join(names_of(network.advertised_listeners), ", ")));
 }
 
-// A node that is only a broker has no listener for controllers, but connects to theirs.
+// A broker-only node has no controller listener, but needs its name to connect to the controllers.
 void check_way_to_controllers(const std::vector<std::string>& controller_names,
                               const std::vector<ListenerEndpoint>& bound, std::vector<std::string>& problems) {
   if (controller_names.empty()) {
     problems.push_back(
-        "controller.listener.names: name the controllers' listener, as they do, usually CONTROLLER: this broker "
-        "connects to it");
+        "controller.listener.names: set it to the listener name that the controllers use, usually CONTROLLER, so that "
+        "this broker can connect to them");
     return;
   }
   for (const auto& name : controller_names)
     if (has(bound, name))
-      problems.push_back(fmt::format(
-          "listeners: {} belongs to controllers (controller.listener.names), and this node is only a broker: "
-          "remove it from listeners",
-          name));
+      problems.push_back(
+          fmt::format("listeners: {} is a controller listener (controller.listener.names), but this node is only a "
+                      "broker: remove it from listeners",
+                      name));
 }
 
 }  // namespace
@@ -165,7 +164,7 @@ void read_listeners(const ConfigMap& given, const std::string& host_name, Networ
     for (const auto& name : controller_names)
       if (!has(bound, name))
         problems.push_back(
-            fmt::format("controller.listener.names: {} is not among listeners, as it must be on a controller", name));
+            fmt::format("controller.listener.names: {} is not in listeners, which is required on a controller", name));
   } else {
     check_way_to_controllers(controller_names, bound, problems);
   }
@@ -179,11 +178,11 @@ void read_listeners(const ConfigMap& given, const std::string& host_name, Networ
   for (auto& each : advertised) {
     if (each.host == "0.0.0.0")
       problems.push_back(
-          "advertised.listeners: 0.0.0.0 is no address that a client can connect to; name the host as "
-          "clients know it");
-    if (is_controllers(each)) continue;  // below
+          "advertised.listeners: clients cannot connect to the nonroutable address 0.0.0.0; use a hostname or address "
+          "that they can reach");
+    if (is_controllers(each)) continue;  // handled below
     if (!has(bound, each.name))
-      problems.push_back(fmt::format("advertised.listeners: {} is not among listeners ({})", each.name,
+      problems.push_back(fmt::format("advertised.listeners: {} is not in listeners ({})", each.name,
                                      fmt::join(names_of(bound), ", ")));
     if (each.host.empty()) each.host = host_name;
     network.advertised_listeners.push_back(std::move(each));
@@ -197,21 +196,18 @@ void read_listeners(const ConfigMap& given, const std::string& host_name, Networ
   if (!is_broker) {
     if (!network.listeners.empty())
       problems.push_back(
-          fmt::format("listeners: {} is a listener for clients, which a node that is only a controller does not have: "
-                      "remove it, or "
+          fmt::format("listeners: {} is a broker listener, which a controller-only node must not have: remove it, or "
                       "add it to controller.listener.names",
                       network.listeners.front().name));
     return;
   }
   if (network.advertised_listeners.empty()) {
-    problems.push_back(
-        "There must be at least one listener for clients. Do all of them stand in "
-        "controller.listener.names?");
+    problems.push_back("There must be at least one broker listener. Are all listeners in controller.listener.names?");
     return;
   }
   for (const auto& name : node_list(given, "early.start.listeners"))
     if (!has(bound, upper_case(name)))
-      problems.push_back(fmt::format("early.start.listeners: {} is not among listeners", name));
+      problems.push_back(fmt::format("early.start.listeners: {} is not in listeners", name));
   read_inter_broker_name(given, network, problems);
 }
 

@@ -1,5 +1,5 @@
-// The listeners of a node, from `listeners`, `advertised.listeners` and the keys around them, with Kafka's
-// rules. Binds and looks up nothing.
+// Parses and validates `listeners`, `advertised.listeners` and related configs, following Kafka's rules. Does not bind
+// sockets or resolve hostnames.
 #pragma once
 
 #include <string>
@@ -10,8 +10,8 @@
 
 namespace moldau::metadata {
 
-// Fills the listeners of `network` from the given keys. `host_name` stands in for an empty host in an
-// advertised listener. Every broken rule is added to `problems`, in which case `network` is not to be used.
+// Populates the listeners of `network` from `props`. `host_name` replaces an empty host in an advertised listener. Each
+// violation is appended to `errors`, in which case `network` must not be used.
 void read_listeners(const ConfigMap& given, const std::string& host_name, NetworkConfig& network,
                     std::vector<std::string>& problems);
 

@@ -46,8 +46,8 @@ void read_file(const ConfigInput& input, GivenMap& given, std::vector<std::strin
   for (const auto& property : *properties) {
     Given here{property.value, input.file_name ? fmt::format("{}:{}", name, property.line) : std::string()};
     if (const auto found = given.find(property.key); found != given.end())
-      notes.push_back(
-          fmt::format("{}{} was set before at {}; this one counts", at(here), property.key, found->second.where));
+      notes.push_back(fmt::format("{}{} was already set at {}; the later value is used", at(here), property.key,
+                                  found->second.where));
     given[property.key] = std::move(here);
   }
 }
@@ -57,13 +57,13 @@ void read_overrides(const ConfigInput& input, GivenMap& given, ConfigProblems& p
     const auto equals = text.find('=');
     const auto key = trimmed(std::string_view(text).substr(0, equals));
     if (equals == std::string::npos || key.empty())
-      problems.push_back(fmt::format("--override {}: it must be KEY=VALUE", text));
+      problems.push_back(fmt::format("--override {}: expected KEY=VALUE", text));
     else
       given[std::string(key)] = {text.substr(equals + 1), "--override"};
   }
 }
 
-// Whether authorizer.class.name is set, which also gives other keys a meaning.
+// Whether authorizer.class.name is set, which also enables the authorizer-specific keys.
 bool has_authorizer(const GivenMap& given) {
   const auto found = given.find("authorizer.class.name");
   return found != given.end() && !trimmed(found->second.text).empty();
@@ -73,17 +73,18 @@ void check_unknown(const std::string& name, const Given& given, bool has_authori
                    std::vector<std::string>& notes, ConfigProblems& problems) {
   if (const auto* removed = find_removed_key(name)) {
     if (removed->is_of_authorizer && !has_authorizer)
-      notes.push_back(fmt::format("{}{} has no effect: without authorizer.class.name every client may do everything",
-                                  at(given), name));
+      notes.push_back(
+          fmt::format("{}{} has no effect: without authorizer.class.name, all operations are allowed for every client",
+                      at(given), name));
     else if (!removed->is_of_authorizer)
       (strict ? problems : notes)
-          .push_back(fmt::format("{}{} is not a key of Kafka 4.4. {}", at(given), name, removed->instead));
+          .push_back(fmt::format("{}{} is not a Kafka 4.4 config. {}", at(given), name, removed->instead));
     return;
   }
   const auto nearest = nearest_node_key(name);
   auto text = fmt::format("{}unknown key {}", at(given), name);
   if (find_config_key(ConfigTable::broker_dynamic, name))
-    text = fmt::format("{}{} can be set only while the node runs, with moldau cluster config --set", at(given), name);
+    text = fmt::format("{}{} can only be set dynamically, with moldau cluster config --set", at(given), name);
   else if (!nearest.empty())
     text += fmt::format("; did you mean {}?", nearest);
   (strict ? problems : notes).push_back(std::move(text));
@@ -111,7 +112,7 @@ void check_known(const std::string& name, const ConfigKey& key, const Given& giv
     case Standing::refused:
       if (is_default(key, *value)) return;
       problems.push_back(
-          fmt::format("{}{}: only the default ({}) can be honoured; remove the key", at(given), name,
+          fmt::format("{}{}: only the default ({}) is supported; remove the key", at(given), name,
                       key.default_value && !key.default_value->empty() ? *key.default_value : "not set"));
   }
 }
@@ -122,7 +123,7 @@ bool uses_anywhere(const NetworkConfig& network, bool (*uses)(SecurityProtocol))
          std::ranges::any_of(network.controller_listeners, does);
 }
 
-// Left over from another stage, or from a template.
+// Such configs are usually left over from another environment or a template.
 void note_unused_security(const GivenMap& given, const ConfigMap& values, const NetworkConfig& network,
                           std::vector<std::string>& notes) {
   const bool has_tls = uses_anywhere(network, uses_tls);
@@ -140,7 +141,7 @@ void note_unused_security(const GivenMap& given, const ConfigMap& values, const 
   }
 }
 
-// Kafka takes node.id from broker.id and the other way round where only one is given.
+// As in Kafka, node.id and broker.id default to each other.
 void pair_ids(GivenMap& given, ConfigProblems& problems) {
   const auto node = given.find("node.id");
   const auto broker = given.find("broker.id");
@@ -150,14 +151,14 @@ void pair_ids(GivenMap& given, ConfigProblems& problems) {
     given["broker.id"] = {node->second.text, ""};
   else if (node != given.end() && trimmed(node->second.text) != trimmed(broker->second.text))
     problems.push_back(
-        fmt::format("node.id is {} and broker.id is {}: set node.id alone", node->second.text, broker->second.text));
+        fmt::format("node.id is {} and broker.id is {}: set only node.id", node->second.text, broker->second.text));
 }
 
 void check_roles(const GivenMap& given, ConfigProblems& problems) {
   for (const auto* key : {"process.roles", "node.id"})
     if (!given.contains(key))
       problems.push_back(
-          fmt::format("Missing configuration {}: a node of its own has {}", key,
+          fmt::format("Missing configuration {}: for a standalone node, set {}", key,
                       std::string_view(key) == "node.id" ? "node.id=1" : "process.roles=broker,controller"));
 }
 
@@ -186,19 +187,19 @@ result<LoadedConfig, ConfigProblems> load_node_config(const ConfigInput& input) 
   check_rules_between_keys(loaded.given, problems);
   if (!find_given(loaded.given, "listeners")) {
     loaded.given.emplace("listeners", "PLAINTEXT://127.0.0.1:9092");
-    loaded.notes.push_back("listeners is not set: listening on 127.0.0.1:9092 alone, not on every address");
+    loaded.notes.push_back("listeners is not set: listening only on 127.0.0.1:9092, not on all interfaces");
   }
   read_listeners(loaded.given, input.host_name, loaded.node.network, problems);
   if (!problems.empty()) return fail(std::move(problems));
   note_unused_security(given, loaded.given, loaded.node.network, loaded.notes);
   fill_node_config(loaded.given, loaded.node, problems);
   if (!problems.empty()) return fail(std::move(problems));
-  // Kafka's default with a file is 3, which a node of its own cannot satisfy.
+  // With a config file, Kafka's default replication factor of 3 applies, which a standalone node cannot satisfy.
   const bool may_be_alone = !loaded.node.is_in_cluster();
   const auto warn = [&](const char* what, const char* key, int16_t factor) {
     if (may_be_alone && factor > 1)
       loaded.notes.push_back(fmt::format(
-          "{0} will not work before the cluster has {2} brokers, because {1} is {2}. For a single node set {1}=1", what,
+          "{0} will not work until the cluster has {2} brokers, because {1} is {2}. For a single node, set {1}=1", what,
           key, factor));
   };
   warn("consumer groups", "offsets.topic.replication.factor", loaded.node.groups.offsets_topic_replication_factor);

@@ -1,6 +1,6 @@
-// From a property file and overrides to a NodeConfig: reads, checks each key and the rules between keys as
-// Kafka does, and says what has no effect here. Pure: the caller reads the file, prints the notes and stops
-// on problems.
+// Loads a NodeConfig from a properties file and overrides: parses them, validates individual keys and cross-key
+// constraints as Kafka does, and warns about configs that have no effect. No I/O: the caller reads the file, logs the
+// warnings and exits on errors.
 #pragma once
 
 #include <optional>
@@ -15,26 +15,26 @@
 namespace moldau::metadata {
 
 struct ConfigInput {
-  std::optional<std::string> file_name;  // for messages; nullopt: no file, and default_server_properties in its place
+  std::optional<std::string> file_name;  // for messages; nullopt: use default_server_properties
   std::string_view file_bytes;
-  std::vector<std::string> overrides;   // KEY=VALUE, later ones win, all win over the file
-  bool strict = false;                  // an unknown key is a problem instead of a note
-  std::string host_name = "localhost";  // advertised where a listener is bound to every address
+  std::vector<std::string> overrides;   // KEY=VALUE; they override the file, and the last one wins
+  bool strict = false;                  // an unknown key is an error instead of a warning
+  std::string host_name = "localhost";  // advertised for listeners that bind to all interfaces
 };
 
 struct LoadedConfig {
   NodeConfig node;
-  ConfigMap given;                 // every key that was set, as text: what DescribeConfigs calls static
-  std::vector<std::string> notes;  // to be said once at the start
+  ConfigMap given;                 // all explicitly set keys, unparsed (STATIC_BROKER_CONFIG)
+  std::vector<std::string> notes;  // to be logged once at startup
 };
 
-// All that is wrong, a sentence each.
+// One message per validation error.
 using ConfigProblems = std::vector<std::string>;
 
 [[nodiscard]] result<LoadedConfig, ConfigProblems> load_node_config(const ConfigInput& input);
 
-// What a node goes by without a file: broker and controller in one on 127.0.0.1:9092, data in ./moldau-data,
-// internal topics with one replica.
+// The config used when there is no file: a combined broker and controller on 127.0.0.1:9092, data in ./moldau-data, and
+// internal topics with replication factor 1.
 extern const std::string_view default_server_properties;
 
 }  // namespace moldau::metadata

@@ -36,7 +36,7 @@ std::string notes_of(const result<LoadedConfig, ConfigProblems>& loaded) {
   return loaded ? fmt::format("{}", fmt::join(loaded->notes, "\n")) : problems_of(loaded);
 }
 
-TEST(LoadNodeConfig, without_a_file_the_node_is_alone_on_the_loopback_address) {
+TEST(LoadNodeConfig, defaults_to_standalone_node_on_loopback) {
   const auto loaded = load_node_config({});
   ASSERT_TRUE(loaded) << problems_of(loaded);
   const auto& node = loaded->node;
@@ -49,11 +49,11 @@ TEST(LoadNodeConfig, without_a_file_the_node_is_alone_on_the_loopback_address) {
   EXPECT_EQ(node.groups.offsets_topic_replication_factor, 1);
   EXPECT_EQ(node.transactions.transaction_state_log_min_isr, 1);
   EXPECT_EQ(node.own.http_port, 9644);
-  EXPECT_EQ(node.topic_defaults, TopicConfig{}) << "the struct's defaults are the schema's";
+  EXPECT_EQ(node.topic_defaults, TopicConfig{}) << "the struct defaults must match the schema";
   EXPECT_THAT(loaded->notes, IsEmpty());
 }
 
-TEST(LoadNodeConfig, every_default_of_the_structs_is_that_of_the_schema) {
+TEST(LoadNodeConfig, struct_defaults_match_schema) {
   const auto loaded = load("");
   ASSERT_TRUE(loaded) << problems_of(loaded);
   const auto& node = loaded->node;
@@ -71,13 +71,13 @@ TEST(LoadNodeConfig, every_default_of_the_structs_is_that_of_the_schema) {
   const GroupsConfig groups;
   EXPECT_EQ(node.groups.group_initial_rebalance_delay_ms, groups.group_initial_rebalance_delay_ms);
   EXPECT_EQ(node.groups.offsets_retention_ms, groups.offsets_retention_ms);
-  EXPECT_EQ(node.groups.offsets_topic_replication_factor, 3) << "a file gets Kafka's default";
+  EXPECT_EQ(node.groups.offsets_topic_replication_factor, 3) << "Kafka's default applies with a config file";
   const TransactionsConfig transactions;
   EXPECT_EQ(node.transactions.transaction_max_timeout_ms, transactions.transaction_max_timeout_ms);
   EXPECT_EQ(node.transactions.transactional_id_expiration_ms, transactions.transactional_id_expiration_ms);
 }
 
-TEST(LoadNodeConfig, kafkas_own_combined_file_is_taken) {
+TEST(LoadNodeConfig, accepts_kafka_combined_mode_sample_config) {
   const auto loaded = load(
       "listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093\n"
       "inter.broker.listener.name=PLAINTEXT\n"
@@ -101,21 +101,21 @@ TEST(LoadNodeConfig, an_override_wins_over_the_file) {
 }
 
 // Kafka's default of 3 is for clusters: with one broker no group could ever commit.
-TEST(LoadNodeConfig, a_replication_factor_that_stops_groups_is_noted) {
+TEST(LoadNodeConfig, warns_about_unsatisfiable_internal_topic_replication_factor) {
   EXPECT_THAT(notes_of(load("")), HasSubstr("set offsets.topic.replication.factor=1"));
   EXPECT_THAT(notes_of(load("")), HasSubstr("set share.coordinator.state.topic.replication.factor=1"));
   EXPECT_THAT(notes_of(load("offsets.topic.replication.factor=1\n")), Not(HasSubstr("offsets.topic")));
 }
 
-TEST(LoadNodeConfig, an_unknown_key_is_named_with_its_neighbour_and_fails_when_strict) {
+TEST(LoadNodeConfig, unknown_key_gets_suggestion_and_fails_in_strict_mode) {
   EXPECT_THAT(notes_of(load("log.retention.hour=1\n")),
               HasSubstr("f.properties:3: unknown key log.retention.hour; did you mean log.retention.hours?"));
   EXPECT_FALSE(load("log.retention.hour=1\n", {}, true));
   EXPECT_THAT(notes_of(load("zookeeper.connect=localhost:2181\n")), HasSubstr("KRaft"));
-  EXPECT_THAT(notes_of(load("leader.replication.throttled.rate=5\n")), HasSubstr("only while the node runs"));
+  EXPECT_THAT(notes_of(load("leader.replication.throttled.rate=5\n")), HasSubstr("can only be set dynamically"));
 }
 
-TEST(LoadNodeConfig, every_wrong_value_is_told_at_once_with_its_line) {
+TEST(LoadNodeConfig, reports_all_invalid_values_with_line_numbers) {
   const auto loaded = load("num.partitions=0\nlog.segment.bytes=many\n");
   ASSERT_FALSE(loaded);
   EXPECT_THAT(loaded.error(),
@@ -123,13 +123,13 @@ TEST(LoadNodeConfig, every_wrong_value_is_told_at_once_with_its_line) {
                           HasSubstr("f.properties:3: Invalid value 0 for configuration num.partitions")));
 }
 
-TEST(LoadNodeConfig, a_socket_buffer_has_a_size_or_the_systems) {
+TEST(LoadNodeConfig, socket_buffer_size_must_be_positive_or_os_default) {
   EXPECT_TRUE(load("socket.send.buffer.bytes=-1\nsocket.receive.buffer.bytes=-1\n"));
   EXPECT_THAT(problems_of(load("socket.send.buffer.bytes=0\n")), HasSubstr("socket.send.buffer.bytes: 0"));
   EXPECT_THAT(problems_of(load("socket.receive.buffer.bytes=-2\n")), HasSubstr("at least 1, or -1"));
 }
 
-TEST(LoadNodeConfig, a_foreign_java_class_stops_the_start_with_any_prefix) {
+TEST(LoadNodeConfig, rejects_custom_java_class_with_any_prefix) {
   int count = 0;
   for (const ConfigKey& key : config_keys(ConfigTable::broker)) {
     constexpr std::string_view endings[] = {".class", ".class.name", ".assignors", ".reporters", ".providers"};
@@ -137,13 +137,14 @@ TEST(LoadNodeConfig, a_foreign_java_class_stops_the_start_with_any_prefix) {
     ++count;
     for (const std::string_view prefix : {"", "listener.name.outer.", "listener.name.outer.scram-sha-512."})
       EXPECT_THAT(problems_of(load(fmt::format("{}{}=com.example.Own\n", prefix, key.name))),
-                  HasSubstr(fmt::format("f.properties:3: {}{}: com.example.Own cannot run here", prefix, key.name)));
+                  HasSubstr(fmt::format("f.properties:3: {}{}: com.example.Own is not supported", prefix, key.name)));
   }
   EXPECT_EQ(count, 25);
   EXPECT_THAT(
       problems_of(load("metric.reporters=org.apache.kafka.common.metrics.JmxReporter, io.confluent.Reporter\n")),
-      HasSubstr("io.confluent.Reporter cannot run here"));
-  EXPECT_THAT(problems_of(load("replica.selector.class=com.example.LeaderSelector\n")), HasSubstr("cannot run here"));
+      HasSubstr("io.confluent.Reporter is not supported"));
+  EXPECT_THAT(problems_of(load("replica.selector.class=com.example.LeaderSelector\n")),
+              HasSubstr("cannot load Java classes"));
 }
 
 TEST(LoadNodeConfig, built_in_java_classes_work) {
@@ -158,8 +159,9 @@ TEST(LoadNodeConfig, built_in_java_classes_work) {
     EXPECT_TRUE(check_java_classes(key.name, key.default_value.value_or(""))) << key.name;
 }
 
-// Left over from another stage, or a template's: Apache Kafka starts with them, for they protect nothing.
-TEST(LoadNodeConfig, keys_of_a_part_of_security_that_is_not_in_use_are_noted) {
+// Such configs are often left over from another environment or a template. Apache Kafka accepts them because they are
+// unused.
+TEST(LoadNodeConfig, warns_about_unused_security_configs) {
   for (const std::string_view line :
        {"ssl.keystore.location=/k\n", "ssl.client.auth=required\n", "sasl.enabled.mechanisms=PLAIN\n",
         "sasl.mechanism.inter.broker.protocol=PLAIN\n", "ssl.endpoint.identification.algorithm=\n",
@@ -172,7 +174,7 @@ TEST(LoadNodeConfig, keys_of_a_part_of_security_that_is_not_in_use_are_noted) {
   }
 }
 
-TEST(LoadNodeConfig, listeners_with_tls) {
+TEST(LoadNodeConfig, parses_tls_listeners) {
   const auto loaded = load(
       "listeners=SSL://localhost:9092,INNER://localhost:9093,CONTROLLER://localhost:9094\n"
       "listener.security.protocol.map=SSL:SSL,INNER:PLAINTEXT,CONTROLLER:ssl\ncontroller.listener.names=CONTROLLER\n"
@@ -187,7 +189,7 @@ TEST(LoadNodeConfig, listeners_with_tls) {
   EXPECT_THAT(problems_of(load("security.inter.broker.protocol=SSL\n")), HasSubstr("advertised listeners"));
 }
 
-TEST(LoadNodeConfig, an_authorizer_reads_its_super_users) {
+TEST(LoadNodeConfig, parses_authorizer_super_users) {
   const std::string standard = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
   const auto loaded = load(standard +
                            "super.users= User:admin; ;User:CN=broker,O=moldau \n"
@@ -204,19 +206,19 @@ TEST(LoadNodeConfig, an_authorizer_reads_its_super_users) {
               HasSubstr("StandardAuthorizer"));
 }
 
-TEST(LoadNodeConfig, security_keys_at_their_defaults_do_no_harm) {
+TEST(LoadNodeConfig, accepts_security_configs_with_default_values) {
   const auto loaded = load("ssl.client.auth=none\nauthorizer.class.name=\nsasl.enabled.mechanisms=GSSAPI\n");
   EXPECT_TRUE(loaded) << problems_of(loaded);
 }
 
-TEST(LoadNodeConfig, what_cannot_be_honoured_is_refused) {
+TEST(LoadNodeConfig, rejects_unsupported_configs) {
   EXPECT_THAT(problems_of(load("remote.log.storage.system.enable=true\n")),
               HasSubstr("remote.log.storage.system.enable"));
   EXPECT_THAT(problems_of(load("config.providers=file\n")), HasSubstr("config.providers"));
   EXPECT_TRUE(load("remote.log.storage.system.enable=false\n"));
 }
 
-TEST(LoadNodeConfig, a_controller_is_a_voter_of_its_quorum) {
+TEST(LoadNodeConfig, controller_must_be_a_quorum_voter) {
   EXPECT_TRUE(load("", {"process.roles=controller, broker"}));
   EXPECT_TRUE(load("controller.quorum.voters=1@a:1,2@b:2\n"));
   EXPECT_THAT(problems_of(load("controller.quorum.voters=2@b:2\n")), HasSubstr("must be among the voters"));
@@ -225,7 +227,7 @@ TEST(LoadNodeConfig, a_controller_is_a_voter_of_its_quorum) {
               HasSubstr("Missing configuration node.id"));
 }
 
-TEST(LoadNodeConfig, a_node_may_have_one_role) {
+TEST(LoadNodeConfig, supports_broker_only_and_controller_only_roles) {
   constexpr std::string_view as_broker =
       "controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers=c1:9093,c2:9093\n";
   const auto broker = load(as_broker, {"process.roles=broker"});
@@ -242,18 +244,18 @@ TEST(LoadNodeConfig, a_node_may_have_one_role) {
   EXPECT_FALSE(controller->node.is_broker);
   EXPECT_THAT(problems_of(load("listeners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n",
                                {"process.roles=controller"})),
-              HasSubstr("PLAINTEXT is a listener for clients"));
+              HasSubstr("PLAINTEXT is a broker listener"));
 }
 
-TEST(LoadNodeConfig, node_id_and_broker_id_are_one) {
+TEST(LoadNodeConfig, node_id_and_broker_id_must_match) {
   EXPECT_EQ(load("broker.id=1\n")->given.at("broker.id"), "1");
   EXPECT_EQ(load("")->given.at("broker.id"), "1");
   EXPECT_THAT(problems_of(load("broker.id=2\n")), HasSubstr("broker.id is 2"));
 }
 
-TEST(LoadNodeConfig, listeners_keep_kafkas_rules) {
+TEST(LoadNodeConfig, validates_listeners_like_kafka) {
   const auto problem = [](std::string_view lines) { return problems_of(load(lines)); };
-  EXPECT_THAT(problem("listeners=PLAINTEXT://:9092,PLAINTEXT://:9093\n"), HasSubstr("stands there twice"));
+  EXPECT_THAT(problem("listeners=PLAINTEXT://:9092,PLAINTEXT://:9093\n"), HasSubstr("duplicate listener name"));
   EXPECT_THAT(problem("listeners=A://:1,B://:1\nlistener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\n"),
               HasSubstr("share port 1"));
   EXPECT_THAT(problem("listeners=A://:1\n"), HasSubstr("add A:PLAINTEXT"));
@@ -261,9 +263,9 @@ TEST(LoadNodeConfig, listeners_keep_kafkas_rules) {
   EXPECT_THAT(problem("listeners=PLAINTEXT://x:70000\n"), HasSubstr("65535"));
   EXPECT_THAT(problem("listeners=PLAINTEXT://0.0.0.0:9092\n"), HasSubstr("0.0.0.0"));
   EXPECT_THAT(problem("listeners=PLAINTEXT://:9092\nadvertised.listeners=OTHER://h:1\n"), HasSubstr("OTHER"));
-  EXPECT_THAT(problem("controller.listener.names=CONTROLLER\n"), HasSubstr("CONTROLLER is not among listeners"));
+  EXPECT_THAT(problem("controller.listener.names=CONTROLLER\n"), HasSubstr("CONTROLLER is not in listeners"));
   EXPECT_THAT(problem("listeners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER\n"),
-              HasSubstr("at least one listener for clients"));
+              HasSubstr("at least one broker listener"));
   EXPECT_THAT(problem("listeners=IN://:1\nlistener.security.protocol.map=IN:PLAINTEXT\n"),
               HasSubstr("inter.broker.listener.name"));
   const auto both = load(
@@ -273,7 +275,7 @@ TEST(LoadNodeConfig, listeners_keep_kafkas_rules) {
   EXPECT_EQ(load("listeners=PLAINTEXT://:9092\n")->node.network.advertised_listeners[0].host, "localhost");
 }
 
-TEST(LoadNodeConfig, a_map_may_end_with_a_comma) {
+TEST(LoadNodeConfig, map_configs_allow_trailing_comma) {
   const auto loaded =
       load("listener.security.protocol.map=PLAINTEXT:PLAINTEXT, \nmax.connections.per.ip.overrides=10.0.0.1:5,\n");
   EXPECT_TRUE(loaded) << problems_of(loaded);
@@ -281,14 +283,13 @@ TEST(LoadNodeConfig, a_map_may_end_with_a_comma) {
               HasSubstr("LISTENER:PROTOCOL"));
 }
 
-TEST(LoadNodeConfig, a_log_directory_that_is_named_twice_is_refused) {
-  EXPECT_THAT(problems_of(load("log.dirs=/a,/b, /a\n")),
-              HasSubstr("log.dirs names /a twice: name every directory once"));
-  EXPECT_THAT(problems_of(load("log.dir=/a,/a\n")), HasSubstr("log.dir names /a twice"));
+TEST(LoadNodeConfig, rejects_duplicate_log_directory) {
+  EXPECT_THAT(problems_of(load("log.dirs=/a,/b, /a\n")), HasSubstr("log.dirs lists /a twice: remove the duplicate"));
+  EXPECT_THAT(problems_of(load("log.dir=/a,/a\n")), HasSubstr("log.dir lists /a twice"));
   EXPECT_EQ(load("log.dirs=/a,/b\n")->node.logs.log_dirs.size(), 2u);
 }
 
-TEST(LoadNodeConfig, what_is_cordoned_is_among_the_log_directories) {
+TEST(LoadNodeConfig, cordoned_directories_must_be_log_directories) {
   EXPECT_THAT(problems_of(load("log.dirs=/a,/b\ncordoned.log.dirs=/b,/c,/d\n")), HasSubstr("Missing entries : /c, /d"));
   EXPECT_THAT(problems_of(load("log.dirs=/a,/b\ncordoned.log.dirs=*,/a\n")),
               HasSubstr("must not contain other values"));
@@ -296,7 +297,7 @@ TEST(LoadNodeConfig, what_is_cordoned_is_among_the_log_directories) {
   EXPECT_TRUE(load("log.dir=/a\ncordoned.log.dirs=/a\n"));
 }
 
-TEST(LoadNodeConfig, rules_between_keys_are_kept) {
+TEST(LoadNodeConfig, enforces_cross_key_constraints) {
   const auto problem = [](std::string_view lines) { return problems_of(load(lines)); };
   EXPECT_THAT(problem("replica.fetch.wait.max.ms=40000\n"), HasSubstr("replica.socket.timeout.ms"));
   EXPECT_THAT(problem("group.consumer.session.timeout.ms=70000\n"), HasSubstr("group.consumer.max.session.timeout.ms"));
@@ -316,7 +317,7 @@ TEST(LoadNodeConfig, the_finer_unit_wins) {
   EXPECT_EQ(load("log.flush.scheduler.interval.ms=9\n")->node.topic_defaults.flush_ms, 9);
 }
 
-TEST(LoadNodeConfig, moldaus_own_keys) {
+TEST(LoadNodeConfig, parses_moldau_specific_keys) {
   EXPECT_EQ(load("moldau.http.listener=\n")->node.own.http_port, std::nullopt);
   EXPECT_EQ(load("moldau.http.listener=[::1]:80\n")->node.own.http_host, "::1");
   EXPECT_FALSE(load("moldau.http.listener=80\n"));
@@ -324,11 +325,11 @@ TEST(LoadNodeConfig, moldaus_own_keys) {
   EXPECT_FALSE(load("moldau.shards=0\n"));
 }
 
-TEST(LoadNodeConfig, secrets_stay_out_of_messages) {
+TEST(LoadNodeConfig, error_messages_omit_secrets) {
   EXPECT_THAT(problems_of(load("ssl.key.password=hunter2\n")), Not(HasSubstr("hunter2")));
 }
 
-TEST(TopicConfig, an_override_wins_over_the_broker_and_a_bad_one_is_left_out) {
+TEST(TopicConfig, valid_overrides_replace_broker_defaults_and_invalid_ones_are_ignored) {
   const ConfigMap broker = {{"log.retention.hours", "1"}, {"compression.type", "lz4"}};
   const auto defaults = topic_defaults(broker);
   const auto config = topic_config(defaults, {{"retention.ms", "5"},
@@ -345,14 +346,14 @@ TEST(TopicConfig, an_override_wins_over_the_broker_and_a_bad_one_is_left_out) {
   EXPECT_EQ(config.effective_segment_bytes(), 100);
 }
 
-TEST(EffectiveBrokerConfig, a_dynamic_value_hides_its_synonyms_below) {
+TEST(EffectiveBrokerConfig, dynamic_value_hides_lower_precedence_synonyms) {
   const ConfigMap fixed = {{"log.retention.hours", "100"}, {"message.max.bytes", "1"}};
   const auto config = effective_broker_config(fixed, {{"log.retention.ms", "5"}, {"message.max.bytes", "2"}},
                                               {{"message.max.bytes", "3"}, {"num.io.threads", "nonsense"}});
   EXPECT_EQ(config, (ConfigMap{{"log.retention.ms", "5"}, {"message.max.bytes", "3"}}));
 }
 
-TEST(EffectiveBrokerConfig, a_listeners_value_leaves_that_of_the_others) {
+TEST(EffectiveBrokerConfig, listener_override_does_not_affect_other_listeners) {
   const ConfigMap own = {{"listener.name.outer.ssl.keystore.location", "/outer"}};
   EXPECT_EQ(effective_broker_config({{"ssl.keystore.location", "/all"}}, {}, own),
             (ConfigMap{{"listener.name.outer.ssl.keystore.location", "/outer"}, {"ssl.keystore.location", "/all"}}));

@@ -8,9 +8,10 @@ namespace {
 constexpr std::size_t longest_name = 128;
 constexpr std::size_t furthest = 9;
 
-// At most `most`, which stands for anything above it too and is `furthest` at most; only cells of the table so near its
-// diagonal can matter. Fuzzers learn nothing from its comparisons, and tracing them costs more than all the rest: hence
-// nothing of the standard library in the loop, whose templates would be traced.
+// Returns the edit distance, capped at `limit` (at most `distance_cutoff`), so only a band around the matrix diagonal
+// is computed. Coverage instrumentation is disabled because these comparisons are useless to fuzzers and tracing them
+// would dominate the run time. For the same reason, the loop avoids standard library templates, which would be
+// instrumented.
 [[clang::no_sanitize("coverage")]] std::size_t edit_distance(std::string_view a, std::string_view b, std::size_t most) {
   const std::size_t a_size = a.size();
   const std::size_t b_size = b.size();

@@ -1,4 +1,4 @@
-// NearestName: the known name that somebody meant who mistyped it.
+// NearestName: finds the known name closest to a mistyped one, for "did you mean" suggestions.
 #pragma once
 
 #include <cstddef>
@@ -10,12 +10,13 @@ class NearestName {
  public:
   explicit NearestName(std::string_view mistyped);
   void consider(std::string_view known);
-  // The nearest of those considered, with an edit distance up to a third of the name's length, and up to 8; or nothing.
+  // Returns the closest candidate whose edit distance is at most 8 and at most a third of the name's length; otherwise
+  // an empty string.
   [[nodiscard]] std::string_view get() const { return nearest_; }
 
  private:
   std::string_view mistyped_;
-  std::size_t least_ = 0;  // the distance from which on a name is too far
+  std::size_t least_ = 0;  // a candidate must be closer than this
   std::string_view nearest_;
 };
 

@@ -1,9 +1,9 @@
-// What a node was told, typed: the one form in which every other folder sees the node's configuration. Plain
-// data, made once at the start by load_node_config() (load_node_config.h) and handed on by const reference;
-// what can change while the node runs is read from the EffectiveConfig instead (effective_config.h).
+// A node's typed static configuration, as used by all other modules. Plain data, created once at startup by
+// load_node_config() (load_node_config.h) and passed by const reference. Dynamic configs are read from the
+// EffectiveConfig instead (effective_config.h).
 //
-// Names and units are Kafka's: `_ms` milliseconds, `_bytes` bytes, `_s` seconds; the comment names the key
-// where it differs from the field.
+// Names and units follow Kafka: `_ms` milliseconds, `_bytes` bytes, `_s` seconds. A comment gives the config key if it
+// differs from the field name.
 #pragma once
 
 #include <cstdint>
@@ -22,10 +22,10 @@
 
 namespace moldau::metadata {
 
-// One of `listeners` or `advertised.listeners`.
+// An entry in `listeners` or `advertised.listeners`.
 struct ListenerEndpoint {
   std::string name;   // upper case
-  std::string host;   // empty: every address (as bound), never in an advertised one
+  std::string host;   // empty: all interfaces; never empty when advertised
   uint16_t port = 0;  // 0: any free port (bound), or the port that was bound (advertised)
   SecurityProtocol protocol = SecurityProtocol::plaintext;
   friend bool operator==(const ListenerEndpoint&, const ListenerEndpoint&) = default;
@@ -39,16 +39,16 @@ struct QuorumVoter {
 };
 
 struct NetworkConfig {
-  std::vector<ListenerEndpoint> listeners;                        // the broker's
-  std::vector<ListenerEndpoint> controller_listeners;             // empty: a node of its own needs none
-  std::vector<ListenerEndpoint> advertised_listeners;             // the broker's; hosts are never empty
-  std::vector<ListenerEndpoint> advertised_controller_listeners;  // likewise
+  std::vector<ListenerEndpoint> listeners;                        // broker listeners
+  std::vector<ListenerEndpoint> controller_listeners;             // may be empty on a standalone node
+  std::vector<ListenerEndpoint> advertised_listeners;             // broker listeners; hosts are never empty
+  std::vector<ListenerEndpoint> advertised_controller_listeners;  // hosts are never empty
   std::string inter_broker_listener_name = "PLAINTEXT";
-  // The controllers' listener to which this node connects, although it may have none itself.
+  // The controller listener that this node connects to, even if it has no such listener itself.
   std::string controller_listener_name;  // the first of controller.listener.names, in upper case
   SecurityProtocol controller_protocol = SecurityProtocol::plaintext;
-  int32_t socket_send_buffer_bytes = 102400;     // -1: the system's
-  int32_t socket_receive_buffer_bytes = 102400;  // -1: the system's
+  int32_t socket_send_buffer_bytes = 102400;     // -1: OS default
+  int32_t socket_receive_buffer_bytes = 102400;  // -1: OS default
   int32_t socket_listen_backlog_size = 50;
   int32_t socket_request_max_bytes = 104857600;
   int32_t telemetry_max_bytes = 1048576;
@@ -72,7 +72,7 @@ struct TopicsConfig {
   bool auto_create_topics_enable = true;
   bool delete_topic_enable = true;
   int32_t num_partitions = 1;
-  int16_t default_replication_factor = -1;  // -1, if it is not given: the controller decides
+  int16_t default_replication_factor = -1;  // -1 if unset: the controller decides
 };
 
 struct FetchConfig {
@@ -80,11 +80,11 @@ struct FetchConfig {
   int32_t max_incremental_fetch_session_cache_slots = 1000;
 };
 
-// How this broker copies partitions from their leaders, and judges its own followers.
+// How this broker replicates partitions from their leaders, and when it considers its own followers out of sync.
 struct ReplicationConfig {
   int32_t fetch_wait_max_ms = 500;              // replica.fetch.wait.max.ms
   int32_t fetch_min_bytes = 1;                  // replica.fetch.min.bytes
-  int32_t fetch_max_bytes = 1048576;            // replica.fetch.max.bytes: for each partition
+  int32_t fetch_max_bytes = 1048576;            // replica.fetch.max.bytes: per partition
   int32_t fetch_response_max_bytes = 10485760;  // replica.fetch.response.max.bytes
   int32_t fetchers = 1;                         // num.replica.fetchers
   int32_t fetch_backoff_ms = 1000;              // replica.fetch.backoff.ms
@@ -95,9 +95,9 @@ struct ReplicationConfig {
 };
 
 struct QuorumConfig {
-  std::vector<QuorumVoter> voters;                // controller.quorum.voters; empty: the metadata log names them
+  std::vector<QuorumVoter> voters;                // controller.quorum.voters; empty: dynamic quorum (KIP-853)
   std::vector<std::string> bootstrap_servers;     // controller.quorum.bootstrap.servers
-  std::vector<HostPort> other_bootstrap_servers;  // those that are not this node
+  std::vector<HostPort> other_bootstrap_servers;  // excluding this node
   std::vector<std::string> controller_listener_names;
   bool auto_join_enable = false;  // controller.quorum.auto.join.enable
   int32_t election_timeout_ms = 1000;
@@ -132,7 +132,7 @@ struct GroupsConfig {
   int64_t offsets_retention_ms = 604800000;  // offsets.retention.minutes
   int64_t offsets_retention_check_interval_ms = 600000;
   int32_t offsets_topic_num_partitions = 50;
-  int16_t offsets_topic_replication_factor = 1;  // without a file: 1; with one: Kafka's 3, unless it says so
+  int16_t offsets_topic_replication_factor = 1;  // defaults to 1 without a config file, and to Kafka's 3 with one
   int32_t offsets_topic_segment_bytes = 104857600;
 };
 
@@ -140,31 +140,31 @@ struct TransactionsConfig {
   int32_t transaction_max_timeout_ms = 900000;
   int32_t transactional_id_expiration_ms = 604800000;
   int32_t transaction_state_log_num_partitions = 50;
-  int16_t transaction_state_log_replication_factor = 1;  // as offsets_topic_replication_factor
-  int32_t transaction_state_log_min_isr = 1;             // likewise
+  int16_t transaction_state_log_replication_factor = 1;  // see offsets_topic_replication_factor
+  int32_t transaction_state_log_min_isr = 1;             // see offsets_topic_replication_factor
   int32_t transaction_state_log_segment_bytes = 104857600;
   int32_t transaction_abort_timed_out_cleanup_interval_ms = 10000;
   int32_t transaction_remove_expired_cleanup_interval_ms = 3600000;
   int32_t add_partitions_retry_backoff_max_ms = 100;  // add.partitions.to.txn.retry.backoff.max.ms
 };
 
-// Moldau's own keys.
+// Moldau-specific configs (moldau.*).
 struct OwnConfig {
   std::string http_host = "127.0.0.1";
-  std::optional<uint16_t> http_port = 9644;  // nullopt: off
-  std::optional<int32_t> shards;             // nullopt: one a core
+  std::optional<uint16_t> http_port = 9644;  // nullopt: disabled
+  std::optional<int32_t> shards;             // nullopt: one per core, memory permitting
   bool shards_share_threads = true;
   int32_t connections_max = 20'000;
-  std::optional<int64_t> memory_limit_bytes;    // nullopt: of the cgroup or the machine
-  std::optional<int64_t> request_memory_bytes;  // nullopt: a share of the limit
+  std::optional<int64_t> memory_limit_bytes;    // nullopt: the cgroup limit or physical memory
+  std::optional<int64_t> request_memory_bytes;  // nullopt: a fraction of the memory limit
   int64_t request_receive_timeout_ms = 30'000;  // 0: none
 };
 
 struct NodeConfig {
   NodeId node_id{1};
   bool is_broker = true;      // process.roles
-  bool is_controller = true;  // likewise
-  // Whether its configuration names other nodes of its cluster. A node of its own has nobody to wait for.
+  bool is_controller = true;  // process.roles
+  // Whether the config refers to other nodes. A standalone node has no peers to wait for.
   [[nodiscard]] bool is_in_cluster() const {
     return !is_controller || quorum.voters.size() > 1 || !quorum.other_bootstrap_servers.empty();
   }
@@ -174,14 +174,14 @@ struct NodeConfig {
   NetworkConfig network;
   LogDirsConfig logs;
   TopicsConfig topics;
-  TopicConfig topic_defaults;  // what a topic without an override gets, from the static keys alone
+  TopicConfig topic_defaults;  // topic config defaults, from the static config only
   FetchConfig fetch;
   ReplicationConfig replication;
   QuorumConfig quorum;
   GroupsConfig groups;
   TransactionsConfig transactions;
   OwnConfig own;
-  std::optional<AuthorizerConfig> authorizer;  // null: every client may do everything
+  std::optional<AuthorizerConfig> authorizer;  // null: authorization is disabled
 };
 
 }  // namespace moldau::metadata

@@ -1,5 +1,5 @@
-// Any bytes as a node's property file: whatever they say, the node gets a configuration or a list of
-// sentences. Every value that a key takes must be taken again in the form in which it is shown.
+// Loads arbitrary bytes as a properties file, which must yield either a config or a list of errors. Every accepted
+// value must survive a format and parse round trip.
 #include <cstddef>
 #include <cstdint>
 

@@ -15,7 +15,7 @@ namespace {
 struct Order {
   std::string_view lower;
   std::string_view upper;
-  bool strictly = false;  // equal is not enough
+  bool strictly = false;  // require lower < upper
 };
 
 constexpr Order orders[] = {
@@ -85,8 +85,7 @@ void check_connection_limits(const ConfigMap& given, std::vector<std::string>& p
       problems.push_back(fmt::format("max.connections.per.ip.overrides: {} is not of the form ADDRESS:COUNT", entry));
   }
   if (node_integer(given, "max.connections.per.ip") == 0 && split_map(overrides).empty())
-    problems.push_back(
-        "max.connections.per.ip may be 0 only if max.connections.per.ip.overrides names who may connect");
+    problems.push_back("max.connections.per.ip can be 0 only if max.connections.per.ip.overrides is set");
 }
 
 void check_cordoned(const ConfigMap& given, std::vector<std::string>& problems) {
@@ -131,7 +130,7 @@ void check_rules_between_dynamic_keys(const ConfigMap& given, std::vector<std::s
   const auto cleaners = node_integer(given, "log.cleaner.threads");
   if (cleaners >= 1 && node_integer(given, "log.cleaner.dedupe.buffer.size") / cleaners <= 1024 * 1024)
     problems.push_back(
-        "log.cleaner.dedupe.buffer.size must be more than 1048576 bytes for each of log.cleaner.threads");
+        "log.cleaner.dedupe.buffer.size must be more than 1048576 bytes per cleaner thread (log.cleaner.threads)");
   check_connection_limits(given, problems);
   check_cordoned(given, problems);
 }
@@ -155,7 +154,7 @@ void check_rules_between_keys(const ConfigMap& given, std::vector<std::string>& 
   if (codec < 0 || codec > 4)
     problems.push_back("offsets.topic.compression.codec must be 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 (zstd)");
   if (node_list(given, "group.share.assignors").size() > 1)
-    problems.push_back("group.share.assignors must name exactly one assignor");
+    problems.push_back("group.share.assignors must contain exactly one assignor");
 }
 
 }  // namespace moldau::metadata

@@ -1,5 +1,5 @@
-// The rules between keys of a node: which value must not be above which other, as Kafka checks them at the
-// start and when a broker's configuration is changed while it runs.
+// Cross-key constraints on a node's config, such as one value not exceeding another. As in Kafka, they are checked at
+// startup and on dynamic broker config updates.
 #pragma once
 
 #include <string>
@@ -9,18 +9,18 @@
 
 namespace moldau::metadata {
 
-// Adds a sentence for every broken rule. Every given value must be valid by itself.
+// Appends a message for each violated constraint. Each value must already be individually valid.
 void check_rules_between_keys(const ConfigMap& given, std::vector<std::string>& problems);
 
-// Those of them that concern keys which may change while the node runs.
+// Checks only the constraints that involve dynamic configs.
 void check_rules_between_dynamic_keys(const ConfigMap& given, std::vector<std::string>& problems);
 
-// Those of the dynamic keys' rules that concern a single value, and so hold whatever else is set.
+// Checks only the single-value constraints of dynamic configs, which are independent of all other configs.
 void check_ranges_of_dynamic_keys(const ConfigMap& given, std::vector<std::string>& problems);
 
-// What log.dirs names, or log.dir where that is not given.
+// The directories in log.dirs, or in log.dir if log.dirs is unset.
 [[nodiscard]] std::vector<std::string> named_log_dirs(const ConfigMap& given);
-// What cordoned.log.dirs names, spelled as there.
+// The directories in cordoned.log.dirs, not normalized; `*` expands to all log directories.
 [[nodiscard]] std::vector<std::string> cordoned_log_dirs(const ConfigMap& given);
 
 }  // namespace moldau::metadata

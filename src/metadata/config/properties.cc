@@ -10,12 +10,12 @@ namespace {
 bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\f'; }
 bool is_line_end(char c) { return c == '\n' || c == '\r'; }
 
-// Hands out logical lines: comments and empty ones left out, continuations joined, escapes still in them.
+// Yields logical lines: skips comments and blank lines, joins continuations, and leaves escapes in place.
 class LogicalLines {
  public:
   explicit LogicalLines(std::string_view bytes) : bytes_(bytes) {}
 
-  // False at the end. `number` is that of the line where the logical line begins.
+  // Returns false at the end of input. Sets `number` to the line on which the logical line starts.
   bool next(std::string& line, int& number) {
     line.clear();
     while (true) {
@@ -49,7 +49,8 @@ class LogicalLines {
     ++number_;
   }
 
-  // True if an odd number of backslashes ends the line: the last is dropped, and the next line belongs to it.
+  // Returns true if the line ends with an odd number of backslashes: the last one is dropped, and the next line is a
+  // continuation.
   bool append_natural_line(std::string& line) {
     bool escaped = false;
     for (; !at_end() && !is_line_end(bytes_[at_]); ++at_) {
@@ -92,7 +93,7 @@ void append_utf8(std::string& out, uint32_t code) {
   }
 }
 
-// Collects UTF-16 units as Java has them and writes UTF-8; a surrogate without its other half becomes '?'.
+// Converts Java's UTF-16 code units to UTF-8; an unpaired surrogate becomes '?'.
 class Utf16Joiner {
  public:
   void add(uint32_t unit) {
@@ -127,7 +128,7 @@ class Utf16Joiner {
   std::optional<uint32_t> high_;
 };
 
-// The text of an escaped key or value; nullopt for a broken \u.
+// Unescapes a key or value; returns nullopt for a malformed \u escape.
 std::optional<std::string> unescaped(std::string_view raw) {
   Utf16Joiner text;
   for (std::size_t i = 0; i < raw.size(); ++i) {

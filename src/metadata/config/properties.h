@@ -1,6 +1,6 @@
-// Java's .properties format, as java.util.Properties.load reads a file: logical lines over backslashes, `=`,
-// `:` or blanks after the key, comments with # and !, escapes with \t \n \r \f \uXXXX, bytes in ISO 8859-1.
-// Text in, text out (UTF-8); knows nothing of keys or files.
+// A parser for Java's .properties format, compatible with java.util.Properties.load: backslash line continuations; `=`,
+// `:` or whitespace as the separator; # and ! comments; and \t \n \r \f \uXXXX escapes. Input is ISO 8859-1 and output
+// is UTF-8. It does no I/O and does not interpret keys.
 #pragma once
 
 #include <string>
@@ -14,7 +14,7 @@ namespace moldau::metadata {
 struct Property {
   std::string key;
   std::string value;
-  int line = 0;  // where it begins, from 1; 0: not from a file
+  int line = 0;  // 1-based starting line; 0: not from a file
   friend bool operator==(const Property&, const Property&) = default;
 };
 
@@ -23,8 +23,8 @@ struct PropertiesError {
   std::string message;
 };
 
-// All properties in the order of the file; a key may stand there more than once (the last one counts). The
-// only error is a \u that four hexadecimal digits do not follow. Memory is bounded by the size of `bytes`.
+// Returns all properties in file order; a key may appear more than once (the last one wins). The only error is a \u
+// that is not followed by four hexadecimal digits. Memory use is proportional to the size of `bytes`.
 [[nodiscard]] result<std::vector<Property>, PropertiesError> parse_properties(std::string_view bytes);
 
 }  // namespace moldau::metadata

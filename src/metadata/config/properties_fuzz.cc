@@ -1,4 +1,4 @@
-// Any bytes as a property file: read, and what was read escaped and read again must be the same.
+// Parses arbitrary bytes as a properties file; escaping and reparsing the result must yield the same properties.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -60,7 +60,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     MOLDAU_ASSERT(property.line > line);
     line = property.line;
     MOLDAU_ASSERT(property.key.size() + property.value.size() <= 2 * size);
-    if (!is_ascii(property.key) || !is_ascii(property.value)) return 0;  // a file is ISO 8859-1, text is UTF-8
+    if (!is_ascii(property.key) || !is_ascii(property.value)) return 0;  // input is ISO 8859-1, but output is UTF-8
     again += escaped(property.key) + "=" + escaped(property.value) + "\n";
   }
   const auto twice = parse_properties(again);

@@ -13,7 +13,7 @@ namespace {
 
 std::string of_hex(std::string_view hex) { return std::string(as_text(from_hex(hex))); }
 
-TEST(Properties, are_read_as_java_reads_them) {
+TEST(Properties, parse_like_java) {
   std::ifstream file(MOLDAU_SOURCE_DIR "/src/metadata/config/testdata/properties.txt");
   ASSERT_TRUE(file);
   int cases = 0;
@@ -46,7 +46,7 @@ TEST(Properties, are_read_as_java_reads_them) {
   EXPECT_GT(cases, 400);
 }
 
-TEST(Properties, know_the_line_where_they_begin) {
+TEST(Properties, record_starting_line_numbers) {
   const auto read = parse_properties("# comment\r\n\r\na=1\\\n  2\nb=3\n");
   ASSERT_TRUE(read);
   EXPECT_EQ(*read, (std::vector<Property>{{"a", "12", 3}, {"b", "3", 5}}));

@@ -15,9 +15,10 @@ std::vector<std::string> retired_settings_errors(const MetadataImage& image) {
     for (const std::string_view key : retired_topic_keys)
       if (settings->contains(key)) keys.push_back(key);
     if (keys.empty() || ++topics > max_named_topics) continue;
-    lines.push_back(fmt::format(
-        "topic {} delays no records any more: consumers see all of them, also those that waited. Remove {} from it. {}",
-        resource.name, fmt::join(keys, " and "), retired_keys_advice));
+    lines.push_back(
+        fmt::format("topic {} no longer delays records: consumers see all of them, including those that were not yet "
+                    "due. Remove {} from it. {}",
+                    resource.name, fmt::join(keys, " and "), retired_keys_advice));
   }
   if (topics > max_named_topics)
     lines.push_back(

@@ -1,5 +1,5 @@
-// The topic settings that schedule topics have replaced. Metadata of earlier builds may still have them.
-// Pure functions, any thread.
+// Retired topic configs that were replaced by schedule topics. Metadata written by earlier builds may still contain
+// them. Pure, thread-safe functions.
 #pragma once
 
 #include <string>
@@ -14,9 +14,9 @@ inline constexpr std::string_view retired_topic_keys[] = {"moldau.delivery.delay
 
 inline constexpr std::string_view retired_keys_advice =
     "Create a schedule topic (moldau topic create NAME --deliver-to TOPIC, which sets moldau.schedule.target), and let "
-    "producers write there. See \"Changing over\" in docs/delivery-times.md.";
+    "producers write there. See \"Migrating\" in docs/delivery-times.md.";
 
-// Lines for the node's log: one for each of the first topics that have such a setting, and one that counts the rest.
+// Returns messages to log: one for each of the first 20 affected topics, and one with the count of the rest.
 [[nodiscard]] std::vector<std::string> retired_settings_errors(const MetadataImage& image);
 
 }  // namespace moldau::metadata

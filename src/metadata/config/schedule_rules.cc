@@ -20,17 +20,19 @@ ApiError check_ordinary_topic(const ConfigMap& overrides) {
   return {};
 }
 
-// The broker's defaults do not count: the implied settings override them.
+// Broker defaults are ignored, because the implied configs override them.
 ApiError check_schedule_settings(const ConfigMap& overrides) {
   const TopicConfig own = topic_config({}, overrides);
   if (own.cleanup_compact)
     return invalid_config(
         "A schedule topic cannot be compacted. Set cleanup.policy=delete; its target may be compacted.");
   if (overrides.contains("message.timestamp.type") && own.message_timestamp_type != TimestampType::log_append_time)
-    return invalid_config("A schedule topic counts delays from the append. Set message.timestamp.type=LogAppendTime.");
+    return invalid_config(
+        "A schedule topic measures delays from the log append time. Set message.timestamp.type=LogAppendTime.");
   if (own.schedule.priorities > 1 && own.schedule.group.empty())
     return invalid_config(
-        "Priorities need a group that sets the pace. Set moldau.schedule.group to the group that reads the target.");
+        "Priorities require a group to pace delivery. Set moldau.schedule.group to the group that consumes the "
+        "target.");
   if (own.schedule.group.size() > schedule_group_max_bytes)
     return invalid_config(fmt::format("{} can have at most {} bytes.", schedule_group_key, schedule_group_max_bytes));
   return {};
@@ -62,7 +64,7 @@ std::optional<std::string> obstacle_to_schedule(const MetadataImage& image, cons
   for (const int32_t id : brokers)
     if (const Broker* broker = image.find_broker(id); broker != nullptr && !serves_schedules(*broker))
       return fmt::format(
-          "A schedule topic can have no replica on broker {}, which runs Apache Kafka or an earlier Moldau.", id);
+          "A schedule topic cannot have a replica on broker {}, which runs Apache Kafka or an earlier Moldau.", id);
   return std::nullopt;
 }
 
@@ -87,14 +89,14 @@ ApiError ScheduleRules::complete(const std::string& topic, size_t partitions, Co
   const TopicConfig before = topic_config(defaults_, overrides_of(topic));
   const TopicConfig after = topic_config(defaults_, overrides);
   const bool was_schedule = is_schedule_topic(overrides_of(topic));
-  // Only the removal of its mark exposes the waiting records of a paused topic to retention.
+  // A paused topic's pending records become subject to retention only once its marker is removed.
   const bool keeps_mark = was_schedule && after.max_compaction_lag_ms == schedule_topic_mark;
   if (!keeps_mark && !is_schedule_topic(overrides)) return check_ordinary_topic(overrides);
 
   if (protocol::is_internal_topic(topic))
     return invalid_config(fmt::format("The internal topic {} cannot be a schedule topic.", topic));
   if (auto error = check_schedule_settings(overrides); !error.is_none()) return error;
-  // What has happened to the target or the brokers since must not prevent other changes.
+  // Check only what changed, so that later changes to the target or the brokers do not block unrelated updates.
   const bool has_new_target = !after.schedule.target.empty() && after.schedule.target != before.schedule.target;
   if (has_new_target)
     if (auto error = check_target(topic, partitions, after.schedule.target); !error.is_none()) return error;
@@ -126,7 +128,7 @@ ApiError ScheduleRules::check_chain(std::string_view topic, std::string_view tar
   for (std::string_view next = target; !next.empty(); next = schedule_target(overrides_of(next))) {
     if (next == topic)
       return invalid_config(
-          fmt::format("The target '{}' leads back to '{}': records would go round in a cycle. Choose another target.",
+          fmt::format("The target '{}' leads back to '{}', which would create a delivery cycle. Choose another target.",
                       target, topic));
     if (++length > schedule_chain_max_topics)
       return invalid_config(fmt::format("The target '{}' begins a chain of more than {} topics. Choose another target.",

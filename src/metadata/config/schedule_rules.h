@@ -1,5 +1,5 @@
-// What the controller demands of schedule topics (docs/delivery-times.md), and the settings that it adds to them.
-// No I/O, any thread. Access is checked by the caller (broker/schedule_access.h).
+// The controller's validation rules and implied configs for schedule topics (docs/delivery-times.md). No I/O; usable on
+// any thread. The caller handles authorization (broker/schedule_access.h).
 #pragma once
 
 #include <map>
@@ -22,25 +22,26 @@ inline constexpr std::string_view schedules_feature = "moldau.schedules";
 
 [[nodiscard]] bool serves_schedules(const Broker& broker);
 
-// Why a schedule topic can have no replica on one of these brokers; null if it can have one on each.
+// Returns an error if any of these brokers cannot host a schedule topic replica; otherwise null.
 [[nodiscard]] std::optional<std::string> obstacle_to_schedule(const MetadataImage& image,
                                                               const std::vector<int32_t>& brokers);
 
-// By a topic's own settings. A paused schedule topic is one too, and its target is empty.
+// Based only on the topic's overrides. A paused schedule topic also counts; its target is empty.
 [[nodiscard]] bool is_schedule_topic(const ConfigMap& overrides);
 [[nodiscard]] std::string_view schedule_target(const ConfigMap& overrides);
 
-// The settings that a topic keeps if AlterConfigs omits them. Tools do not send back what is described as read-only.
+// The configs that a topic retains if AlterConfigs omits them, because tools do not send back configs that are
+// described as read-only.
 [[nodiscard]] ConfigMap settings_kept_if_omitted(const ConfigMap& overrides);
 
-// Judges the topics of one request, each as if those accepted before it were in the image.
+// Validates the topics of one request, treating previously accepted topics as if they were already in the image.
 class ScheduleRules {
  public:
   // `defaults` is from topic_defaults().
   ScheduleRules(const MetadataImage& image, const TopicConfig& defaults);
 
-  // Checks all overrides that a new or existing topic is to have, and adds the implied ones. They must have passed
-  // check_topic_configs(). INVALID_CONFIG.
+  // Validates the complete overrides of a new or existing topic, and adds the implied configs. The overrides must have
+  // passed check_topic_configs(). Fails with INVALID_CONFIG.
   [[nodiscard]] ApiError complete(const std::string& topic, size_t partitions, ConfigMap& overrides) const;
   void accept(const std::string& topic, size_t partitions, const ConfigMap& overrides);
 

@@ -1,4 +1,4 @@
-// Kafka's security protocols: whether a listener encrypts, and whether its clients authenticate by SASL.
+// Kafka's security protocols: whether a listener uses TLS, and whether its clients authenticate with SASL.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 
 namespace moldau::metadata {
 
-// The numbers are those of registrations.
+// The values are the ids used in broker and controller registrations.
 enum class SecurityProtocol : int16_t { plaintext = 0, ssl = 1, sasl_plaintext = 2, sasl_ssl = 3 };
 
 [[nodiscard]] constexpr bool uses_tls(SecurityProtocol protocol) {

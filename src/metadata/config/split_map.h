@@ -1,4 +1,4 @@
-// The entries of a setting that is a map, KEY:VALUE,KEY:VALUE. A pure function.
+// Splits a map-valued config (KEY:VALUE,KEY:VALUE) into its entries. A pure function.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace moldau::metadata {
 
-// As split_list, but commas at the end are ignored, as in Kafka. The entries are not checked.
+// Like split_list, but ignores trailing commas, as Kafka does. Does not validate the entries.
 [[nodiscard]] inline std::vector<std::string> split_map(std::string_view text) {
   std::vector<std::string> entries = split_list(text);
   while (!entries.empty() && entries.back().empty()) entries.pop_back();

@@ -1,4 +1,4 @@
-// The settings group.streams.*: streams groups (KIP-1071).
+// The group.streams.* configs, for streams groups (KIP-1071).
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
-// The configuration of one topic, typed, as its partitions and the controller use it. Plain data, made by
-// resolve_topic_config() from all the places where a value can be set; made again whenever one of them
-// changes.
+// The typed effective config of a topic, as used by its partitions and the controller. Plain data, built by
+// topic_config() from the broker defaults and the topic's overrides, and rebuilt whenever either changes.
 //
 // Names and units are Kafka's: `_ms` milliseconds, `_bytes` bytes.
 #pragma once
@@ -26,16 +25,16 @@ struct ScheduleConfig {
   friend bool operator==(const ScheduleConfig&, const ScheduleConfig&) = default;
 };
 
-// With LogAppendTime, this max.compaction.lag.ms marks a schedule topic in settings that Apache Kafka keeps.
-// docs/internals/schedules.md
+// Together with LogAppendTime, this max.compaction.lag.ms value marks a schedule topic using only configs that Apache
+// Kafka preserves. See docs/internals/schedules.md.
 inline constexpr int64_t schedule_topic_mark = INT64_MAX - 1;
 
 using protocol::TimestampType;
 
 struct TopicConfig {
-  bool cleanup_delete = true;  // cleanup.policy; neither: kept for ever
+  bool cleanup_delete = true;  // cleanup.policy; neither: infinite retention
   bool cleanup_compact = false;
-  std::optional<protocol::Codec> compression_type;  // null for `producer`: as the client chose
+  std::optional<protocol::Codec> compression_type;  // null for `producer`: keep the producer's codec
   int32_t compression_gzip_level = -1;
   int32_t compression_lz4_level = 9;
   int32_t compression_zstd_level = 3;
@@ -44,9 +43,9 @@ struct TopicConfig {
   int64_t flush_messages = INT64_MAX;
   int64_t flush_ms = INT64_MAX;
   int32_t index_interval_bytes = 4096;
-  std::optional<int32_t> internal_segment_bytes;  // round the lower limit of segment.bytes; for tests
-  int64_t local_retention_bytes = -2;             // -2: as retention_bytes
-  int64_t local_retention_ms = -2;                // -2: as retention_ms
+  std::optional<int32_t> internal_segment_bytes;  // bypasses the minimum of segment.bytes; for tests
+  int64_t local_retention_bytes = -2;             // -2: same as retention_bytes
+  int64_t local_retention_ms = -2;                // -2: same as retention_ms
   int64_t max_compaction_lag_ms = INT64_MAX;
   int32_t max_decompressed_message_bytes = 2147483639;
   int32_t max_message_bytes = 1048588;
@@ -72,7 +71,7 @@ struct TopicConfig {
   std::vector<std::string> leader_replication_throttled_replicas;
   std::vector<std::string> follower_replication_throttled_replicas;
 
-  // Also if it has lost its target.
+  // True even if its target config has been removed.
   [[nodiscard]] bool is_schedule() const {
     return !schedule.target.empty() || (max_compaction_lag_ms == schedule_topic_mark &&
                                         message_timestamp_type == protocol::TimestampType::log_append_time);

@@ -17,7 +17,7 @@ int64_t milliseconds_in(TimeUnit unit) {
     case TimeUnit::hours:
       return 60 * 60 * 1000;
   }
-  MOLDAU_UNREACHABLE("every unit has its length");
+  MOLDAU_UNREACHABLE("invalid time unit");
 }
 
 using Strings = std::vector<std::string>;
@@ -32,9 +32,9 @@ struct Field {
   Setter set;
 };
 
-void ignore(TopicConfig&, const ConfigValue&) {}  // without effect here
+void ignore(TopicConfig&, const ConfigValue&) {}  // has no TopicConfig field
 
-// Where each key of the topic table goes, in the table's order.
+// The setter for each topic config, in table order.
 constexpr Field fields[] = {
     {"cleanup.policy",
      [](TopicConfig& c, const ConfigValue& v) {

@@ -1,5 +1,4 @@
-// From keys to TopicConfig: what the broker's keys give every topic, and a topic's own overrides over it.
-// Pure functions, any thread.
+// Builds a TopicConfig from the broker-level defaults and a topic's overrides. Pure, thread-safe functions.
 #pragma once
 
 #include "metadata/config/config_map.h"
@@ -7,18 +6,18 @@
 
 namespace moldau::metadata {
 
-// What a topic without an override has for `key`, from the broker's effective configuration: the first of the
-// key's broker synonyms that is set, in the topic's unit, else the default.
+// Returns the default for topic config `key` from the broker's effective config: the first broker synonym that is set,
+// converted to the topic config's unit, or else the built-in default.
 [[nodiscard]] ConfigValue topic_default_value(const ConfigKey& key, const ConfigMap& broker);
 
-// The same for an integer key of the topic table, by name.
+// Like topic_default_value, for an integer topic config identified by name.
 [[nodiscard]] int64_t topic_default_integer(std::string_view key, const ConfigMap& broker);
 
 // The configuration of a topic without overrides. `broker` is effective_broker_config().
 [[nodiscard]] TopicConfig topic_defaults(const ConfigMap& broker);
 
-// That of a topic with overrides. An override that is unknown or not valid (from a newer release, say) is
-// left out: what enters through alter_configs is always valid.
+// Applies a topic's overrides to `defaults`. Unknown or invalid overrides (from a newer release, for example) are
+// ignored; those set through alter_configs are always valid.
 [[nodiscard]] TopicConfig topic_config(const TopicConfig& defaults, const ConfigMap& overrides);
 
 }  // namespace moldau::metadata
