@@ -26,7 +26,7 @@ namespace {
 constexpr std::string_view endpoint_key = "sasl.oauthbearer.token.endpoint.url";
 constexpr uint64_t max_file_bytes = 1 << 20;
 
-// For a form: application/x-www-form-urlencoded.
+// Encodes as application/x-www-form-urlencoded.
 std::string encoded(std::string_view text) {
   static constexpr auto unreserved = boost::urls::unreserved_chars - '~' + '*';
   return boost::urls::encode(text, unreserved, boost::urls::encoding_opts(/*space_as_plus_=*/true));
@@ -50,7 +50,7 @@ std::string_view trimmed_token(std::string_view text) {
   return text.substr(begin, text.find_last_not_of(" \t\r\n") + 1 - begin);
 }
 
-// What the provider says of a refusal: {"error": "invalid_client", "error_description": ...}.
+// Formats the provider's error response: {"error": "invalid_client", "error_description": ...} (RFC 6749, section 5.2).
 std::string reason_in(std::string_view body) {
   constexpr size_t longest = 200;
   const auto answer = parse_object(body);
@@ -71,7 +71,8 @@ result<AssertionSettings, std::string> read_assertion(const Settings& settings) 
         fmt::format("sasl.oauthbearer.assertion.algorithm: '{}' is neither RS256 nor ES256", assertion.algorithm));
   assertion.private_key_file = settings.text_or("sasl.oauthbearer.assertion.private.key.file", "");
   if (assertion.private_key_file.empty())
-    return fail(std::string("sasl.oauthbearer.assertion.private.key.file: name the key that signs the assertion"));
+    return fail(
+        std::string("sasl.oauthbearer.assertion.private.key.file: a private key is required to sign the assertion"));
   assertion.private_key_passphrase = settings.text_or("sasl.oauthbearer.assertion.private.key.passphrase", "");
   assertion.audience = settings.text("sasl.oauthbearer.assertion.claim.aud");
   assertion.issuer = settings.text("sasl.oauthbearer.assertion.claim.iss");
@@ -107,28 +108,29 @@ result<TokenSettings, std::string> read_token_settings(const Settings::Map& give
     token.grant = TokenSettings::Grant::jwt_bearer;
   else if (!retriever.empty() && !retriever.ends_with(".DefaultJwtRetriever") &&
            !retriever.ends_with(".ClientCredentialsJwtRetriever"))
-    return fail(fmt::format("sasl.oauthbearer.jwt.retriever.class: {} cannot run here; remove the key", retriever));
+    return fail(
+        fmt::format("sasl.oauthbearer.jwt.retriever.class: {} is not supported; remove this setting", retriever));
   else if (settings.text("sasl.oauthbearer.assertion.file") || settings.text("sasl.oauthbearer.assertion.claim.iss"))
     token.grant = TokenSettings::Grant::client_assertion;
   if (token.grant != TokenSettings::Grant::client_secret) {
     MOLDAU_TRY(token.assertion, read_assertion(settings));
   } else if (token.client_id.empty() || token.client_secret.empty()) {
     return fail(
-        std::string("sasl.oauthbearer.client.credentials.client.id: OAUTHBEARER needs this and "
+        std::string("sasl.oauthbearer.client.credentials.client.id: required for OAUTHBEARER, together with "
                     "sasl.oauthbearer.client.credentials.client.secret"));
   }
   return token;
 }
 
 task<result<std::string, std::string>> AccessTokens::token() {
-  const runtime::Mutex::Held held = co_await asking_.lock();  // others wait for the same token
+  const runtime::Mutex::Held held = co_await asking_.lock();  // concurrent callers share one request
   if (!token_.empty() && environment_.wall_clock_ms() < fresh_until_ms_) co_return std::string(token_);
   auto got = co_await get();
   if (got) keep(*got);
   co_return got;
 }
 
-// A token that is not a JWT does not say how long it lives, and serves once.
+// An opaque (non-JWT) token has no known expiry, so it is not cached.
 void AccessTokens::keep(const std::string& token) {
   token_.clear();
   const auto claims_begin = token.find('.') + 1;
@@ -161,18 +163,18 @@ task<result<std::string, std::string>> AccessTokens::get() {
 
 task<result<std::string, AccessTokens::Refusal>> AccessTokens::ask(const WebRequest& request) {
   const auto answer = co_await environment_.fetch(request);
-  if (!answer) co_return fail(Refusal{"does not answer: " + answer.error()});
+  if (!answer) co_return fail(Refusal{"did not respond: " + answer.error()});
   const bool is_good = answer->status == 200 || answer->status == 201;
   if (!is_good) {
     const bool may_change = answer->status >= 500 || answer->status == 408 || answer->status == 429;
     co_return fail(
-        Refusal{fmt::format("refuses with status {}{}", answer->status, reason_in(answer->body)), !may_change});
+        Refusal{fmt::format("returned HTTP status {}{}", answer->status, reason_in(answer->body)), !may_change});
   }
   if (const auto body = parse_object(answer->body))
     for (const std::string_view name : {"access_token", "id_token"})
       if (const std::string text = text_of_member(*body, name); !trimmed_token(text).empty())
         co_return std::string(trimmed_token(text));
-  co_return fail(Refusal{"answers without an access_token", true});
+  co_return fail(Refusal{"returned no access_token", true});
 }
 
 task<result<WebRequest, std::string>> AccessTokens::make_request() {

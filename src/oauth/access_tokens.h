@@ -1,7 +1,7 @@
-// AccessTokens: gets the tokens with which a client logs in by OAUTHBEARER, from an identity provider or from a file.
+// AccessTokens: retrieves a client's OAUTHBEARER access tokens from an identity provider or a file (KIP-768).
 //
-// One object serves all connections of a client; used on one shard. It keeps a token until four fifths of its life have
-// passed. As in Kafka, the client proves itself to the provider by its secret or by a signed assertion (RFC 7523).
+// One instance serves all of a client's connections, on one shard. A token is cached for 80% of its lifetime. As in
+// Kafka, the client authenticates to the provider with its client secret or a signed assertion (RFC 7523).
 #pragma once
 
 #include <cstdint>
@@ -17,9 +17,9 @@
 
 namespace moldau::oauth {
 
-// A token that the client signs itself: the keys sasl.oauthbearer.assertion.*.
+// A JWT assertion that the client signs itself; configured by sasl.oauthbearer.assertion.*.
 struct AssertionSettings {
-  std::string file;  // holds a ready one; empty: it is made from the rest
+  std::string file;  // contains a pre-signed assertion; empty: build one from the other fields
   std::string template_file;
   std::string algorithm = "RS256";
   std::string private_key_file;
@@ -28,14 +28,14 @@ struct AssertionSettings {
   std::optional<std::string> issuer;
   std::optional<std::string> subject;
   int64_t expires_s = 300;
-  int64_t begins_s = 60;  // before now, for clocks that differ
+  int64_t begins_s = 60;  // subtracted from now, to allow for clock skew
   bool has_id = false;
 };
 
 struct TokenSettings {
   enum class Grant { client_secret, client_assertion, jwt_bearer };
 
-  std::string url;  // sasl.oauthbearer.token.endpoint.url; a file: holds a ready token
+  std::string url;  // sasl.oauthbearer.token.endpoint.url; a file: URL points to a pre-issued token
   Grant grant = Grant::client_secret;
   std::string client_id;
   std::string client_secret;
@@ -46,9 +46,9 @@ struct TokenSettings {
   int64_t connect_timeout_ms = 10'000;
   int64_t read_timeout_ms = 10'000;
   int64_t retry_backoff_ms = 100;
-  int64_t retry_backoff_max_ms = 10'000;  // as in Kafka, also the time after which there is no further try
+  int64_t retry_backoff_max_ms = 10'000;  // as in Kafka, also the total time limit for retries
 };
-// From the keys sasl.oauthbearer.* and the options of OAuthBearerLoginModule, which are older.
+// Reads the sasl.oauthbearer.* configs, falling back to the older OAuthBearerLoginModule options.
 [[nodiscard]] result<TokenSettings, std::string> read_token_settings(const Settings::Map& given,
                                                                      const sasl::LoginModule& login);
 
@@ -57,13 +57,13 @@ class AccessTokens {
   AccessTokens(runtime::Environment& environment, TokenSettings settings)
       : environment_(environment), settings_(std::move(settings)) {}
 
-  // The error names the key that matters, and has no secret.
+  // Errors include the relevant config key and never contain a secret.
   [[nodiscard]] runtime::task<result<std::string, std::string>> token();
 
  private:
   struct Refusal {
     std::string reason;
-    bool is_final = false;  // the same request will fail again
+    bool is_final = false;  // not retriable
   };
   [[nodiscard]] runtime::task<result<std::string, std::string>> get();
   [[nodiscard]] runtime::task<result<std::string, Refusal>> ask(const runtime::WebRequest& request);
@@ -76,7 +76,7 @@ class AccessTokens {
   const TokenSettings settings_;
   runtime::Mutex asking_;
   std::string token_;
-  int64_t fresh_until_ms_ = 0;  // by the wall clock
+  int64_t fresh_until_ms_ = 0;  // wall-clock time
 };
 
 }  // namespace moldau::oauth

@@ -27,7 +27,7 @@ Settings::Map token_settings(const Settings::Map& more = {}) {
   return all;
 }
 
-// A client of an identity provider that answers from a script.
+// A client of a scripted identity provider.
 struct AccessTokensTest : testing::Test {
   runtime::simulated::World world{7};
   runtime::simulated::Node& node = world.add_node("node");
@@ -51,14 +51,14 @@ struct AccessTokensTest : testing::Test {
     AccessTokens tokens(environment, settings);
     co_await body(environment, tokens);
   }
-  // A token that lives for ten minutes from the start of the world.
+  // Returns a response with a token that expires in ten minutes.
   static WebAnswer good_answer(const runtime::Environment& environment) {
     const auto expires_s = environment.wall_clock_ms() / 1000 + 600;
     return {200, R"({"access_token":" )" + sasl::token_with("{\"exp\":" + std::to_string(expires_s) + "}") + "\"}"};
   }
 };
 
-TEST_F(AccessTokensTest, are_asked_for_with_the_client_s_secret_and_kept) {
+TEST_F(AccessTokensTest, are_requested_with_the_client_secret_and_cached) {
   run(token_settings({{"sasl.oauthbearer.scope", "a b"}}),
       [this](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
         answer = [&] { return good_answer(environment); };
@@ -76,7 +76,7 @@ TEST_F(AccessTokensTest, are_asked_for_with_the_client_s_secret_and_kept) {
   EXPECT_EQ(requests[0].headers.back(), "Authorization: Basic YWxpY2U6dG9wIHNlY3JldA==");
 }
 
-TEST_F(AccessTokensTest, are_asked_for_again_if_the_provider_is_down_but_not_if_it_refuses) {
+TEST_F(AccessTokensTest, retry_after_transient_errors_but_not_after_rejection) {
   run(token_settings(), [this](runtime::Environment& environment, AccessTokens& tokens) -> task<void> {
     answer = [&]() -> result<WebAnswer, std::string> {
       if (requests.size() == 1) return fail(std::string("Connection refused"));
@@ -89,13 +89,14 @@ TEST_F(AccessTokensTest, are_asked_for_again_if_the_provider_is_down_but_not_if_
   answer = [] { return WebAnswer{401, R"({"error":"invalid_client"})"}; };
   run(token_settings(), [](runtime::Environment&, AccessTokens& tokens) -> task<void> {
     const Token refused = co_await tokens.token();
-    EXPECT_EQ(refused.error(),
-              "sasl.oauthbearer.token.endpoint.url: https://id.example/token refuses with status 401 (invalid_client)");
+    EXPECT_EQ(
+        refused.error(),
+        "sasl.oauthbearer.token.endpoint.url: https://id.example/token returned HTTP status 401 (invalid_client)");
   });
   EXPECT_EQ(requests.size(), 1);
 }
 
-TEST_F(AccessTokensTest, are_asked_for_with_an_assertion) {
+TEST_F(AccessTokensTest, are_requested_with_a_jwt_assertion) {
   const Settings::Map settings =
       token_settings({{"sasl.oauthbearer.jwt.retriever.class", "org.apache.kafka.x.JwtBearerJwtRetriever"},
                       {"sasl.oauthbearer.assertion.algorithm", "ES256"},
@@ -122,7 +123,7 @@ TEST_F(AccessTokensTest, are_asked_for_with_an_assertion) {
   EXPECT_EQ(verified->subject, "alice");
 }
 
-TEST(TokenSettings, come_from_the_login_module_too) {
+TEST(TokenSettings, fall_back_to_login_module_options) {
   const auto login = sasl::parse_jaas_config("OAuthBearerLoginModule required clientId=a clientSecret=b scope=c;");
   const auto read = read_token_settings({{"sasl.oauthbearer.token.endpoint.url", "https://x"}}, *login);
   ASSERT_TRUE(read) << read.error();

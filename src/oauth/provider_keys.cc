@@ -16,10 +16,10 @@ namespace {
 constexpr std::string_view url_key = "sasl.oauthbearer.jwks.endpoint.url";
 constexpr uint64_t max_document_bytes = 1 << 20;
 constexpr int64_t min_read_interval_us = 10'000'000;
-constexpr int64_t file_refresh_ms = 10'000;  // files cost little, and an operator who changes one is waiting
+constexpr int64_t file_refresh_ms = 10'000;  // reading a file is cheap, and edits should take effect quickly
 
 std::string unchecked(std::string_view claim, std::string_view expected, std::string_view permission) {
-  return fmt::format("{}: set the {} that tokens must have. Set {}=true only if any will do", expected, claim,
+  return fmt::format("{}: set the {} that tokens must have, or set {}=true to accept any value", expected, claim,
                      permission);
 }
 
@@ -127,13 +127,13 @@ task<result<void, std::string>> ProviderKeys::read() {
   auto keys = document ? sasl::parse_json_web_keys(*document) : fail(std::move(document).error());
   if (!keys) {
     std::string problem = fmt::format("{}: {} {}", url_key, settings_.url, keys.error());
-    // Once for each time that it fails, not for each attempt.
-    if (retry_after_ms_ == 0) log_error("{}; the last keys that were read stay valid", problem);
+    // Log once per outage, not once per attempt.
+    if (retry_after_ms_ == 0) log_error("{}; the cached keys remain valid", problem);
     retry_after_ms_ = std::clamp(retry_after_ms_ * 2, std::max<int64_t>(settings_.retry_backoff_ms, 1),
                                  std::max<int64_t>({settings_.retry_backoff_max_ms, settings_.retry_backoff_ms, 1}));
     co_return fail(std::move(problem));
   }
-  if (retry_after_ms_ > 0) log_info("{}: {} has keys again", url_key, settings_.url);
+  if (retry_after_ms_ > 0) log_info("{}: JWKS refresh from {} succeeded again", url_key, settings_.url);
   retry_after_ms_ = 0;
   const auto shared = std::make_shared<const sasl::JsonWebKeys>(std::move(*keys));
   co_await on_shards_.on_all([&shared](OnShard& shard) { shard.replace(shared); });
@@ -147,14 +147,14 @@ task<result<std::string, std::string>> ProviderKeys::read_document() {
     co_return std::string(as_text(*bytes));
   }
   auto trusted = co_await load_trust(environment_.files(), settings_.trust);
-  if (!trusted) co_return fail(fmt::format("cannot be asked: {}", trusted.error()));
+  if (!trusted) co_return fail(fmt::format("cannot be requested: {}", trusted.error()));
   auto answer = co_await environment_.fetch({.url = settings_.url,
                                              .headers = {"Accept: application/json"},
                                              .trusted_certificates = std::move(*trusted),
                                              .max_answer_bytes = max_document_bytes,
                                              .stop = stopping_});
-  if (!answer) co_return fail("does not answer: " + answer.error());
-  if (answer->status != 200) co_return fail(fmt::format("answers with status {}", answer->status));
+  if (!answer) co_return fail("did not respond: " + answer.error());
+  if (answer->status != 200) co_return fail(fmt::format("returned HTTP status {}", answer->status));
   co_return std::move(answer->body);
 }
 

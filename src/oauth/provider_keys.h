@@ -1,9 +1,9 @@
-// ProviderKeys: the keys of an identity provider (sasl.oauthbearer.jwks.endpoint.url), read again and again while the
-// node runs, for every connection that shows one of its tokens.
+// ProviderKeys: an identity provider's JWKS (sasl.oauthbearer.jwks.endpoint.url), refreshed periodically and shared by
+// all connections that present its tokens.
 //
-// The node makes one on shard 0 for each mechanism that is configured. While the provider cannot be reached, the last
-// keys stay valid. A token with an unknown key has them read at once, but no more than every 10 seconds, whatever
-// strangers send.
+// The node creates one on shard 0 for each configured mechanism. While the provider is unreachable, the cached keys
+// remain valid. A token with an unknown key id triggers an immediate refresh, but at most once every 10 seconds, so
+// that unauthenticated clients cannot flood the provider.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ struct ProviderSettings {
   int64_t retry_backoff_max_ms = 10'000;
   sasl::JwtRules rules;
 };
-// As Kafka 4.4, refuses to leave a token's audience or issuer unchecked unless the configuration allows it.
+// Like Kafka 4.4, requires an expected audience and issuer unless the configuration explicitly opts out.
 [[nodiscard]] result<ProviderSettings, std::string> read_provider_settings(const Settings::Map& given);
 
 class ProviderKeys {
@@ -36,13 +36,13 @@ class ProviderKeys {
   ProviderKeys(runtime::Environment& environment, ProviderSettings settings);
   ~ProviderKeys();
 
-  // Reads the keys for the first time. Fails if they should be in a file and are not. A provider that does not answer
-  // only has its clients refused until it does, because the node may have others.
+  // Loads the keys for the first time. Fails if a JWKS file cannot be loaded. An unreachable provider is not fatal,
+  // because the node may have other clients: its tokens are rejected until it responds.
   [[nodiscard]] runtime::task<result<void, std::string>> start();
-  // The last keys stay usable.
+  // The cached keys remain usable.
   [[nodiscard]] runtime::task<void> stop();
 
-  // For the connections of the calling shard.
+  // Returns the validation context for connections on the calling shard.
   [[nodiscard]] const sasl::OauthbearerAuthority& authority() const;
 
  private:
@@ -62,7 +62,7 @@ class ProviderKeys {
   runtime::Signal changed_;
   runtime::Scope reader_;
   int64_t last_read_us_ = 0;
-  int64_t retry_after_ms_ = 0;  // 0: the last time went well
+  int64_t retry_after_ms_ = 0;  // 0: the last refresh succeeded
   bool is_key_sought_ = false;
 };
 

@@ -57,7 +57,7 @@ struct ProviderKeysTest : testing::Test {
     }
     co_await provider.stop();
   }
-  // Runs `ask` on the node's second shard.
+  // Runs `action` on the node's second shard.
   void on_shard(std::function<void(sasl::TokenKeys&)> ask) {
     bool is_done = false;
     node.environment()->shards()[1]->post([&] {
@@ -81,7 +81,7 @@ struct ProviderKeysTest : testing::Test {
   }
 };
 
-TEST_F(ProviderKeysTest, are_on_every_shard_and_read_again) {
+TEST_F(ProviderKeysTest, are_published_to_every_shard_and_refreshed) {
   start();
   EXPECT_EQ(known_keys(), 4);
   EXPECT_EQ(requests, 1);
@@ -94,7 +94,7 @@ TEST_F(ProviderKeysTest, stay_valid_while_the_provider_is_down) {
   is_up = false;
   world.run_for(hour_us + 60 * second_us);
   EXPECT_EQ(known_keys(), 4);
-  EXPECT_GT(requests, 10) << "it is asked again soon";
+  EXPECT_GT(requests, 10) << "failed refreshes are retried quickly";
   EXPECT_LT(requests, 20);
   is_up = true;
   world.run_for(10 * second_us);
@@ -103,7 +103,7 @@ TEST_F(ProviderKeysTest, stay_valid_while_the_provider_is_down) {
   EXPECT_EQ(requests, before);
 }
 
-TEST_F(ProviderKeysTest, come_later_if_the_provider_is_down_at_the_start) {
+TEST_F(ProviderKeysTest, are_loaded_later_if_the_provider_is_down_at_startup) {
   is_up = false;
   start();
   EXPECT_EQ(known_keys(), 0);
@@ -112,7 +112,7 @@ TEST_F(ProviderKeysTest, come_later_if_the_provider_is_down_at_the_start) {
   EXPECT_EQ(known_keys(), 4);
 }
 
-TEST_F(ProviderKeysTest, are_read_at_once_for_an_unknown_key_but_not_for_each_stranger) {
+TEST_F(ProviderKeysTest, unknown_key_id_triggers_a_rate_limited_refresh) {
   start();
   world.run_for(60 * second_us);
   for (int i = 0; i < 100; ++i) {
@@ -123,14 +123,14 @@ TEST_F(ProviderKeysTest, are_read_at_once_for_an_unknown_key_but_not_for_each_st
   EXPECT_LE(requests, 3);
 }
 
-TEST_F(ProviderKeysTest, in_a_file_must_be_there) {
+TEST_F(ProviderKeysTest, missing_jwks_file_fails_startup) {
   start(provider_settings("file:///keys.json"));
   EXPECT_EQ(start_error,
             "sasl.oauthbearer.jwks.endpoint.url: file:///keys.json cannot be read: cannot open /keys.json: " +
                 std::string(strerror(ENOENT)));
 }
 
-TEST(ProviderSettings, leave_no_audience_or_issuer_unchecked_by_accident) {
+TEST(ProviderSettings, require_audience_and_issuer_unless_opted_out) {
   auto settings = provider_settings();
   const auto read = read_provider_settings(settings);
   ASSERT_TRUE(read) << read.error();

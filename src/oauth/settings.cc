@@ -47,13 +47,13 @@ result<int64_t, std::string> Settings::number_or(std::string_view key, int64_t o
   int64_t number = 0;
   const auto [end, error] = std::from_chars(given->data(), given->data() + given->size(), number);
   if (error != std::errc() || end != given->data() + given->size() || number < 0)
-    return fail(fmt::format("{}: '{}' is not a whole number of at least 0", key, *given));
+    return fail(fmt::format("{}: '{}' is not a non-negative integer", key, *given));
   return number;
 }
 
 result<std::string, std::string> Settings::url(std::string_view key) const {
   const auto given = text(key);
-  if (!given) return fail(fmt::format("{}: OAUTHBEARER needs this address of the identity provider", key));
+  if (!given) return fail(fmt::format("{}: this identity provider URL is required for OAUTHBEARER", key));
   const std::string scheme = lower_case(std::string_view(*given).substr(0, given->find(':')));
   if (scheme != "http" && scheme != "https" && scheme != "file")
     return fail(fmt::format("{}: '{}' must begin with https:, http: or file:", key, *given));

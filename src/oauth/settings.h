@@ -1,7 +1,7 @@
-// Reads the keys sasl.oauthbearer.* as a node's or a client's configuration gives them.
+// Reads the sasl.oauthbearer.* configs of a node or a client.
 //
-// Whoever calls has already taken off prefixes such as listener.name.NAME.oauthbearer. Values of a node are valid by
-// themselves; those of a client may be anything. Every error begins with the key that is wrong.
+// The caller has already stripped prefixes such as listener.name.NAME.oauthbearer. A node's values have been validated
+// individually; a client's have not. Every error starts with the offending key.
 #pragma once
 
 #include <cstdint>
@@ -20,13 +20,13 @@ class Settings {
   using Map = std::map<std::string, std::string, std::less<>>;
   explicit Settings(const Map& given) : given_(given) {}
 
-  // Without blanks around it; null if it is missing or empty.
+  // Returns the trimmed value; null if it is missing or empty.
   [[nodiscard]] std::optional<std::string> text(std::string_view key) const;
   [[nodiscard]] std::string text_or(std::string_view key, std::string_view otherwise) const;
   [[nodiscard]] std::vector<std::string> list(std::string_view key) const;
   [[nodiscard]] bool is_true(std::string_view key) const;
   [[nodiscard]] result<int64_t, std::string> number_or(std::string_view key, int64_t otherwise) const;
-  // An address that begins with http:, https: or file:.
+  // Returns a required http:, https: or file: URL.
   [[nodiscard]] result<std::string, std::string> url(std::string_view key) const;
 
  private:

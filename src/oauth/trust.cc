@@ -39,7 +39,7 @@ task<Pem> load_trust(runtime::FileSystem& files, Trust trust) {
     co_return Pem();
   }
   if (!trusted) co_return fail(fmt::format("{}: {} {}", option, trust.location, trusted.error().detail));
-  if (trusted->empty()) co_return fail(fmt::format("{}: {} has no certificate to trust", option, trust.location));
+  if (trusted->empty()) co_return fail(fmt::format("{}: {} contains no trusted certificates", option, trust.location));
   co_return pem_of(*trusted);
 }
 

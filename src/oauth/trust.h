@@ -1,5 +1,5 @@
-// Which certificates of an identity provider to trust: the options ssl.truststore.* of OAuthBearerLoginModule, as in
-// Kafka. Without them, those that the system trusts.
+// The truststore for connections to an identity provider. As in Kafka, it comes from the ssl.truststore.* options of
+// OAuthBearerLoginModule, and defaults to the system's trusted CAs.
 #pragma once
 
 #include <string>
@@ -11,13 +11,13 @@
 namespace moldau::oauth {
 
 struct Trust {
-  std::string location;  // a file in PEM, PKCS#12 or JKS
+  std::string location;  // a PEM, PKCS#12 or JKS file
   std::string password;
-  std::string certificates;  // PEM in place of a file
+  std::string certificates;  // inline PEM, instead of a file
 };
 [[nodiscard]] Trust read_trust(const sasl::LoginModule& login);
 
-// The certificates in PEM; empty: those of the system. The error names the option and the file.
+// Returns the trusted certificates as PEM; empty means the system's. Errors include the option and the file.
 [[nodiscard]] runtime::task<result<std::string, std::string>> load_trust(runtime::FileSystem& files, Trust trust);
 
 }  // namespace moldau::oauth

@@ -18,7 +18,7 @@ task<void> load_in(runtime::Environment& environment, const std::string& store, 
   loaded = co_await load_trust(environment.files(), read_trust(*login));
 }
 
-// The certificates that these options name, where `store` is the file /store.
+// Loads the certificates that `options` specify, with `store` as the contents of /store.
 result<std::string, std::string> load(const std::string& store, const std::string& options) {
   runtime::simulated::World world(7);
   runtime::simulated::Node& node = world.add_node("node");
