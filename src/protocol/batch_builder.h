@@ -36,11 +36,11 @@ class BatchBuilder {
   // Appends a record at the next offset.
   void append(int64_t timestamp_ms, std::optional<ByteView> key, std::optional<ByteView> value,
               std::span<const RecordHeader> headers = {});
-  // Offsets must increase; gaps are allowed, as compaction leaves them.
+  // Offsets must increase; gaps, such as those left by compaction, are allowed.
   void append_at(Offset offset, int64_t timestamp_ms, std::optional<ByteView> key, std::optional<ByteView> value,
                  std::span<const RecordHeader> headers = {});
 
-  // Appends a record that was read, at its offset, which must be at least next_offset().
+  // Appends an existing record at its own offset, which must be at least next_offset().
   void copy(const Record& record);
   [[nodiscard]] Offset next_offset() const { return last_offset_ + 1; }
 

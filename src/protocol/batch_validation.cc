@@ -42,13 +42,14 @@ result<void, BatchRejection> check_what_a_client_states(const RecordBatchHeader&
   const int64_t count_by_offsets = int64_t{header.last_offset_delta} + 1;
   if (count_by_offsets <= 0)
     return invalid(fmt::format("the batch has a last offset delta of {}", header.last_offset_delta));
-  if (header.count <= 0) return invalid(fmt::format("the batch counts {} records", header.count));
+  if (header.count <= 0) return invalid(fmt::format("the batch has an invalid record count of {}", header.count));
   if (count_by_offsets != header.count)
-    return invalid(fmt::format("the batch spans {} offsets and counts {} records", count_by_offsets, header.count));
+    return invalid(
+        fmt::format("the batch spans {} offsets but has a record count of {}", count_by_offsets, header.count));
   if (header.is_control()) return invalid("a client may not write control records");
   if (header.has_producer_id() && header.base_sequence < 0)
-    return invalid(
-        fmt::format("the batch has producer id {} and the sequence {}", header.producer_id, header.base_sequence));
+    return invalid(fmt::format("the batch has producer id {} but an invalid base sequence of {}", header.producer_id,
+                               header.base_sequence));
   return {};
 }
 
@@ -64,7 +65,7 @@ BatchRejection records_rejected(RecordFindings findings) {
   rejected.code = findings.has_timestamp_error ? ErrorCode::invalid_timestamp : ErrorCode::invalid_record;
   rejected.message = findings.has_timestamp_error
                          ? std::string("One or more records have been rejected due to invalid timestamp")
-                         : fmt::format("{} records were refused, the first one because of {}", findings.error_count,
+                         : fmt::format("{} records were rejected; first error: {}", findings.error_count,
                                        findings.errors.front().message);
   rejected.record_errors = std::move(findings.errors);
   return rejected;
@@ -91,15 +92,18 @@ result<Plan, BatchRejection> check_header(ByteView batch, const Append& append, 
     return fail(rejection(ErrorCode::invalid_record, std::move(message)));
   };
   if (append.origin == AppendOrigin::raft_leader && header.leader_epoch != append.epoch)
-    return invalid(fmt::format("the batch has epoch {} where the leader has {}", header.leader_epoch, append.epoch));
+    return invalid(fmt::format("the batch has leader epoch {}, but the current leader epoch is {}", header.leader_epoch,
+                               append.epoch));
   if (append.origin == AppendOrigin::client && header.base_offset != Offset(0))
-    return invalid(fmt::format("the batch has base offset {}, a producer's has 0", header.base_offset));
+    return invalid(
+        fmt::format("the batch has base offset {}, but a produced batch must have base offset 0", header.base_offset));
   MOLDAU_CHECK(check_size(batch.size(), settings));
   if (!is_batch_crc_right(batch) && !MOLDAU_MUTANT("crc-unchecked"))
-    return fail(rejection(ErrorCode::corrupt_message,
-                          fmt::format("the batch has CRC {:#x}, its bytes have {:#x}", header.crc, batch_crc(batch))));
+    return fail(rejection(
+        ErrorCode::corrupt_message,
+        fmt::format("CRC mismatch: the batch has stored CRC {:#x}, computed CRC {:#x}", header.crc, batch_crc(batch))));
   const auto codec = header.codec();
-  if (!codec) return invalid(fmt::format("the batch has the unknown codec {}", header.attributes & codec_mask));
+  if (!codec) return invalid(fmt::format("the batch has unknown compression codec {}", header.attributes & codec_mask));
   if (append.origin == AppendOrigin::client) MOLDAU_CHECK(check_what_a_client_states(header));
 
   Plan plan{.codec = *codec, .wanted = settings.codec.value_or(*codec)};
@@ -170,8 +174,8 @@ result<ValidatedBatch, BatchRejection> validate_records(MutableByteView batch, c
     return ValidatedBatch{.header = read_batch_header(rewritten), .rewritten = std::move(rewritten)};
   }
   if (plan.codec != Codec::none && !findings->has_offsets_in_order)
-    return fail(rejection(ErrorCode::invalid_record,
-                          "the offsets in the compressed batch do not count from 0 in steps of one"));
+    return fail(
+        rejection(ErrorCode::invalid_record, "the offset deltas in the compressed batch are not consecutive from 0"));
   return patched(batch, append, settings, findings->max_timestamp_ms);
 }
 
@@ -187,7 +191,7 @@ result<ByteView, BatchRejection> single_produced_batch(ByteView records, int16_t
   if (!first) return fail(rejection(first.error()));
   if (!*first) return invalid("the Produce request contains no complete batch for a partition");
   if ((*first)->magic != 2)
-    return invalid(fmt::format("a Produce request takes batches of magic 2, not {}", (*first)->magic));
+    return invalid(fmt::format("a Produce request requires batches of magic 2, not {}", (*first)->magic));
   const ByteView batch = (*first)->bytes;
   if (produce_version < first_version_with_zstd && read_batch_header(batch).codec() == Codec::zstd)
     return fail(rejection(ErrorCode::unsupported_compression_type,
@@ -211,7 +215,7 @@ std::optional<result<ValidatedBatch, BatchRejection>> validate_small_batch(Mutab
                                          : small_plain_bytes))
     return std::nullopt;
   const size_t bound_bytes = plan->is_rewritten ? small_rewritten_bytes : small_decompressed_bytes;
-  // Finding this out by trial would decompress most of the batch twice.
+  // Check the declared size first: hitting the limit instead would decompress most of the batch twice.
   if (plan->codec == Codec::zstd && declared_zstd_bytes(batch.subspan(record_batch_header_bytes)) > bound_bytes)
     return std::nullopt;
   bool is_small = true;
@@ -225,7 +229,7 @@ result<ValidatedBatch, BatchRejection> validate_batch(MutableByteView batch, App
                                                       LeaderEpoch epoch, int64_t clock_ms) {
   const Append append{origin, first_offset, epoch, clock_ms};
   MOLDAU_TRY(const Plan plan, check_header(batch, append, settings));
-  // A node with little memory has few threads for this, so one batch must not keep a thread for long.
+  // A node with little memory has few compute threads, so one batch must not occupy a thread for long.
   return validate_records(batch, plan, append, settings,
                           std::min(decompressed_max_bytes, 16 * settings.batch_memory_bytes), nullptr);
 }

@@ -35,12 +35,12 @@ struct BatchRejection {
   std::vector<RecordError> record_errors;
 };
 
-// A further check of a batch that validate_batch() has accepted and prepared. It may run on any thread.
+// An additional check on a batch that validate_batch() has accepted and prepared. It may run on any thread.
 using RecordsCheck = std::function<result<void, BatchRejection>(ByteView batch)>;
 
-// The writer of a batch, which determines the rules for it.
+// The origin of an append, which determines the validation rules.
 enum class AppendOrigin : uint8_t {
-  client,       // must start at offset 0, give a matching record count, and write no control records
+  client,       // must have base offset 0, a consistent record count, and no control records
   coordinator,  // a coordinator of this node: no sequence checks
   raft_leader,  // the metadata log: offsets and epochs are already set
   replication,  // a follower or recovery: accepts every batch, so batch_validation never sees it
@@ -48,8 +48,9 @@ enum class AppendOrigin : uint8_t {
 
 struct ValidationSettings {
   int32_t max_message_bytes = 1048588;
-  int32_t max_decompressed_message_bytes = 2147483639;  // of one record in a compressed batch
-  // Limits the codec's buffer, and a compressed batch that is recompressed now or compacted later: MemoryPlan.
+  int32_t max_decompressed_message_bytes = 2147483639;  // per record in a compressed batch
+  // Limits the codec's buffer, and the decompressed size of a batch that is recompressed now or compacted later. See
+  // MemoryPlan.
   size_t batch_memory_bytes = 256 << 20;
   TimestampType timestamp_type = TimestampType::create_time;
   int64_t timestamp_before_max_ms = std::numeric_limits<int64_t>::max();

@@ -37,7 +37,7 @@ TEST(BatchValidation, sets_offset_epoch_and_timestamp) {
   EXPECT_EQ(read_batch_header(batch).base_offset, Offset(500));
 }
 
-TEST(BatchValidation, names_the_limit_that_a_batch_exceeds) {
+TEST(BatchValidation, size_error_reports_the_limit) {
   Bytes batch = batch_of(3);
   const auto refused = check(batch, {.max_message_bytes = static_cast<int32_t>(batch.size()) - 1});
   ASSERT_FALSE(refused.has_value());
@@ -46,7 +46,7 @@ TEST(BatchValidation, names_the_limit_that_a_batch_exceeds) {
   EXPECT_TRUE(check(batch, {.max_message_bytes = static_cast<int32_t>(batch.size())}).has_value());
 }
 
-TEST(BatchValidation, limits_a_record_of_a_compressed_batch) {
+TEST(BatchValidation, limits_record_size_in_compressed_batch) {
   for (const Codec codec : {Codec::none, Codec::gzip, Codec::zstd}) {
     for (const std::optional<Codec> wanted : {std::optional<Codec>(), std::optional(Codec::lz4)}) {
       BatchBuilder builder({.codec = codec});
@@ -75,7 +75,7 @@ TEST(BatchValidation, log_append_time_uses_the_clock) {
   }
 }
 
-TEST(BatchValidation, a_compacted_topic_refuses_records_without_a_key) {
+TEST(BatchValidation, compacted_topic_rejects_records_without_a_key) {
   for (const Codec codec : {Codec::none, Codec::zstd}) {
     BatchBuilder builder({.codec = codec});
     builder.append(clock_ms, as_bytes("key"), as_bytes("value"));
@@ -165,7 +165,7 @@ TEST(BatchValidation, a_decompression_bomb_is_not_recompressed) {
   }
 }
 
-TEST(BatchValidation, only_coordinators_write_control_batches_and_these_stay_uncompressed) {
+TEST(BatchValidation, control_batches_are_coordinator_only_and_stay_uncompressed) {
   BatchBuilder builder({.is_transactional = true, .is_control = true});
   builder.append(clock_ms, as_bytes(std::string_view("\0\0\0\1", 4)), as_bytes(std::string_view("\0\0\0\0\0\0", 6)));
   Bytes batch = builder.finish();
@@ -197,22 +197,22 @@ TEST(BatchValidation, lists_a_limited_number_of_record_errors) {
   EXPECT_THAT(refused.error().message, HasSubstr("5000"));
 }
 
-TEST(BatchValidation, a_compacted_topic_takes_no_batch_that_compaction_could_not_hold) {
+TEST(BatchValidation, compacted_topic_rejects_batch_too_large_to_compact) {
   constexpr size_t memory_bytes = 1 << 20;
   for (const bool is_compacted : {false, true}) {
     const ValidationSettings settings{.batch_memory_bytes = memory_bytes, .is_compacted = is_compacted};
     Bytes few = batch_of(5'000, {.codec = Codec::gzip});
     EXPECT_TRUE(check(few, settings).has_value());
-    Bytes many = batch_of(20'000, {.codec = Codec::gzip});  // their bytes alone would fit
+    Bytes many = batch_of(20'000, {.codec = Codec::gzip});  // would fit without the per-record overhead
     const auto checked = check(many, settings);
     EXPECT_EQ(checked ? ErrorCode::none : checked.error().code,
               is_compacted ? ErrorCode::message_too_large : ErrorCode::none);
   }
 }
 
-TEST(BatchValidation, a_zstd_window_is_limited_only_as_far_as_it_is_used) {
+TEST(BatchValidation, only_used_part_of_zstd_window_counts_toward_limit) {
   const auto batch_with = [](size_t value_bytes) {
-    BatchBuilder builder({.codec = Codec::zstd});  // its window has 2 MiB
+    BatchBuilder builder({.codec = Codec::zstd});  // uses a 2 MiB window
     builder.append(clock_ms, std::nullopt, Bytes(value_bytes));
     return builder.finish();
   };

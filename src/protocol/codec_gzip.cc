@@ -35,7 +35,7 @@ class Deflater {
   ~Deflater() { deflateEnd(&stream_); }
   Deflater(const Deflater&) = delete;
   Deflater& operator=(const Deflater&) = delete;
-  static bool is_worth_keeping() { return true; }  // it has about 260 KiB at every level
+  static bool is_worth_keeping() { return true; }  // about 260 KiB at every level
 
   z_stream& begin(int level) {
     if (level_ == level) {
@@ -79,7 +79,7 @@ class Gzip : public Decompressor {
       is_finished_ = !begins_member(rest_);
       if (!is_finished_) inflateReset(&stream_);
     } else if (outcome != Z_OK) {
-      error_ = outcome == Z_BUF_ERROR ? "the gzip stream ends too early" : "the bytes are not a gzip stream";
+      error_ = outcome == Z_BUF_ERROR ? "the gzip stream is truncated" : "invalid gzip stream";
     }
   }
 

@@ -1,6 +1,6 @@
-// LZ4 frames as Kafka reads them: one frame of independent blocks, without a dictionary. Like Kafka, ignores the
-// content checksum, the content size and any bytes after the frame. The library's own reader of frames would
-// allocate the block size that a frame declares, which is 4 MiB for Go's clients even with one record.
+// LZ4 frames as Kafka reads them: one frame of independent blocks, without a dictionary. Like Kafka, this ignores the
+// content checksum, the content size and any trailing bytes. We avoid the library's frame decoder because it allocates
+// the declared block size, which is 4 MiB for Go clients even with a single record.
 #include <lz4.h>
 #include <lz4frame.h>
 #include <xxhash.h>
@@ -37,15 +37,15 @@ bool has_flag(ByteView frame, std::byte flag) { return (frame[flags_at] & flag) 
 size_t header_bytes(ByteView frame) { return smallest_header_bytes + (has_flag(frame, content_size_flag) ? 8 : 0); }
 
 const char* refuse_header(ByteView frame) {
-  if (frame.size() < smallest_header_bytes) return "the lz4 frame ends too early";
-  if (load_little_endian(frame) != frame_magic) return "the bytes do not begin an lz4 frame";
-  if (has_flag(frame, dictionary_flag)) return "the lz4 frame wants a dictionary";
+  if (frame.size() < smallest_header_bytes) return "the lz4 frame is truncated";
+  if (load_little_endian(frame) != frame_magic) return "invalid lz4 frame magic";
+  if (has_flag(frame, dictionary_flag)) return "the lz4 frame requires a dictionary";
   if (!has_flag(frame, independent_blocks_flag)) return "the lz4 frame has linked blocks";
-  if (frame.size() < header_bytes(frame)) return "the lz4 frame ends too early";
+  if (frame.size() < header_bytes(frame)) return "the lz4 frame is truncated";
   return nullptr;
 }
 
-// Null if the version, a reserved bit, the code of the size or the header's checksum is wrong.
+// Returns null if the version, a reserved bit, the block size code or the header checksum is invalid.
 std::optional<size_t> declared_block_bytes(ByteView frame) {
   const size_t checksum_at = header_bytes(frame) - 1;
   const auto checksum = static_cast<std::byte>(XXH32(&frame[flags_at], checksum_at - flags_at, 0) >> 8);
@@ -68,10 +68,10 @@ class Lz4 : public Decompressor {
   }
 
  private:
-  static constexpr const char* malformed = "the bytes are not an lz4 frame";
-  static constexpr const char* truncated = "the lz4 frame ends too early";
+  static constexpr const char* malformed = "invalid lz4 frame";
+  static constexpr const char* truncated = "the lz4 frame is truncated";
 
-  // This and the next two return an error or null.
+  // This function and the next two return an error message, or null on success.
   const char* read_header() {
     if (const char* error = refuse_header(frame_)) return error;
     const auto declared = declared_block_bytes(frame_);
@@ -100,7 +100,7 @@ class Lz4 : public Decompressor {
     return nullptr;
   }
 
-  // A block does not state its size. No byte expands to more than 255, and most blocks stay far below that.
+  // A block does not store its decompressed size. The ratio is at most 255, and usually far lower.
   const char* expand(ByteView block, MutableByteView to) {
     const size_t max_bytes = std::min(block_max_bytes_, 255 * block.size());
     const bool may_fit_recycled = max_bytes > recycled_max_bytes && block.size() < recycled_max_bytes / 2;
@@ -121,7 +121,7 @@ class Lz4 : public Decompressor {
   ByteView rest_;
   size_t block_max_bytes_ = 0;
   BlockBuffer buffer_;
-  ByteView block_;  // what has not been returned yet
+  ByteView block_;  // decompressed bytes not yet returned
   bool is_finished_ = false;
   const char* error_ = nullptr;
 };

@@ -46,7 +46,7 @@ class Snappy : public Decompressor {
     if (rest_.size() < sizeof(int32_t)) return false;
     const auto length = load_be<int32_t>(rest_.data());
     rest_ = rest_.subspan(sizeof length);
-    if (length < 0 || length > chunk_max_bytes) return broken("a snappy chunk has an impossible length");
+    if (length < 0 || length > chunk_max_bytes) return broken("a snappy chunk has an invalid length");
     if (static_cast<size_t>(length) > rest_.size()) return broken("the snappy stream ends inside a chunk");
     return uncompress(static_cast<size_t>(length));
   }
@@ -55,11 +55,11 @@ class Snappy : public Decompressor {
     const auto* from = reinterpret_cast<const char*>(rest_.data());
     size_t uncompressed = 0;
     if (!snappy::GetUncompressedLength(from, length, &uncompressed) || uncompressed > length * ratio_max)
-      return broken("a snappy block states an impossible size");
+      return broken("a snappy block declares an invalid size");
     if (uncompressed > max_block_bytes_) return broken("a snappy block is too large", true);
     const MutableByteView room = buffer_->resize(uncompressed);
     if (!snappy::RawUncompress(from, length, reinterpret_cast<char*>(room.data())))
-      return broken("the bytes are not a snappy block");
+      return broken("invalid snappy block");
     block_ = room;
     rest_ = rest_.subspan(length);
     return true;
@@ -73,7 +73,7 @@ class Snappy : public Decompressor {
   ByteView rest_;
   size_t max_block_bytes_;
   BlockBuffer buffer_;
-  ByteView block_;  // what has not been returned yet
+  ByteView block_;  // decompressed bytes not yet returned
   bool is_begun_ = false;
   std::optional<CompressionError> error_;
 };

@@ -1,9 +1,9 @@
 // zstd. Accepts several consecutive frames, including skippable ones; any other data after a frame is an error.
 //
-// The library's stream allocates the window that a frame declares, and once reused, what it accepts depends on the
-// windows of earlier frames. So ZstdFrame reads what clients usually send, with a recycled context and buffer. A new
-// ZstdStream reads everything else, and decides what is an error.
-#define ZSTD_STATIC_LINKING_ONLY  // for decompression block by block
+// The library's streaming decoder allocates the window that a frame declares, and when it is reused, its behavior
+// depends on the window sizes of earlier frames. So ZstdFrame is a fast path for typical client data, with a recycled
+// context and buffer. Everything else falls back to a fresh ZstdStream, which has the final say on errors.
+#define ZSTD_STATIC_LINKING_ONLY  // for block-by-block decompression
 #include <zstd.h>
 
 #include <algorithm>
@@ -37,7 +37,7 @@ class ZstdStream : public Decompressor {
   result<size_t, CompressionError> read(MutableByteView to) override {
     while (true) {
       if (error_ != nullptr) return fail(CompressionError{error_});
-      // The highest levels announce a window of 128 MiB whatever they compress. Only the used part takes memory.
+      // The highest levels declare a 128 MiB window regardless of the input size. Only the used part consumes memory.
       if (output_bytes_ > max_window_bytes_ && ZSTD_sizeof_DStream(stream_) > max_window_bytes_)
         return fail(CompressionError{"the zstd window is too large", true});
       if (rest_.empty() && is_between_frames_) return 0;
@@ -49,18 +49,18 @@ class ZstdStream : public Decompressor {
       ZSTD_outBuffer out{to.data(), to.size(), 0};
       const size_t outcome = ZSTD_decompressStream(stream_, &out, &in);
       if (ZSTD_isError(outcome)) {
-        error_ = "the bytes are not a zstd stream";
+        error_ = "invalid zstd stream";
         continue;
       }
       rest_ = rest_.subspan(in.pos);
       is_between_frames_ = outcome == 0;
       output_bytes_ += out.pos;
       if (is_between_frames_ && !is_declared_size(output_bytes_ - frame_start_, declared_bytes_)) {
-        error_ = "a zstd frame does not have the size that it declares";
+        error_ = "a zstd frame does not match its declared content size";
         continue;
       }
       if (out.pos > 0) return out.pos;
-      if (in.pos == 0 && !is_between_frames_) error_ = "the zstd stream ends too early";
+      if (in.pos == 0 && !is_between_frames_) error_ = "the zstd stream is truncated";
     }
   }
 
@@ -68,8 +68,8 @@ class ZstdStream : public Decompressor {
   ByteView rest_;
   size_t max_window_bytes_;
   size_t output_bytes_ = 0;
-  size_t frame_start_ = 0;                 // in the output
-  unsigned long long declared_bytes_ = 0;  // by the current frame
+  size_t frame_start_ = 0;                 // position in the output
+  unsigned long long declared_bytes_ = 0;  // content size of the current frame
   ZSTD_DStream* stream_;
   bool is_between_frames_ = true;
   const char* error_ = nullptr;
@@ -89,12 +89,12 @@ struct ZstdEncoder {
   std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context{ZSTD_createCCtx(), ZSTD_freeCCtx};
 };
 
-// A single valid frame, as long as the used part of its window fits into the recycled buffer.
+// Decodes a single valid frame, provided that the used part of its window fits in the recycled buffer.
 class ZstdFrame {
  public:
   ZstdFrame(ByteView compressed, size_t max_window_bytes) : rest_(compressed), max_window_bytes_(max_window_bytes) {}
 
-  // Like Decompressor::read. Null if the data turns out to be anything else.
+  // Like Decompressor::read, but returns null if the fast path cannot handle the data.
   std::optional<size_t> read(MutableByteView to) {
     if (!std::exchange(has_begun_, true) && !begin(to)) return std::nullopt;
     while (block_.empty() && !rest_.empty())
@@ -109,7 +109,7 @@ class ZstdFrame {
         ZSTD_findFrameCompressedSize(rest_.data(), rest_.size()) != rest_.size())
       return false;
     if (header_.frameContentSize > to.size()) return divide_buffer() && !ZSTD_isError(ZSTD_decompressBegin(context()));
-    // A single pass checks less, so take it only where the stream does.
+    // Single-pass decompression validates less, so use it only when the streaming decoder would too.
     const size_t size = ZSTD_decompressDCtx(context(), to.data(), to.size(), rest_.data(), rest_.size());
     if (ZSTD_isError(size)) return false;
     block_ = to.first(size);
@@ -117,10 +117,11 @@ class ZstdFrame {
     return true;
   }
 
-  // Where the stream goes around a ring, we alternate between two halves. That permits the same offsets, but none of
-  // them reaches the leftovers that the library writes ahead of its output, which may stem from another batch.
+  // The streaming decoder uses a ring buffer; we alternate between two halves instead. This permits the same match
+  // offsets, but no match can reach the scratch bytes that the library writes past its output, which may come from
+  // another batch.
   bool divide_buffer() {
-    constexpr size_t gap_bytes = 64;  // the library would take adjacent halves for one
+    constexpr size_t gap_bytes = 64;  // the library would treat adjacent halves as one buffer
     constexpr size_t usual_ratio_max = 8;
     const size_t ring_bytes = ZSTD_decodingBufferSize_min(header_.windowSize, header_.frameContentSize);
     if (ring_bytes < header_.frameContentSize && 2 * ring_bytes + gap_bytes <= recycled_max_bytes) {
@@ -165,7 +166,7 @@ class ZstdFrame {
   MutableByteView half_;
   MutableByteView other_half_;  // empty if the whole content has to fit into half_
   size_t used_bytes_ = 0;       // of half_
-  ByteView block_;              // what has not been returned yet
+  ByteView block_;              // decompressed bytes not yet returned
   size_t output_bytes_ = 0;
   bool has_begun_ = false;
 };
@@ -189,7 +190,7 @@ class Zstd : public Decompressor {
     while (ahead_bytes_ > 0) {
       std::byte skipped[4096];
       MOLDAU_TRY(const size_t got, stream_->read({skipped, std::min(sizeof skipped, ahead_bytes_)}));
-      if (got == 0) return fail(CompressionError{"the bytes are not a zstd stream"});
+      if (got == 0) return fail(CompressionError{"invalid zstd stream"});
       ahead_bytes_ -= got;
     }
     return stream_->read(to);
@@ -200,7 +201,7 @@ class Zstd : public Decompressor {
   size_t max_window_bytes_;
   std::optional<ZstdFrame> frame_;
   std::optional<ZstdStream> stream_;
-  size_t ahead_bytes_ = 0;  // how much more the caller has read than stream_ has
+  size_t ahead_bytes_ = 0;  // already returned by frame_; stream_ must skip them
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The codecs behind protocol/compression.h, one source each. Internal to protocol/.
+// The codec implementations for protocol/compression.h, one per source file. Internal to protocol/.
 #pragma once
 
 #include <algorithm>
@@ -11,11 +11,12 @@
 
 namespace moldau::protocol {
 
-// For decompressed blocks. The codecs of a thread share one.
+// A buffer for decompressed blocks, shared by all codecs on a thread.
 inline constexpr size_t recycled_max_bytes = 1 << 20;
 using BlockBuffer = Recycled<ScratchBuffer<recycled_max_bytes>>;
 
-// Moves as many bytes as fit from the front of `from`, unless they were decompressed in place. Returns their number.
+// Consumes as many bytes of `from` as fit in `to`, copying them unless they were decompressed in place. Returns the
+// byte count.
 inline size_t move_front(ByteView& from, MutableByteView to) {
   const size_t count = std::min(from.size(), to.size());
   if (from.data() != to.data()) std::copy_n(from.begin(), count, to.begin());
@@ -28,10 +29,10 @@ std::unique_ptr<Decompressor> open_snappy(ByteView compressed, size_t max_buffer
 std::unique_ptr<Decompressor> open_lz4(ByteView compressed);
 std::unique_ptr<Decompressor> open_zstd(ByteView compressed, size_t max_buffer_bytes);
 
-// The decompressed size that the first frame claims; 0 if it claims none.
+// The content size declared by the first frame, or 0 if it declares none.
 size_t declared_zstd_bytes(ByteView compressed);
 
-// Corrects the header checksum of an LZ4 frame: the oldest clients computed it wrongly, and magic 0 requires that
+// Fixes the header checksum of an LZ4 frame. Early clients computed it incorrectly, and magic 0 preserves that bug
 // (KIP-57).
 Bytes with_right_lz4_header(ByteView frame);
 

@@ -1,4 +1,4 @@
-// Frames that declare more than they hold, and the reuse of contexts and buffers.
+// Frames that declare oversized blocks or windows, and the reuse of contexts and buffers.
 #include "protocol/codecs.h"
 
 #include <gtest/gtest.h>
@@ -47,7 +47,7 @@ Bytes streamed_zstd(ByteView bytes, int window_log) {
   Bytes out(ZSTD_compressBound(bytes.size()));
   out.resize(ZSTD_compress2(context, out.data(), out.size(), bytes.data(), bytes.size()));
   ZSTD_freeCCtx(context);
-  out[5] = static_cast<std::byte>((window_log - 10) << 3);  // the library has shrunk it to the content
+  out[5] = static_cast<std::byte>((window_log - 10) << 3);  // the library shrank the window to the content size
   return out;
 }
 
@@ -63,7 +63,7 @@ bool restores(Codec codec, ByteView compressed, ByteView bytes) {
   return back && equal(*back, bytes);
 }
 
-TEST(Codecs, a_second_batch_allocates_no_context_and_no_buffer) {
+TEST(Codecs, second_batch_reuses_context_and_buffer) {
   for (const size_t size : {300U, 170'000U})
     for (const auto& [codec, compressed] : every_framing(numbered_lines(size)))
       for (const bool is_second : {false, true}) {
@@ -77,7 +77,7 @@ TEST(Codecs, a_second_batch_allocates_no_context_and_no_buffer) {
       }
 }
 
-TEST(Codecs, data_may_outgrow_the_recycled_buffer_but_the_thread_keeps_no_more) {
+TEST(Codecs, oversized_buffers_are_not_retained) {
   const Bytes bytes = numbered_lines(5 << 20);
   const int64_t before = heap_bytes();
   for (const auto& [codec, compressed] : every_framing(bytes))
@@ -96,7 +96,7 @@ TEST(Codecs, an_error_does_not_affect_the_next_batch) {
     }
 }
 
-TEST(Codecs, decompressors_of_one_thread_may_overlap) {
+TEST(Codecs, decompressors_can_be_interleaved_on_one_thread) {
   const Bytes bytes = numbered_lines(200'000);
   const Bytes other = numbered_lines(200'000, 500);
   for (const auto& [codec, compressed] : every_framing(bytes)) {
@@ -122,8 +122,8 @@ TEST(Codecs, compression_does_not_depend_on_earlier_batches_or_levels) {
   }
 }
 
-// The library accepts a match with offset 0, which names the bytes that it is about to write.
-TEST(Codecs, an_lz4_match_cannot_copy_what_the_buffer_held) {
+// The library accepts a match with offset 0, which refers to the bytes that it is about to write.
+TEST(Codecs, lz4_match_cannot_leak_stale_buffer_contents) {
   const Bytes frame = from_hex(
       "04224d18604082"
       "12000000"
@@ -138,18 +138,18 @@ TEST(Codecs, an_lz4_match_cannot_copy_what_the_buffer_held) {
   }
 }
 
-TEST(Codecs, zstd_refuses_a_window_beyond_kafkas_limit) {
+TEST(Codecs, zstd_rejects_window_above_kafka_limit) {
   EXPECT_FALSE(decompress(Codec::zstd, streamed_zstd(numbered_lines(300), 28), 1 << 20).has_value());
 }
 
-TEST(Codecs, zstd_tells_only_a_size_that_is_declared) {
+TEST(Codecs, zstd_reports_content_size_only_if_declared) {
   const Bytes bytes = numbered_lines(300);
   EXPECT_EQ(declared_zstd_bytes(compress(Codec::zstd, bytes)), 300U);
   EXPECT_EQ(declared_zstd_bytes(streamed_zstd(bytes, 21)), 0U);
   EXPECT_EQ(declared_zstd_bytes(bytes), 0U);
 }
 
-TEST(Codecs, zstd_refuses_a_frame_that_is_shorter_than_it_declares) {
+TEST(Codecs, zstd_rejects_frame_shorter_than_declared) {
   const auto frame = [](std::string size) { return from_hex("28b52ffda0" + size + "28000068656c6c6f010000"); };
   EXPECT_TRUE(decompress(Codec::zstd, frame("05000000"), 1 << 20).has_value());
   EXPECT_FALSE(decompress(Codec::zstd, frame("00000200"), 1 << 20).has_value());

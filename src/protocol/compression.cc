@@ -72,7 +72,7 @@ result<Bytes, CompressionError> decompress(Codec codec, ByteView compressed, siz
   }
   std::byte beyond{};
   MOLDAU_TRY(const size_t got, source->read(MutableByteView(&beyond, 1)));
-  if (got != 0) return fail(CompressionError{"decompressed beyond the limit", true});
+  if (got != 0) return fail(CompressionError{"the decompressed size exceeds the limit", true});
   return bytes;
 }
 

@@ -24,20 +24,20 @@ enum class Codec : uint8_t { none = 0, gzip = 1, snappy = 2, lz4 = 3, zstd = 4 }
 [[nodiscard]] std::optional<Codec> codec_of_attributes(int16_t attributes);
 
 struct CompressionError {
-  std::string_view what;      // describes the error; static text
+  std::string_view what;      // a static string
   bool is_too_large = false;  // the data may be valid, but needs more memory than allowed
 };
 
 class Decompressor {
  public:
   virtual ~Decompressor() = default;
-  // Writes at least one byte to `to`, which must not be empty, and returns their number; 0 at the end of the data. An
-  // error repeats on every later call.
+  // Writes at least one byte to `to`, which must not be empty, and returns the byte count; 0 at the end of the data.
+  // Errors are sticky.
   [[nodiscard]] virtual result<size_t, CompressionError> read(MutableByteView to) = 0;
 };
 
-// `compressed` must outlive the decompressor, which reads nothing before the first read(). It fails rather than
-// fill more than `max_buffer_bytes` with one Snappy block or zstd window, whose sizes the producer chooses.
+// `compressed` must outlive the decompressor, which reads nothing before the first read(). It fails if a Snappy block
+// or zstd window, whose size the producer controls, would need more than `max_buffer_bytes`.
 [[nodiscard]] std::unique_ptr<Decompressor> open_decompressor(Codec codec, ByteView compressed,
                                                               size_t max_buffer_bytes = SIZE_MAX);
 

@@ -18,7 +18,7 @@ Bytes sample(size_t size) {
   return bytes;
 }
 
-TEST(Compression, restores_data_of_any_size) {
+TEST(Compression, round_trips_data_of_any_size) {
   for (const Codec codec : codecs)
     for (const size_t size : {size_t{1}, size_t{100}, size_t{32768}, size_t{65536}, size_t{65537}, size_t{1'000'000}}) {
       const Bytes bytes = sample(size);
@@ -28,7 +28,7 @@ TEST(Compression, restores_data_of_any_size) {
     }
 }
 
-TEST(Compression, reads_in_steps_of_any_size) {
+TEST(Compression, supports_small_reads) {
   const Bytes bytes = sample(100'000);
   for (const Codec codec : codecs) {
     const Bytes compressed = compress(codec, bytes);
@@ -42,7 +42,7 @@ TEST(Compression, reads_in_steps_of_any_size) {
       back.insert(back.end(), step, step + *got);
     }
     EXPECT_EQ(back, bytes) << codec_name(codec);
-    EXPECT_EQ(*source->read(step), 0U) << "the end is final";
+    EXPECT_EQ(*source->read(step), 0U) << "EOF is sticky";
   }
 }
 
@@ -55,7 +55,7 @@ TEST(Compression, every_truncation_is_a_permanent_error) {
       Bytes to(4096);
       auto got = source->read(to);
       while (got && *got > 0) got = source->read(to);
-      EXPECT_FALSE(got.has_value()) << codec_name(codec) << " cut to " << length;
+      EXPECT_FALSE(got.has_value()) << codec_name(codec) << " truncated to " << length;
       EXPECT_FALSE(source->read(to).has_value());
     }
   }
@@ -75,7 +75,7 @@ TEST(Compression, a_snappy_block_may_not_claim_an_impossible_size) {
   EXPECT_FALSE(decompress(Codec::snappy, from_hex("808080800400000000"), size_t{1} << 31).has_value());
 }
 
-TEST(Compression, uses_the_names_of_compression_type) {
+TEST(Compression, codec_names_match_compression_type_config) {
   for (const Codec codec : codecs) EXPECT_EQ(parse_codec(codec_name(codec)), codec);
   EXPECT_EQ(parse_codec("uncompressed"), Codec::none);
   EXPECT_EQ(parse_codec("brotli"), std::nullopt);

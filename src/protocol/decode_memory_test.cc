@@ -47,7 +47,8 @@ TEST(DecodeMemory, a_one_megabyte_produce_request_takes_less_than_four_kibibytes
 }
 
 TEST(DecodeMemory, a_count_alone_allocates_no_memory) {
-  // The count says 900,000 topics, and the frame is large enough for them, but the first one is already invalid (null).
+  // The count claims 450,000 topics, and the frame is large enough for them, but the first one is already invalid
+  // (null).
   Bytes encoded(1'000'000);
   store_be<int32_t>(encoded.data(), 450'000);
   store_be<int16_t>(encoded.data() + 4, -1);

@@ -53,7 +53,7 @@ result<bool, BatchError> DecompressedBytes::ends_here() {
   return *got == 0;
 }
 
-// Doubles the window when full, and never allocates what a length merely claims.
+// Doubles the window when it is full, rather than allocating based on an untrusted length.
 result<void, BatchError> DecompressedBytes::read_more(size_t wanted) {
   if (begin_ > 0) {
     std::copy(window_.begin() + static_cast<ptrdiff_t>(begin_), window_.begin() + static_cast<ptrdiff_t>(end_),
@@ -61,7 +61,7 @@ result<void, BatchError> DecompressedBytes::read_more(size_t wanted) {
     end_ -= begin_;
     begin_ = 0;
   }
-  if (end_ == window_.size()) {  // which is less than `wanted`
+  if (end_ == window_.size()) {  // full, but smaller than `min_bytes`
     const size_t size = std::max(window_first_bytes, std::min({end_ * 2, wanted, end_ + left_bytes_ + 1}));
     window_ = buffer_->resize(size, end_);
   }

@@ -1,5 +1,5 @@
-// A window over the decompressed bytes of a batch, for reading or skipping records. It holds the requested bytes and at
-// most one read more.
+// A sliding window over the decompressed bytes of a batch, for reading or skipping records. It holds the requested
+// bytes plus at most one extra read.
 #pragma once
 
 #include <memory>
@@ -38,7 +38,7 @@ class DecompressedBytes {
   bool is_at_end_ = false;
 };
 
-// Refuses a record that is larger than the topic allows; `size` is what stands before it in the decompressed data.
+// Rejects a record that exceeds the topic's max.decompressed.message.bytes; `size` is the record's length prefix.
 [[nodiscard]] result<void, BatchError> check_record_size(int32_t size, int32_t max_record_bytes);
 
 }  // namespace moldau::protocol

@@ -91,7 +91,8 @@ result<LegacyBatch, BatchError> read_legacy_batch(ByteView bytes, size_t max_byt
   const auto attributes = load_be<int8_t>(bytes.data() + legacy_magic_at + 1);
   const auto codec = codec_of_attributes(attributes);
   if (!codec)
-    return fail(BatchError{BatchError::Reason::unknown_codec, fmt::format("the unknown codec {}", attributes & 7)});
+    return fail(
+        BatchError{BatchError::Reason::unknown_codec, fmt::format("unknown compression codec {}", attributes & 7)});
   if (*codec == Codec::zstd) return fail(malformed_message("zstd is not allowed in magic 0 and 1"));
   batch.codec = *codec;
   batch.crc = load_be<uint32_t>(bytes.data() + legacy_crc_at);
@@ -129,7 +130,7 @@ result<LegacyBatch, BatchError> read_convertible_batch(ByteView batch, size_t ma
   Offset previous(-1);
   for (const LegacyRecord& record : read.records) {
     if (record.offset <= previous || record.offset > read.last_offset || record.offset - read.base_offset() > INT32_MAX)
-      return fail(malformed_message("a message with a negative, repeated or distant offset"));
+      return fail(malformed_message("a message with a negative, non-increasing or out-of-range offset"));
     previous = record.offset;
   }
   return read;

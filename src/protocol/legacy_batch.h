@@ -41,7 +41,7 @@ struct LegacyBatch {
 [[nodiscard]] result<LegacyBatch, BatchError> read_legacy_batch(ByteView batch,
                                                                 size_t max_bytes = decompressed_max_bytes);
 
-// Also fails if a record is incomplete, or if the offsets do not increase as those of one batch of magic 2 must.
+// Also fails if a record is incomplete, or if the offsets would not be valid in a single v2 batch.
 [[nodiscard]] result<LegacyBatch, BatchError> read_convertible_batch(ByteView batch, size_t max_bytes);
 // Returns the same records as an uncompressed batch of magic 2. Fails like read_convertible_batch().
 [[nodiscard]] result<Bytes, BatchError> convert_legacy_batch(ByteView batch, size_t max_bytes);

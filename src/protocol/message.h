@@ -1,4 +1,4 @@
-// The basis of all generated message headers: field types, and forward declarations for the codec.
+// Common definitions for all generated message headers: field types, and forward declarations for the codec.
 //
 // A message is one struct for all versions; its members have Kafka's defaults. Include protocol/reader.h to decode
 // messages, protocol/writer.h to encode them, protocol/json/message_types.h to print them.

@@ -85,7 +85,7 @@ TEST(Message, null_is_accepted_only_in_nullable_versions) {
   EXPECT_FALSE(decode<MetadataRequest>(from_hex("fffffffe"), 1)->topics.has_value()) << "Kafka treats -2 as null too";
 }
 
-TEST(Message, an_unsupported_version_is_refused) {
+TEST(Message, rejects_unsupported_version) {
   EXPECT_EQ(decode<ProduceRequest>(Bytes(100), 2).error().reason, Reason::unsupported_version);
   EXPECT_EQ(decode<ProduceRequest>(Bytes(100), 14).error().reason, Reason::unsupported_version);
 }
@@ -112,7 +112,7 @@ TEST(Message, unknown_tagged_fields_are_kept_in_order) {
   EXPECT_EQ(*decode<RequestHeader>(encoded, 2), header);
 }
 
-TEST(Message, an_error_code_that_kafka_lacks_is_kept) {
+TEST(Message, preserves_unknown_error_code) {
   const Bytes encoded = from_hex("270f00000000");
   const auto decoded = decode<ApiVersionsResponse>(encoded, 0);
   ASSERT_TRUE(decoded.has_value()) << decoded.error().to_string();
@@ -120,7 +120,7 @@ TEST(Message, an_error_code_that_kafka_lacks_is_kept) {
   EXPECT_EQ(encode_to_bytes(*decoded, 0), encoded);
 }
 
-TEST(Message, an_error_message_that_quotes_too_much_is_shortened) {
+TEST(Message, truncates_oversized_error_message) {
   ProduceResponse response;
   auto& partition = response.responses.emplace_back().partition_responses.emplace_back();
   partition.error_message = "invalid name: " + std::string(32'767, 'n');
@@ -197,7 +197,7 @@ TEST(Message, a_size_beyond_int32_fails_the_encoding) {
   EXPECT_TRUE(writer.failed());
 }
 
-TEST(Message, elements_weigh_as_much_as_the_names_that_they_share) {
+TEST(Message, element_weight_includes_enclosing_names) {
   const auto weight = [](size_t name_bytes, size_t limit) -> std::optional<size_t> {
     ProduceRequest request;
     request.topic_data.resize(2);
@@ -210,7 +210,7 @@ TEST(Message, elements_weigh_as_much_as_the_names_that_they_share) {
     return std::nullopt;
   };
   const size_t heavy = *weight(1000, SIZE_MAX);
-  EXPECT_EQ(heavy - *weight(0, SIZE_MAX), 101U * 1000) << "the name, and once for each partition of its own topic";
+  EXPECT_EQ(heavy - *weight(0, SIZE_MAX), 101U * 1000) << "the name counts once, plus once per partition of its topic";
   EXPECT_EQ(weight(1000, heavy), heavy);
   EXPECT_EQ(weight(1000, heavy - 1), std::nullopt);
 }

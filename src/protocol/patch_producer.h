@@ -1,4 +1,5 @@
-// For idempotent producers (KIP-98), which know a batch's sequence only when they send it.
+// Sets the producer fields of a finished batch, for idempotent producers (KIP-98), which assign the sequence number at
+// send time.
 #pragma once
 
 #include "protocol/record_batch.h"

@@ -23,8 +23,7 @@ std::string DecodeError::to_string() const {
     case Reason::count_over_limit:
       return fmt::format("at byte {}: a count of {} is over the limit", position, value);
     case Reason::too_heavy:
-      return fmt::format("at byte {}: it has too many or too long elements, which take more than {} bytes of memory",
-                         position, value);
+      return fmt::format("at byte {}: the decoded elements would take more than {} bytes of memory", position, value);
     case Reason::varint_too_long:
       return fmt::format("at byte {}: a varint is too long", position);
     case Reason::tagged_field_size:
@@ -90,7 +89,7 @@ std::optional<ByteView> Reader::sized_bytes(int32_t length, bool nullable) {
   return take(static_cast<size_t>(length));
 }
 
-// For bytes that are about to be copied.
+// Adds the weight of bytes that are about to be copied.
 std::optional<ByteView> Reader::weighed(std::optional<ByteView> bytes) {
   if (bytes) add_weight(bytes->size());
   return failed_ ? std::nullopt : bytes;

@@ -5,10 +5,10 @@
 // stays proportional to the frame. Strings and byte arrays are copied; records are views into the bytes, which must
 // outlive them.
 //
-// Proportional is not small: an element of one byte becomes a struct, and a handler's result for it repeats the name of
-// its topic. So the reader adds up a weight, and fails beyond a limit. A string or byte array weighs its length. An
-// element weighs its size in memory, at least min_element_weight_bytes, plus the strings that precede it in the structs
-// around it.
+// Proportional memory can still be large: a one-byte element becomes a struct, and the handler's result for it repeats
+// the topic name. So the reader also accumulates a weight, an estimate of this memory, and fails above a limit. The
+// weight of a string or byte array is its length. The weight of an element is its in-memory size (at least
+// min_element_weight_bytes) plus the lengths of the preceding strings in its enclosing structs.
 //
 // Like Kafka, it accepts any negative length as null, any non-zero byte as true, excess bits in the last byte of a
 // varint, tagged fields in any order, and trailing bytes after the message.
@@ -27,9 +27,9 @@
 
 namespace moldau::protocol {
 
-// As in Kafka from 4.4 on, whatever the size of the frame.
+// The same limits as in Kafka 4.4 and later, regardless of the frame size.
 inline constexpr int32_t max_array_elements = 1'000'000;
-inline constexpr uint32_t max_tagged_fields = 10'000;  // of one struct
+inline constexpr uint32_t max_tagged_fields = 10'000;  // per struct
 
 inline constexpr size_t min_element_weight_bytes = 64;
 
@@ -38,16 +38,16 @@ struct DecodeError {
     truncated,            // value: the number of bytes requested
     null_not_allowed,     // a negative length in a version where the field is not nullable
     length_too_large,     // value: the length
-    count_too_large,      // value: the count, for which the remaining bytes are too few
+    count_too_large,      // value: the count, which cannot fit in the remaining bytes
     count_over_limit,     // value: the count, which exceeds max_array_elements or max_tagged_fields
-    too_heavy,            // value: the limit of the weight, in bytes
+    too_heavy,            // value: the weight limit, in bytes
     varint_too_long,      // more than 5 bytes, or 10 for 64-bit numbers
     tagged_field_size,    // value: the declared size of a known tagged field, which differs from its actual size
     unsupported_version,  // value: the version
     malformed,            // any other format error
   };
   Reason reason = Reason::malformed;
-  size_t position = 0;  // where in the bytes
+  size_t position = 0;  // byte offset in the input
   int64_t value = 0;
 
   [[nodiscard]] std::string to_string() const;
@@ -98,7 +98,7 @@ class Reader {
   // Returns the number of elements; null for a null array.
   std::optional<uint32_t> array_count(bool compact, bool nullable, size_t smallest_element);
 
-  // Surround the reading of each element, which takes `size_bytes` in memory, with these two.
+  // Call these before and after reading each element; `size_bytes` is its in-memory size.
   [[nodiscard]] size_t begin_element(size_t size_bytes) {
     add_weight(std::max(size_bytes, min_element_weight_bytes) + enclosing_string_bytes_);
     return enclosing_string_bytes_;

@@ -66,7 +66,7 @@ class RecordHeaders {
 class HeadersBuilder {
  public:
   void add(const RecordHeader& header);
-  // Keeps the memory.
+  // Retains the allocated capacity.
   void clear() {
     encoded_.clear();
     count_ = 0;

@@ -109,7 +109,7 @@ result<std::optional<BatchBytes>, BatchError> BatchCursor::next() {
   if (rest.size() < batch_up_to_magic_bytes) return std::nullopt;
   const auto magic = load_be<int8_t>(rest.data() + magic_at);
   if (magic < 0 || magic > 2)
-    return fail(error(BatchError::Reason::unknown_magic, fmt::format("a batch has the unknown magic {}", magic)));
+    return fail(error(BatchError::Reason::unknown_magic, fmt::format("a batch has unknown magic {}", magic)));
   const size_t size = static_cast<size_t>(length) + batch_overhead_bytes;
   if (rest.size() < size) return std::nullopt;
   if (magic == 2 && size < record_batch_header_bytes)
@@ -138,7 +138,7 @@ result<const Record*, BatchError> RecordIterator::next() {
   if (read_count_ == header_.count) return nullptr;
   if (!header_.codec())
     return fail(error(BatchError::Reason::unknown_codec,
-                      fmt::format("the batch has the unknown codec {}", header_.attributes & codec_mask)));
+                      fmt::format("the batch has unknown compression codec {}", header_.attributes & codec_mask)));
   if (decompressed_) {
     MOLDAU_CHECK(read_compressed());
   } else {

@@ -110,8 +110,8 @@ class BatchCursor {
 
 inline constexpr size_t decompressed_max_bytes = 0x7fffffff;
 
-// How many bytes the records of a compressed batch may decompress to, if they and about a hundred bytes of bookkeeping
-// for each must fit into `memory_bytes`. For code that holds all records of a batch at once.
+// The maximum decompressed size of a batch whose records, plus about 100 bytes of overhead each, must fit in
+// `memory_bytes`. For code that holds all records of a batch in memory.
 [[nodiscard]] constexpr size_t max_decompressed_bytes(const RecordBatchHeader& header, size_t memory_bytes) {
   constexpr size_t bytes_per_record = 96;
   const size_t bookkeeping_bytes = header.count > 0 ? static_cast<size_t>(header.count) * bytes_per_record : 0;

@@ -33,8 +33,8 @@ Count count_records(ByteView batch) {
     for (const RecordHeader& header : (*record)->headers) (void)header;
   }
   count.is_whole = true;
-  // For a complete batch, RecordPlaces must agree. (For a truncated one it may stop a record earlier, because it reads
-  // ahead.)
+  // For a complete batch, RecordTimestampIterator must agree. (For a truncated one, it may stop a record earlier
+  // because it reads ahead.)
   RecordPlaces places(batch);
   for (const RecordPlace& expected : seen) {
     const auto place = places.next();

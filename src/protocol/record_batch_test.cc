@@ -28,7 +28,7 @@ int count_records(ByteView batch) {
   }
 }
 
-TEST(RecordBatch, every_codec_restores_the_records) {
+TEST(RecordBatch, records_round_trip_with_every_codec) {
   for (const Codec codec : all_codecs) {
     SCOPED_TRACE(codec_name(codec));
     const Bytes batch = batch_of({.codec = codec, .base_offset = Offset(70)}, 5, 100'000);
@@ -106,11 +106,11 @@ TEST(RecordBatch, decompression_stops_at_its_limit) {
   EXPECT_EQ(records.next().error().reason, BatchError::Reason::too_large);
 }
 
-TEST(RecordBatch, rejects_a_wrong_record_count) {
+TEST(RecordBatch, iterates_over_all_records_with_every_codec) {
   for (const Codec codec : all_codecs) EXPECT_EQ(count_records(batch_of({.codec = codec}, 1000, 20)), 1000);
 }
 
-TEST(RecordPlaces, match_the_records) {
+TEST(RecordTimestampIterator, matches_record_iterator) {
   for (const Codec codec : all_codecs)
     for (const size_t value_bytes : {size_t{0}, size_t{20}, size_t{100'000}}) {
       const Bytes batch = batch_of({.codec = codec}, 30, value_bytes);
@@ -127,7 +127,7 @@ TEST(RecordPlaces, match_the_records) {
     }
 }
 
-TEST(RecordPlaces, reports_malformed_records) {
+TEST(RecordTimestampIterator, reports_malformed_records) {
   Bytes cut = batch_of({.codec = Codec::zstd}, 3, 10);
   auto header = read_batch_header(cut);
   header.count = 4;

@@ -49,7 +49,7 @@ int64_t timestamp_of(const RecordBatchHeader& header, const SkimmedRecord& recor
              : wrapping_sum(header.base_timestamp_ms, record.timestamp_delta);
 }
 
-// Finds out why the records of a batch could not be skimmed.
+// Re-parses a batch that failed the fast scan, to get a precise error.
 BatchError find_fault(ByteView batch) {
   RecordIterator records(batch);
   while (true) {

@@ -17,7 +17,7 @@ struct RecordFindings {
   bool has_offsets_in_order = true;  // whether the offset deltas are 0, 1, 2, ...
   bool has_timestamp_error = false;
   size_t error_count = 0;
-  std::vector<RecordError> errors;  // only the first ones, to limit the response to a malicious batch
+  std::vector<RecordError> errors;  // capped, to bound the response to a malicious batch
 };
 
 // Checks each record without storing it. Fails if a record is malformed, and with `too_large` if a compressed batch
@@ -26,8 +26,8 @@ struct RecordFindings {
                                                                const ValidationSettings& settings, int64_t clock_ms,
                                                                size_t decompressed_bound_bytes);
 
-// Like check_records, but also copies the records to `into`, until one is rejected or `into` exceeds
-// `copied_max_bytes`.
+// Like check_records, but also copies the records to `builder`, until one is rejected or `builder` exceeds
+// `max_copied_bytes`.
 [[nodiscard]] result<RecordFindings, BatchError> check_and_copy_records(ByteView batch,
                                                                         const ValidationSettings& settings,
                                                                         int64_t clock_ms,

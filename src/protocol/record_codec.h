@@ -1,5 +1,5 @@
-// Coordinators keep their state in topics such as __consumer_offsets. Keys of their records start with the record's
-// type, values with their version, both int16.
+// Serialization of coordinator records, as stored in topics such as __consumer_offsets. A key starts with the record
+// type and a value with its version, both int16.
 #pragma once
 
 #include <fmt/format.h>
@@ -29,7 +29,7 @@ template <class Record>
   return !record.key.empty() && !(record.value && record.value->empty());
 }
 
-// The error says why the bytes are not such a value.
+// Decodes a version-prefixed value. Fails if the version is unsupported or the message is malformed.
 template <class Message>
 result<Message, std::string> decode_value(ByteView bytes) {
   if (bytes.size() < 2) return fail(std::string("the value has no version"));

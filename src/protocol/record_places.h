@@ -1,5 +1,5 @@
-// Iterates over the offsets and timestamps of the records in a v2 batch, to search by time. Skips all other data, so
-// memory use does not depend on the size of the records.
+// Iterates over the offsets and timestamps of the records in a v2 batch, for lookups by timestamp. Skips all other
+// data, so memory use is independent of record size.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
-// Contexts and buffers that a thread keeps from one batch to the next, because they cost more to make than a small
-// batch costs to read. A thread keeps one of each type; whoever needs a second at the same time gets a new one. An
-// object may move between threads, and stays with the one that releases it.
+// Thread-local caching of codec contexts and buffers, which cost more to create than a small batch costs to read. Each
+// thread caches one object per type; a second concurrent user gets a new one. An object may move between threads, and
+// is cached by the thread that releases it.
 #pragma once
 
 #include <algorithm>
@@ -10,7 +10,7 @@
 
 namespace moldau::protocol {
 
-// Owns a T in the state in which its last user left it. T::is_worth_keeping() bounds the memory that a thread keeps.
+// Owns a T, which is not reset between uses. T::is_worth_keeping() bounds the memory that a thread retains.
 template <class T>
 class Recycled {
  public:
@@ -32,8 +32,8 @@ class Recycled {
   std::unique_ptr<T> object_;
 };
 
-// Memory that is never zeroed. It may hold bytes of other batches, so pass on only what you have written.
-template <size_t kept_max_bytes>
+// A buffer that is never zeroed. It may contain data from other batches, so expose only bytes that you have written.
+template <size_t max_retained_bytes>
 class ScratchBuffer {
  public:
   // Invalidates earlier views, but preserves their first `preserved_bytes`.
@@ -46,7 +46,7 @@ class ScratchBuffer {
     }
     return {bytes_.get(), size};
   }
-  [[nodiscard]] bool is_worth_keeping() const { return capacity_ <= kept_max_bytes; }
+  [[nodiscard]] bool is_worth_keeping() const { return capacity_ <= max_retained_bytes; }
 
  private:
   std::unique_ptr<std::byte[]> bytes_;

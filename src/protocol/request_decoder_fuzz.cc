@@ -1,4 +1,4 @@
-// Decodes malicious bytes as each request in each version. Whatever decodes must round-trip to the same bytes.
+// Decodes arbitrary bytes as any request type and version. Re-encoding any message that decodes must be stable.
 #include <cstdlib>
 
 #include "base/assert.h"

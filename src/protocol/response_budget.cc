@@ -25,7 +25,7 @@ ErrorCode ResponseBudget::take(size_t bytes, size_t indivisible_bytes) {
 
 const char* ResponseBudget::explain(ErrorCode error) {
   return error == too_large ? "The description is too large for the broker's memory limit (moldau.memory.limit.bytes)."
-                            : "The response is full. Ask for this part again.";
+                            : "The response memory budget is exhausted. Retry the request for this entry.";
 }
 
 }  // namespace moldau::protocol

@@ -1,7 +1,8 @@
-// ResponseBudget: limits the memory of a response that describes stored state, which a small request can ask for.
+// ResponseBudget: limits the memory of responses that describe stored state, where a small request can produce a huge
+// response.
 //
 // The handler owns the budget until its response is encoded, and lends it to coordinators on any shard. All budgets of
-// a shard draw on one pool. Nothing waits: what does not fit now gets an error that clients retry.
+// a shard draw from one pool. Reservations never block: a part that does not currently fit gets a retriable error.
 #pragma once
 
 #include <atomic>
@@ -12,7 +13,7 @@
 
 namespace moldau::protocol {
 
-// About what a field or a struct of a response has allocated.
+// The approximate heap memory owned by a response field or struct.
 template <class Value>
 [[nodiscard]] size_t allocated_bytes(const Value& value) {
   if constexpr (std::is_trivially_copyable_v<Value>) {
@@ -41,16 +42,16 @@ class ResponseBudget {
  public:
   static constexpr ErrorCode too_large = ErrorCode::message_too_large;
   static constexpr ErrorCode retry_later = ErrorCode::coordinator_load_in_progress;
-  // What every response may take, whatever the others do.
+  // Every response may use this much, even if the pool is exhausted.
   static constexpr size_t allowance_bytes = 16 << 10;
 
   explicit ResponseBudget(ResponsePool& pool) : pool_(pool) {}
   ~ResponseBudget() { pool_.used_bytes -= bytes_; }
 
-  // For a part that a client can ask for alone, such as one group. Returns NONE, `too_large` if the part never fits, or
-  // `retry_later`. After an error, all further parts get `retry_later`.
+  // Reserves memory for a part that a client can request separately, such as one group. Returns NONE, `too_large` if
+  // the part can never fit, or `retry_later`. After an error, all further parts get `retry_later`.
   [[nodiscard]] ErrorCode take_part(size_t bytes) { return take(bytes, bytes); }
-  // The same for an entry of a list, which must fit as a whole.
+  // Like reserve_part(), for an entry of a list that must fit in its entirety.
   [[nodiscard]] ErrorCode take_entry(size_t bytes) { return take(bytes, bytes_ + bytes); }
   [[nodiscard]] static const char* explain(ErrorCode error);
 
@@ -59,11 +60,11 @@ class ResponseBudget {
    public:
     explicit Part(ResponseBudget* budget) : budget_(budget) {}
     void add(const auto& element) { bytes_ += memory_bytes(element); }
-    // Whether building more would be in vain.
+    // Whether the part is already certain to be rejected, so that the caller can stop building it.
     [[nodiscard]] bool is_full() const {
       return budget_ != nullptr && (budget_->is_exhausted_ || bytes_ > budget_->pool_.limit_bytes);
     }
-    // As take_part(). Call it once.
+    // Like reserve_part(). Call only once.
     [[nodiscard]] ErrorCode take() { return budget_ == nullptr ? ErrorCode::none : budget_->take_part(bytes_); }
     // Returns the description of a group if it fits, and otherwise only its id and the error.
     template <class Group>

@@ -15,7 +15,7 @@ TEST(ResponseBudget, measures_nested_and_nullable_fields) {
   EXPECT_EQ(memory_bytes(group), sizeof group + 2 * sizeof group.members[0] + 1100);
 }
 
-TEST(ResponseBudget, tells_what_never_fits_from_what_does_not_fit_now) {
+TEST(ResponseBudget, distinguishes_too_large_from_retriable) {
   ResponsePool pool{100'000};
   {
     ResponseBudget first(pool);

@@ -88,15 +88,15 @@ class PlainBytes {
  public:
   explicit PlainBytes(ByteView bytes) : begin_(bytes.data()), at_(begin_), end_(begin_ + bytes.size()) {}
 
-  // Reads a varint of at most `longest` bytes: 5 for 32-bit values, 10 for 64-bit values.
-  template <int longest>
+  // Reads a varint of at most `max_bytes` bytes: 5 for 32-bit values, 10 for 64-bit values.
+  template <int max_bytes>
   int64_t zigzag() {
     uint64_t raw = 0;
-    for (int i = 0; i < longest && at_ != end_; ++i) {
+    for (int i = 0; i < max_bytes && at_ != end_; ++i) {
       const auto byte = std::to_integer<uint64_t>(*at_++);
       raw |= (byte & 0x7f) << (7 * i);
       if (byte < 0x80) {
-        if constexpr (longest == 5) raw &= 0xffffffff;
+        if constexpr (max_bytes == 5) raw &= 0xffffffff;
         return static_cast<int64_t>((raw >> 1) ^ (uint64_t{0} - (raw & 1)));
       }
     }
@@ -157,7 +157,7 @@ std::optional<SkimmedRecord> skim_record(ByteView& rest) {
 }
 
 result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t max_record_bytes) {
-  // Most records lie in the window as a whole. The others, and all errors, are read field by field.
+  // Fast path: most records fit entirely in the window. All others, including malformed ones, are read field by field.
   MOLDAU_TRY(const ByteView window, bytes.peek(1));
   const ByteView allowed = window.first(std::min(window.size(), static_cast<size_t>(std::max(max_record_bytes, 0))));
   ByteView rest = allowed;

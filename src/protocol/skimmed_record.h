@@ -21,7 +21,8 @@ struct SkimmedRecord {
 // Advances `rest` past its first record. Returns null if read_record would reject it; call that for the reason.
 [[nodiscard]] std::optional<SkimmedRecord> skim_record(ByteView& rest);
 
-// Skips the next record and applies the same format checks as read_record. Refuses one of more than `max_record_bytes`.
+// Skips the next record, applying the same format checks as read_record. Rejects records larger than
+// `max_record_bytes`.
 [[nodiscard]] result<SkimmedRecord, BatchError> skim_record(DecompressedBytes& bytes, int32_t max_record_bytes);
 
 }  // namespace moldau::protocol

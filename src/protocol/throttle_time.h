@@ -1,12 +1,12 @@
-// How long a client is throttled, in the frame of any response (KIP-219).
+// Locates throttle_time_ms in an encoded response of any API (KIP-219).
 #pragma once
 
 #include <cstdint>
 
 namespace moldau::protocol {
 
-// The first version of an API whose responses begin with the throttle time; -1 if none do. Generated from schema/. In
-// few responses, such as Produce's, it comes later.
+// The first version of an API whose responses start with the throttle time, or -1 if none do. Generated from schema/.
+// In a few responses, such as Produce, the field comes later.
 [[nodiscard]] int16_t first_version_with_throttle_time(int16_t api_key);
 
 }  // namespace moldau::protocol

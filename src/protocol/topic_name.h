@@ -18,12 +18,12 @@ inline constexpr std::string_view schedule_state_topic = "__moldau_schedule_stat
 // Returns Kafka's message for INVALID_TOPIC_EXCEPTION, or null if the name is valid.
 [[nodiscard]] std::optional<std::string> invalid_topic_name(std::string_view name);
 
-// Metric names replace `.` by `_`, so topic names that differ only in these characters collide.
+// Metric names replace `.` with `_`, so topic names that differ only in these characters collide.
 [[nodiscard]] bool has_collision_characters(std::string_view name);
 [[nodiscard]] bool do_topic_names_collide(std::string_view a, std::string_view b);
 
-// Topics of the group, transaction and share coordinators and the journal of schedule topics, which only brokers may
-// write.
+// Whether only brokers may write to this topic: true for the group, transaction and share coordinator topics and the
+// schedule journal.
 [[nodiscard]] bool is_internal_topic(std::string_view name);
 
 }  // namespace moldau::protocol

@@ -1,5 +1,5 @@
-// The control batch that ends a transaction in one partition (KIP-98). The coordinator of the transaction has the
-// leader of each partition write one, with WriteTxnMarkers.
+// The control batch that ends a transaction in one partition (KIP-98). The transaction coordinator sends
+// WriteTxnMarkers to have each partition leader append one.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,8 @@ struct TransactionMarker {
   ProducerId producer_id;
   ProducerEpoch producer_epoch;
   bool is_commit = false;
-  int32_t coordinator_epoch = 0;  // leader epoch of the coordinator's partition of __transaction_state
-  // The level of transaction.version at which the coordinator works. Not in the batch, but the checks depend on it.
+  int32_t coordinator_epoch = 0;  // leader epoch of the __transaction_state partition; fences old coordinators
+  // The coordinator's transaction.version. Not stored in the batch, but marker validation depends on it.
   int8_t transaction_version = 0;
 };
 

@@ -7,7 +7,7 @@
 namespace moldau::protocol {
 namespace {
 
-TEST(TransactionMarker, is_a_control_batch_of_the_producer) {
+TEST(TransactionMarker, commit_marker_is_a_transactional_control_batch) {
   const TransactionMarker commit{
       .producer_id = ProducerId(5), .producer_epoch = ProducerEpoch(2), .is_commit = true, .coordinator_epoch = 7};
   const Bytes batch = marker_batch(commit, 1'750'000'000'000);
@@ -24,7 +24,7 @@ TEST(TransactionMarker, is_a_control_batch_of_the_producer) {
   EXPECT_EQ(to_hex(*(*record)->value), "000000000007");
 }
 
-TEST(TransactionMarker, an_abort_has_another_type) {
+TEST(TransactionMarker, abort_marker_has_abort_control_type) {
   const Bytes batch = marker_batch({.producer_id = ProducerId(5), .producer_epoch = ProducerEpoch(2)}, 0);
   RecordIterator records(batch);
   const auto record = records.next();

@@ -4,9 +4,9 @@
 // their length and adds the position to splices(), and the sender takes the bytes from a file. A counting writer only
 // computes the size.
 //
-// Messages quote what clients have sent, so no value is a programming error. One that the protocol cannot carry makes
-// the writer fail: later writes are harmless, and take() returns no bytes. No message or record is empty, so whoever
-// sends or stores the bytes can tell, and fails that one request.
+// Messages echo client input, so an unencodable value is not a programming error. It puts the writer into a failed
+// state instead: later writes are harmless, and take() returns no bytes. Since a valid message or record is never
+// empty, the caller can detect this and fail just that request.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,7 @@ class Writer {
 
   static constexpr size_t max_string_bytes = 0x7fff;
   static constexpr size_t max_total_bytes = 0x7ffffff0;  // sizes are int32
-  // Whether a string was longer than max_string_bytes, or everything together is more than max_total_bytes.
+  // Whether a string exceeded max_string_bytes or the total size exceeds max_total_bytes.
   [[nodiscard]] bool failed() const { return has_long_string_ || total_size() > max_total_bytes; }
 
   void boolean(bool value) { number<uint8_t>(value ? 1 : 0); }
@@ -53,7 +53,7 @@ class Writer {
   // `compact`: encodes the length as a varint of length + 1 (KIP-482).
   void string(std::string_view text, bool compact);
   void nullable_string(const std::optional<std::string>& text, bool compact, bool nullable);
-  // For text that only people read, such as an error message: shortens it instead of failing.
+  // For human-readable text, such as an error message: truncates an oversized string instead of failing.
   void explanation(std::string_view text, bool compact);
   void nullable_explanation(const std::optional<std::string>& text, bool compact, bool nullable);
   void bytes(ByteView data, bool compact);
@@ -66,9 +66,9 @@ class Writer {
 
   void raw(ByteView data);
 
-  // Drops the written bytes and keeps their memory. Not for a writer with deferred records.
+  // Discards the written bytes but retains the capacity. Not for a writer with deferred records.
   void clear() { size_ = 0; }
-  // Allocates room for `count` more bytes at once. A buffer that doubles takes up to three times as much meanwhile.
+  // Preallocates space for `count` more bytes. Growing by doubling can temporarily use up to three times as much.
   void reserve(size_t count) {
     if (buffer_.size() - size_ < count) enlarge(count);
   }

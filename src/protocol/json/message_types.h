@@ -1,8 +1,9 @@
-// Every message of the protocol as a value, for code that finds them by name or number: vectors, fuzzers, log dump.
+// Runtime descriptors of all protocol messages, for code that looks them up by name or key: test vectors, fuzzers and
+// log dump.
 //
-// Their JSON is that of the golden vectors and of `moldau log dump`: fields under their schema names, those of one
-// version only, byte arrays and records in base64, uuids in Kafka's text form, a tagged field with its default absent.
-// No request path uses this library.
+// The JSON format is the one used by the golden vectors and `moldau log dump`: fields have their schema names, only
+// fields of the given version appear, byte arrays and records are base64, UUIDs use Kafka's string form, and tagged
+// fields with default values are omitted. This library is not used on any request path.
 #pragma once
 
 #include <boost/json/value.hpp>
@@ -27,13 +28,13 @@ struct MessageType {
   VersionRange valid_versions;
   int16_t first_flexible_version;
 
-  // Decodes and encodes again.
+  // Decodes and re-encodes a message.
   [[nodiscard]] result<Bytes, DecodeError> recode(Reader& reader, int16_t version) const;
   [[nodiscard]] result<boost::json::value, DecodeError> decode_to_json(Reader& reader, int16_t version) const;
-  // The error says which field is wrong.
+  // The error identifies the invalid field.
   [[nodiscard]] result<Bytes, std::string> encode_from_json(const boost::json::value& json, int16_t version) const;
 
-  // What those three need to know of the message's struct; see value_type.h.
+  // Type-erased access to the message struct, for the methods above; see value_type.h.
   const ValueType* type;
   void* (*create)();
   void (*destroy)(void* message);
@@ -42,18 +43,19 @@ struct MessageType {
 };
 
 struct ListedMessageType {
-  std::string_view group;  // the folder in schema/
+  std::string_view group;  // the subdirectory of schema/
   MessageKind kind;
   int16_t key;  // API key or record type; -1 if none
   const MessageType* type;
 };
 
-// Those that stand in logs: records of the metadata, of coordinators and of control batches.
+// The types that are stored in logs: metadata, coordinator and control records.
 [[nodiscard]] std::span<const ListedMessageType> record_types();
-// All. From the library moldau_protocol_json, which the program does without, because it takes long to compile.
+// All types. Defined in the moldau_protocol_json library, which the main binary does not link because it is slow to
+// compile.
 [[nodiscard]] std::span<const ListedMessageType> message_types();
 
-// Null where there is none.
+// These return null if there is no such type.
 [[nodiscard]] const MessageType* find_message_type(std::string_view name,
                                                    std::span<const ListedMessageType> among = message_types());
 [[nodiscard]] const MessageType* find_message_type(MessageKind kind, int16_t key,

@@ -56,7 +56,7 @@ bool take_integer(const boost::json::value& json, void* value) {
   return true;
 }
 
-// Moves what a parser returned to `to`; false if it returned nothing.
+// Moves a parsed value to `to`; returns false if parsing failed.
 template <class Value>
 bool take_parsed(std::optional<Value> parsed, void* to) {
   if (parsed) *static_cast<Value*>(to) = std::move(*parsed);
@@ -105,7 +105,7 @@ boost::json::value to_json(const ValueType& type, const void* value, int16_t ver
     case ValueKind::unknown_tagged_fields:
       return to_json(as<std::vector<TaggedField>>(value));
   }
-  MOLDAU_UNREACHABLE("every kind has a case");
+  MOLDAU_UNREACHABLE("invalid value kind");
 }
 
 bool JsonInput::take(const boost::json::value& json, const ValueType& type, void* value, int16_t version) {
@@ -166,7 +166,7 @@ bool JsonInput::take(const boost::json::value& json, const ValueType& type, void
     case ValueKind::unknown_tagged_fields:
       return take_tagged_fields(json, *static_cast<std::vector<TaggedField>*>(value));
   }
-  MOLDAU_UNREACHABLE("every kind has a case");
+  MOLDAU_UNREACHABLE("invalid value kind");
 }
 
 void JsonInput::take_fields(const boost::json::object& json, const ValueType& type, void* message, int16_t version) {
@@ -179,7 +179,7 @@ void JsonInput::take_fields(const boost::json::object& json, const ValueType& ty
     if (found == nullptr) {
       if (!may_be_absent) wrong = " is missing";
     } else if (!take(*found, *field.type, static_cast<std::byte*>(message) + field.offset, version)) {
-      wrong = " has the wrong form";
+      wrong = " has the wrong type or format";
     }
     if (!wrong.empty() && error_.empty()) error_ = std::string(field.name).append(wrong);
   }

@@ -1,8 +1,8 @@
-// Tables of the messages' fields, and the two functions that turn a message into JSON and back by them. The generated
-// sources hold a table for each struct. Tables, because compiling functions for each of some three thousand fields took
-// a quarter of the program's build.
+// Reflection tables for message fields, and table-driven conversion to and from JSON. The generated sources contain one
+// table per struct. We use tables because compiling functions for each of about 3,000 fields took a quarter of the
+// build time.
 //
-// Included by the generated sources and by message_types.cc alone.
+// Included only by the generated sources and message_types.cc.
 #pragma once
 
 #include <boost/json/value.hpp>
@@ -41,15 +41,15 @@ enum class ValueKind : uint8_t {
 };
 
 struct FieldType {
-  std::string_view name;  // as the schema has it
-  size_t offset;          // in its struct
+  std::string_view name;  // name in the schema
+  size_t offset;          // byte offset in the struct
   const ValueType* type;
   VersionRange versions;
-  // Of a tagged field: whether `message` has another value than its default.
+  // Tagged fields only: whether the field has a non-default value in `message`.
   bool (*is_worth_writing)(const void* message, int16_t version) = nullptr;
 };
 
-// How a C++ type is looked into.
+// Reflection data for a C++ type.
 struct ValueType {
   struct Elements {
     void* first;
@@ -57,23 +57,24 @@ struct ValueType {
   };
 
   ValueKind kind;
-  std::span<const FieldType> fields = {};  // of a structure
-  // An array's elements; an optional value is an array of one or none.
+  std::span<const FieldType> fields = {};  // structs only
+  // Arrays only; an optional is treated as an array of zero or one elements.
   const ValueType* element = nullptr;
   size_t element_bytes = 0;
   Elements (*elements)(const void* value) = nullptr;
-  void* (*renew)(void* value, size_t count) = nullptr;  // makes `count` new elements and returns the first
+  // Replaces the contents with `count` default elements; returns the first.
+  void* (*renew)(void* value, size_t count) = nullptr;
 };
 
-// The message or other value at `value` as JSON.
+// Converts the message or field at `value` to JSON.
 [[nodiscard]] boost::json::value to_json(const ValueType& type, const void* value, int16_t version);
 
-// Fills values from JSON. Holds the bytes that a message's `Records` look at, so it must outlive the message's use.
+// Populates values from JSON. Owns the bytes that a message's `Records` point to, so it must outlive the message.
 class JsonInput {
  public:
-  // False if `json` has not the form of `type`. What is wrong with a field is in error().
+  // Returns false if `json` does not match `type`. Field-level errors are reported by error().
   bool take(const boost::json::value& json, const ValueType& type, void* value, int16_t version);
-  [[nodiscard]] const std::string& error() const { return error_; }  // the first; empty: none
+  [[nodiscard]] const std::string& error() const { return error_; }  // the first error, or empty
 
  private:
   void take_fields(const boost::json::object& json, const ValueType& type, void* message, int16_t version);
@@ -83,7 +84,7 @@ class JsonInput {
   std::deque<Bytes> held_;
 };
 
-// The type of every C++ type that a field may have. The generated sources define those of structs.
+// The descriptor for each possible field type. The generated sources define those for structs.
 template <class Value>
 extern const ValueType value_type;
 
