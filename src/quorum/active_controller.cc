@@ -38,7 +38,7 @@ bool ActiveController::leads(LeaderEpoch epoch) const {
   return quorum_.elections().role() == raft::Elections::Role::leader && quorum_.epoch() == epoch && !has_failed_;
 }
 
-// --- the epoch ---
+// --- leadership ---
 
 task<Done> ActiveController::lead() {
   assert_on_own_shard();
@@ -58,7 +58,7 @@ task<Done> ActiveController::lead() {
   }
   if (!leads(epoch)) co_return Done{};
   is_active_ = true;
-  task<void> fencing = take_lost_brokers_and_fence();  // usually one has died with the last active controller
+  task<void> fencing = take_lost_brokers_and_fence();  // a broker often fails with the previous active controller
   if (!MOLDAU_MUTANT("predecessor-fenced-late")) background_.spawn(std::move(fencing));
   begin_work();
   co_return Done{};
@@ -66,7 +66,7 @@ task<Done> ActiveController::lead() {
 
 task<void> ActiveController::step_down() {
   is_active_ = false;
-  // What waits for a majority, perhaps still to begin the epoch, will not get it.
+  // Wake up pending commits, which can no longer succeed. They may include the first batch of the epoch.
   progress_.notify_all();
   followers_.wake();
   if (const auto work = std::exchange(work_, nullptr)) co_await work->stop();
@@ -87,21 +87,21 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, MakeBatch make) {
     if (!leads(epoch)) co_return ErrorCode::not_controller;
     const result<Bytes, std::string> batch = make();
     if (!batch) {
-      log_warning("the metadata log did not take a change: {}", batch.error());
+      log_warning("cannot append to the metadata log: {}", batch.error());
       co_return ErrorCode::kafka_storage_error;
     }
     const Offset end = quorum_.history().end();
     if (const auto appended = co_await state_.append(*batch, epoch, true); !appended) {
       has_failed_ = !appended.error().is_undone;
       if (has_failed_)
-        log_error("the metadata log takes no more changes until the node is restarted: {}", appended.error().message);
+        log_error("the metadata log is read-only until the node is restarted: {}", appended.error().message);
       else
-        log_warning("the metadata log did not take a change: {}", appended.error().message);
+        log_warning("cannot append to the metadata log: {}", appended.error().message);
       if (!has_failed_) quorum_.forget_unflushed();
       co_return ErrorCode::kafka_storage_error;
     }
     const Done replayed = state_.replay_all();
-    MOLDAU_ASSERT_MSG(replayed.has_value(), "the controller made a record that it cannot replay");
+    MOLDAU_ASSERT_MSG(replayed.has_value(), "the controller generated a record that it cannot replay");
     if (leads(epoch)) quorum_.flushed(end);
   }
   followers_.wake();
@@ -114,13 +114,13 @@ task<ErrorCode> ActiveController::await_commit(LeaderEpoch epoch, Offset end) {
   if (--awaiting_commit_ == 0 && has_failed_) progress_.notify_all();  // for stop()
   if (!leads(epoch)) co_return ErrorCode::not_controller;
   const Done committed = state_.commit(quorum_.high_watermark());
-  MOLDAU_ASSERT_MSG(committed.has_value(), "the controller has replayed a record that it cannot replay");
+  MOLDAU_ASSERT_MSG(committed.has_value(), "cannot commit a record that the controller has already replayed");
   co_return ErrorCode::none;
 }
 
 task<void> ActiveController::commit_later(LeaderEpoch epoch, Offset end) { (void)co_await await_commit(epoch, end); }
 
-// Tells operators of elections, above all of those that lose records.
+// Logs partition leader elections, especially those that may lose data.
 static void log_elections(const metadata::MetadataRecords& records) {
   size_t led = 0;
   size_t leaderless = 0;
@@ -134,11 +134,11 @@ static void log_elections(const metadata::MetadataRecords& records) {
   }
   if (led > 0) log_info("{} partitions have a new leader", led);
   if (leaderless > 0)
-    log_warning("{} partitions have no leader: no replica that has all records is running", leaderless);
+    log_warning("{} partitions have no leader: no in-sync or eligible leader replica is running", leaderless);
   if (unclean > 0)
     log_warning(
-        "{} partitions have their last leader again, which had ended without a clean stop. If its machine went down "
-        "too, records that it had not flushed are lost",
+        "{} partitions elected their last known leader after an unclean shutdown. If its host also crashed, unflushed "
+        "records are lost",
         unclean);
 }
 
@@ -150,9 +150,9 @@ task<ErrorCode> ActiveController::append(LeaderEpoch epoch, const metadata::Meta
   return append(epoch, MakeBatch([this, made = std::move(values)] { return quorum_.append(made, wall_clock_ms()); }));
 }
 
-// The controller asks for a level of kraft.version with a FeatureLevelRecord; the log has control records for it, which
-// also name the voters (KIP-853). A record that says nothing takes the place of the first, so that the image with the
-// new level is published.
+// The controller requests a kraft.version upgrade with a FeatureLevelRecord, but the log stores it in control records,
+// along with the voter set (KIP-853). A NoOpRecord replaces the FeatureLevelRecord so that an image with the new level
+// is still published.
 task<ErrorCode> ActiveController::upgrade_kraft_version(metadata::MetadataRecords& records) {
   const auto asked = std::ranges::find_if(records, [](const metadata::MetadataRecord& record) {
     const auto* feature = std::get_if<protocol::FeatureLevelRecord>(&record.message);
@@ -179,21 +179,21 @@ task<ErrorCode> ActiveController::change(int16_t version, Until until, const Dec
   Offset rests_on{0};
   {
     const runtime::Mutex::Held held = co_await changing_.lock();
-    // Large requests one after the other must not keep the quorum from its elections.
+    // Back-to-back large requests must not starve quorum elections.
     if (runtime::Shard::current().is_turn_long()) co_await runtime::yield();
     records = decide(state_.controller(), {.version = version,
                                            .now_ms = runtime::Shard::current().now_ms(),
                                            .next_offset = quorum_.history().end(),
                                            .applied_here = state_.feed().applied_offset(),
                                            .obstacle_to_kraft_upgrade = quorum_.obstacle_to_upgrade()});
-    // The decision has shaped the response, which now says so in each of its parts.
+    // The operation runs even on a standby: it builds the response entries in which the caller sets this error.
     if (!is_active_) co_return ErrorCode::not_controller;
     epoch = quorum_.epoch();
     error = co_await upgrade_kraft_version(records);
     if (error == ErrorCode::none && !records.empty()) error = co_await append(epoch, records);
     rests_on = quorum_.history().end();
   }
-  // The next change is decided meanwhile.
+  // The lock is released, so the next operation can run while this one commits.
   if (error == ErrorCode::none) error = co_await await_commit(epoch, rests_on);
   if (error == ErrorCode::none) log_elections(records);
   if (until == Until::shown_here) co_await state_.feed().all_shown();
@@ -211,9 +211,10 @@ task<result<void, raft::VoterRefusal>> ActiveController::change_voters(DecideVot
   MOLDAU_CO_TRY(const std::vector<raft::Voter> next, decide(quorum_.voters()));
   if (next == quorum_.voters()) co_return result<void, raft::VoterRefusal>{};
   if (!quorum_.hears_majority_of(next, runtime::Shard::current().now_ms()))
-    co_return fail(raft::VoterRefusal{ErrorCode::request_timed_out,
-                                      "Too many of the voters that would remain are silent, so nothing could be "
-                                      "changed any more. Start them first, or remove those that are lost."});
+    co_return fail(
+        raft::VoterRefusal{ErrorCode::request_timed_out,
+                           "A majority of the new voter set is not fetching, so the quorum would become unavailable. "
+                           "Start those voters first, or remove the ones that are permanently lost."});
   const LeaderEpoch epoch = quorum_.epoch();
   ErrorCode error = co_await append(epoch, [&] { return quorum_.change_voters(next, wall_clock_ms()); });
   const Offset end = quorum_.history().end();
@@ -223,14 +224,13 @@ task<result<void, raft::VoterRefusal>> ActiveController::change_voters(DecideVot
     background_.spawn(commit_later(epoch, end));
   if (error == ErrorCode::none) co_return result<void, raft::VoterRefusal>{};
   if (error == ErrorCode::not_controller)
-    co_return fail(raft::VoterRefusal{
-        ErrorCode::request_timed_out,
-        "No majority of the new voters has confirmed the change, which may still take effect: look who the voters are "
-        "before you try again."});
+    co_return fail(raft::VoterRefusal{ErrorCode::request_timed_out,
+                                      "A majority of the new voters has not acknowledged the change, but it may still "
+                                      "take effect. Check the voter set before retrying."});
   co_return fail(raft::VoterRefusal{error, "The metadata log cannot be written."});
 }
 
-// --- what the controller does by itself ---
+// --- background tasks ---
 
 task<void> ActiveController::take_lost_brokers_and_fence() {
   for (const auto& [id, broker] : state_.image()->brokers) {
@@ -275,8 +275,9 @@ task<void> ActiveController::fence_silent_brokers() {
     return std::move(answer.records);
   };
   while (co_await change(0, Until::committed, decide) == ErrorCode::none && fenced)
-    log_warning("fenced broker {}: its process is gone, or it has sent no heartbeat for {} ms", *fenced,
-                options_.broker_session_timeout_ms);
+    log_warning(
+        "fenced broker {}: its process has exited, or it has sent no heartbeat for {} ms (broker.session.timeout.ms)",
+        *fenced, options_.broker_session_timeout_ms);
 }
 
 task<void> ActiveController::fence_cut_off_broker() {
@@ -289,12 +290,12 @@ task<void> ActiveController::fence_cut_off_broker() {
   if (co_await change(0, Until::committed, decide) != ErrorCode::none) co_return;
   if (std::exchange(last_cut_off_, found) == found || !found) co_return;
   if (found->is_fenced)
-    log_warning("fenced broker {} until the network between it and broker {} works again", found->id,
+    log_warning("fenced broker {} until the network partition between it and broker {} heals", found->id,
                 fmt::join(found->peers, ", "));
   else
     log_error(
-        "the network between broker {0} and broker {1} does not work, so replication and transactions stall. Broker "
-        "{0} is not fenced, because some partitions would lose their leader or fall below min.insync.replicas",
+        "a network partition between broker {0} and broker {1} is stalling replication and transactions. Broker {0} is "
+        "not fenced, because some partitions would lose their leader or fall below min.insync.replicas",
         found->id, fmt::join(found->peers, ", "));
 }
 
@@ -302,9 +303,9 @@ void ActiveController::check_voters(int64_t active_since_ms) {
   std::vector<int32_t> missing = quorum_.missing_voters(active_since_ms, runtime::Shard::current().now_ms());
   if (missing == *missing_voters_.load()) return;
   if (missing.empty())
-    log_info("no voter of the metadata quorum is missing any more");
+    log_info("all metadata quorum voters are fetching again");
   else
-    log_warning("missing voters of the metadata quorum: {}", fmt::join(missing, ", "));
+    log_warning("metadata quorum voters are not fetching: {}", fmt::join(missing, ", "));
   missing_voters_ = std::make_shared<const std::vector<int32_t>>(std::move(missing));
 }
 

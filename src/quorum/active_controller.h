@@ -1,10 +1,11 @@
 // ActiveController: the controller of the node that leads the metadata quorum.
 //
-// Lives on the quorum's shard; other shards reach it through the ControllerChannel. Every change goes the same way: the
-// controller turns a request into records, they become one batch of __cluster_metadata-0 on this node's disk, and the
-// controller replays it. It takes the next request at once, while the other voters write the batch. Once a majority
-// has it, the feed hands the new image to every shard, and only then does a client of this node get its answer. Other
-// nodes get theirs once the batch is committed, because they follow the log by themselves.
+// Runs on the quorum shard; other shards reach it through the ControllerChannel. Every change takes the same path: the
+// controller turns a request into records, they are flushed to the local __cluster_metadata-0 as one batch, and the
+// controller replays them. It then handles the next request while the other voters replicate the batch. Once a majority
+// has the batch, the MetadataPublisher delivers the new image to every shard, and only then does a client of this node
+// get its response. Other nodes get their responses as soon as the batch is committed, because they replay the log
+// independently.
 #pragma once
 
 #include <atomic>
@@ -22,40 +23,42 @@
 
 namespace moldau::quorum {
 
-// What a change waits for.
+// The stage that a change must reach before it completes.
 enum class Until : uint8_t {
   committed,
   shown_here,
   applied_here,
-  applied_here_or_timeout,  // for other nodes, which a slow data disk of this one must not hold up
+  applied_here_or_timeout,  // for requests from other nodes, which a slow local data disk must not block
 };
 
 class ActiveController {
  public:
-  // `bootstrap`: what an empty log begins with. The state and the quorum must outlive this object.
+  // `bootstrap` holds the first records to write to an empty log. `state` and `quorum` must outlive this object.
   ActiveController(MetadataState& state, raft::Quorum& quorum, const controller::ControllerOptions& options,
                    metadata::MetadataRecords bootstrap, runtime::Environment& environment);
 
-  // Begins the epoch that this node was elected for: writes what a new leader writes, and watches the brokers'
-  // sessions. Returns once requests are served. The error says why this node cannot lead; a new election is no error.
+  // Starts the epoch that this node was elected for: writes the leader change and activation records, and starts
+  // tracking broker sessions. Returns once requests are being served. The error explains why this node cannot lead;
+  // losing leadership to a new election is not an error.
   [[nodiscard]] runtime::task<result<void, std::string>> lead();
-  // Another epoch has begun, or this node gave up its own. Requests under way get NOT_CONTROLLER.
+  // Call when a newer epoch has started or this node has resigned. In-flight requests fail with NOT_CONTROLLER.
   [[nodiscard]] runtime::task<void> step_down();
-  // Whether it serves requests. From any shard.
+  // Whether this controller is serving requests. Callable from any shard.
   [[nodiscard]] bool is_active() const { return is_active_; }
 
-  // Gives the records of a change; called once, on the quorum's shard, with the newest state of the controller.
+  // Generates the records for a change. Called once, on the quorum shard, with the latest controller state.
   using Decide = std::function<metadata::MetadataRecords(controller::Controller&, const controller::RequestContext&)>;
-  // Returns once the records are committed, and every shard of this node shows or has applied them if `until` says so;
-  // if there are none, what the decision rests on. `version` is that of the request's API. Errors: kafka_storage_error
-  // if the records could not be written, not_controller if this node does not lead, or not any more: then the change
-  // may still take effect.
+  // Returns once the records are committed and, depending on `until`, visible or applied on every local shard. If there
+  // are no records, waits for the state that the operation read, so that a response never exposes uncommitted metadata.
+  // `version` is the request's API version. Errors: kafka_storage_error if the records could not be written;
+  // not_controller if this node is not the leader or loses leadership, in which case the change may still take effect.
   [[nodiscard]] runtime::task<protocol::ErrorCode> change(int16_t version, Until until, const Decide& decide);
-  // For a Decide; see metadata_limits.h.
+  // For use within a WriteOperation; see metadata_limits.h.
   [[nodiscard]] std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& records) const;
 
-  // Changes the voters of the metadata quorum: `decide` gets those of now, and returns the next ones or why there are
-  // none. Returns once a majority of the new voters has the change or, unless `until_committed`, once this node has.
+  // Changes the voter set (KIP-853). `operation` receives the current voters and returns the new voters or an error.
+  // Returns once a majority of the new voters has the change or, if `until_committed` is false, once it is flushed
+  // locally.
   using DecideVoters = std::function<raft::ChangedVoters(const std::vector<raft::Voter>&)>;
   [[nodiscard]] runtime::task<result<void, raft::VoterRefusal>> change_voters(DecideVoters decide,
                                                                               bool until_committed);
@@ -63,14 +66,14 @@ class ActiveController {
   [[nodiscard]] protocol::DescribeQuorumResponse describe(const protocol::DescribeQuorumRequest& request) {
     return quorum_.describe(request, wall_clock_ms());
   }
-  // The voters that have stopped fetching; empty unless this controller is active. From any shard.
+  // The voters that have stopped fetching; empty unless this controller is active. Callable from any shard.
   [[nodiscard]] std::vector<int32_t> missing_voters() const {
     return is_active_ ? *missing_voters_.load() : std::vector<int32_t>{};
   }
   [[nodiscard]] FollowerFetches& followers() { return followers_; }
-  // Connections to the brokers of an image, so that the death of one is noticed at once. Also while another node leads.
+  // Keeps a connection to each broker in the image to detect crashes immediately. Standby controllers do this too.
   void watch_brokers_of(const metadata::MetadataImage& image) { broker_watch_.update(image); }
-  // The disk has failed: this node must not lead or vote any more.
+  // Whether the disk has failed, in which case this node must no longer lead or vote.
   [[nodiscard]] bool has_failed() const { return has_failed_; }
   [[nodiscard]] runtime::task<void> stop();
 
@@ -80,13 +83,13 @@ class ActiveController {
   void assert_on_own_shard() const;
   [[nodiscard]] int64_t wall_clock_ms() const { return environment_.wall_clock_ms(); }
   [[nodiscard]] bool leads(LeaderEpoch epoch) const;
-  // Appends the batch that `make` returns, and returns once it is committed.
+  // Appends the batch from `make_batch`, and returns once it is committed.
   using MakeBatch = std::function<result<Bytes, std::string>()>;
   [[nodiscard]] runtime::task<protocol::ErrorCode> write(const MakeBatch& make);
-  // Only the first half of that: the batch is on this node's disk, and the next decision rests on it.
+  // The first half of write(): flushes the batch locally and makes it visible to the next operation.
   [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, MakeBatch make);
   [[nodiscard]] runtime::task<protocol::ErrorCode> append(LeaderEpoch epoch, const metadata::MetadataRecords& records);
-  // The second half, for everything before `end` that was appended in this epoch.
+  // The second half of write(): waits until all records below `end` are committed in this epoch.
   [[nodiscard]] runtime::task<protocol::ErrorCode> await_commit(LeaderEpoch epoch, Offset end);
   runtime::task<void> commit_later(LeaderEpoch epoch, Offset end);
   [[nodiscard]] runtime::task<protocol::ErrorCode> upgrade_kraft_version(metadata::MetadataRecords& records);
@@ -105,12 +108,12 @@ class ActiveController {
   runtime::Environment& environment_;
   FollowerFetches followers_;
   BrokerWatch broker_watch_;
-  std::unique_ptr<runtime::PeriodicWork> work_;  // while it is active
+  std::unique_ptr<runtime::PeriodicWork> work_;  // null unless active
   runtime::Scope background_;
-  runtime::Mutex changing_;                               // one decision after the other
-  runtime::Signal progress_;                              // of the high watermark, or the epoch is over
+  runtime::Mutex changing_;                               // serializes operations
+  runtime::Signal progress_;                              // the high watermark advanced or the epoch ended
   int awaiting_commit_ = 0;                               // number of changes
-  std::optional<controller::CutOffBroker> last_cut_off_;  // it is logged once
+  std::optional<controller::CutOffBroker> last_cut_off_;  // avoids duplicate log messages
   std::atomic<std::shared_ptr<const std::vector<int32_t>>> missing_voters_{std::make_shared<std::vector<int32_t>>()};
   std::atomic<bool> is_active_ = false;
   bool has_failed_ = false;

@@ -53,11 +53,11 @@ task<void> BrokerWatch::watch(int32_t id, std::shared_ptr<Watched> broker) {
     auto opened = co_await environment_.network().connect(broker->address, connect_timeout_ms);
     if (broker->is_over) break;
     if (opened) {
-      broker->state = State::connected;  // also if an idle connection was closed and renewed: its process lives
+      broker->state = State::connected;  // a successful reconnect also shows that the process is alive
       broker->connection = std::move(*opened);
       const int64_t since_ms = runtime::Shard::current().now_ms();
       reached_.insert_or_assign(id, broker->address);
-      // It says nothing, because nobody asks it anything: the read ends with the connection.
+      // No requests are sent, so the read completes only when the connection closes.
       std::array<std::byte, 1> nothing{};
       while (broker->connection != nullptr) {
         (void)co_await broker->connection->read(nothing);
@@ -77,8 +77,8 @@ task<void> BrokerWatch::watch(int32_t id, std::shared_ptr<Watched> broker) {
   }
 }
 
-// A listener with TLS or SASL closes a connection that says nothing, after 30 seconds or less. As long as one
-// connection is opened before the last one ends, they lead to the same process.
+// A TLS or SASL listener closes an unauthenticated idle connection within 30 seconds. As long as each connection is
+// opened before the previous one closes, both lead to the same process.
 task<void> BrokerWatch::renew(std::shared_ptr<Watched> broker) {
   while (!broker->is_over) {
     const int64_t until_us = runtime::Shard::current().now_us() + renewal_ms * 1000;
@@ -86,7 +86,7 @@ task<void> BrokerWatch::renew(std::shared_ptr<Watched> broker) {
       (void)co_await stop_asked_.wait_until(until_us);
     if (broker->is_over || broker->connection == nullptr) continue;
     auto opened = co_await environment_.network().connect(broker->address, connect_timeout_ms);
-    co_await runtime::yield();  // the end of the last one may have arrived at the same time
+    co_await runtime::yield();  // the previous connection may have closed at the same time
     if (!opened || broker->is_over || broker->connection == nullptr) continue;
     broker->next = std::move(*opened);
     broker->connection->close();

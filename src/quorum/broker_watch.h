@@ -1,7 +1,8 @@
-// BrokerWatch: notices at once that a broker's process has died, by an idle connection to each broker. Heartbeats alone
-// take a whole session (KIP-631).
+// BrokerWatch: detects broker crashes immediately by keeping an idle connection to each broker. With heartbeats alone,
+// detection takes a full session timeout (KIP-631).
 //
-// Every controller watches, so that the next active one knows who died with the last. Lives on the quorum's shard.
+// Every controller runs a watch, so that a new active controller knows which brokers failed along with its predecessor.
+// Runs on the quorum shard.
 #pragma once
 
 #include <functional>
@@ -17,19 +18,20 @@ namespace moldau::quorum {
 class BrokerWatch {
  public:
   enum class State : uint8_t {
-    unknown,    // this node has never reached it there: its address may mean nothing here, or another host
-    connected,  // or it was a moment ago
-    lost,       // it closed the connection: its process may have been replaced
-    gone,       // and its port refuses new ones
+    unknown,    // never reached: from this node, the address may be invalid or resolve to another host
+    connected,  // as of the last check
+    lost,       // the broker closed the connection and may have restarted
+    gone,       // the broker's port also refuses new connections
   };
 
-  // `self` is this node, which is not watched. `on_change` is called when a broker is lost or gone.
+  // `self` is the local node ID, which is not watched. `on_change` is called when a broker disconnects or is found
+  // dead.
   BrokerWatch(runtime::Environment& environment, int32_t self, std::function<void()> on_change)
       : environment_(environment), self_(self), on_change_(std::move(on_change)) {}
 
-  // Watches the brokers that are not fenced.
+  // Watches the unfenced brokers in the image.
   void update(const metadata::MetadataImage& image);
-  // Of the process that registered with this epoch.
+  // The state of the incarnation that registered with this broker epoch.
   [[nodiscard]] State state_of(int32_t broker, int64_t epoch) const;
   [[nodiscard]] runtime::task<void> stop();
 
@@ -51,7 +53,7 @@ class BrokerWatch {
   int32_t self_;
   std::function<void()> on_change_;
   std::map<int32_t, std::shared_ptr<Watched>> brokers_;
-  std::map<int32_t, runtime::Address> reached_;  // where each broker was reached last, by whichever of its processes
+  std::map<int32_t, runtime::Address> reached_;  // the last address at which any incarnation was reached
   runtime::Signal stop_asked_;
   bool stopping_ = false;
   runtime::Scope background_;

@@ -36,7 +36,7 @@ metadata::MetadataImage image_with(int64_t epoch) {
   return image;
 }
 
-TEST(BrokerWatch, tells_a_closed_connection_from_a_dead_process) {
+TEST(BrokerWatch, distinguishes_closed_connection_from_dead_process) {
   runtime::simulated::World world(1);
   world.wire().faults.off = 0;
   runtime::simulated::Node& broker = world.add_node("broker");
@@ -53,11 +53,11 @@ TEST(BrokerWatch, tells_a_closed_connection_from_a_dead_process) {
     world.after(0, [&] { world.wire().break_connections("broker"); });
     co_await runtime::sleep_ms(3000);
     EXPECT_EQ(seen, std::vector{State::lost});
-    EXPECT_EQ(watch.state_of(7, 5), State::connected) << "the process lives";
+    EXPECT_EQ(watch.state_of(7, 5), State::connected) << "the process is alive";
     world.after(0, [&] { world.kill(broker); });
     co_await runtime::sleep_ms(1000);
     EXPECT_EQ(watch.state_of(7, 5), State::gone);
-    EXPECT_EQ(watch.state_of(7, 6), State::unknown) << "another process";
+    EXPECT_EQ(watch.state_of(7, 6), State::unknown) << "a different incarnation";
     watch.update(image_with(6));
     co_await runtime::sleep_ms(1000);
     EXPECT_EQ(watch.state_of(7, 6), State::gone) << "it died before it was reached";
@@ -67,7 +67,7 @@ TEST(BrokerWatch, tells_a_closed_connection_from_a_dead_process) {
   EXPECT_TRUE(world.run_until([&] { return done; }, 60 * second_us));
 }
 
-// As a listener does on which clients must log in.
+// Mimics a listener that requires authentication.
 task<void> accept_for_thirty_seconds(Environment& environment) {
   std::deque<std::shared_ptr<runtime::Connection>> kept;
   runtime::Shard& shard = runtime::Shard::current();
@@ -80,7 +80,7 @@ task<void> accept_for_thirty_seconds(Environment& environment) {
   co_await runtime::sleep_ms(3'600'000);
 }
 
-TEST(BrokerWatch, a_listener_that_closes_silent_connections_loses_no_broker) {
+TEST(BrokerWatch, idle_connection_timeout_is_not_a_broker_failure) {
   runtime::simulated::World world(1);
   world.wire().faults.off = 0;
   world.boot(world.add_node("broker"), accept_for_thirty_seconds);

@@ -42,7 +42,7 @@ task<protocol::DescribeQuorumResponse> ControllerChannel::ask([[maybe_unused]] s
                           [this, asked = std::move(request)] { return runtime::ready(controller_->describe(asked)); });
 }
 
-// --- other nodes ---
+// --- metadata log replication ---
 
 task<FileResponse<protocol::FetchResponse>> ControllerChannel::fetch([[maybe_unused]] security::Authorized access,
                                                                      protocol::FetchRequest request,

@@ -1,6 +1,7 @@
-// ControllerChannel: the way from any shard to the active controller, in this process or at another node.
+// ControllerChannel: routes requests from any shard to the active controller, whether local or remote.
 //
-// Owned by the node, which connects it before anything is asked. A request has passed its gate: `access` proves that.
+// Owned by the node, which connects it before the first request. The `access` argument proves that a request has passed
+// its gate.
 #pragma once
 
 #include <algorithm>
@@ -17,9 +18,9 @@
 
 namespace moldau::quorum {
 
-// A client's request that this broker passes on as it is, and who sent it.
+// A client request that this broker forwards unchanged, with the client's identity.
 struct ForwardedRequest {
-  ByteView frame;  // header and body, without the size
+  ByteView frame;  // header and body, without the size prefix
   const security::Principal* principal = nullptr;
   std::string_view client_host;
 };
@@ -28,19 +29,19 @@ class ControllerChannel {
  public:
   explicit ControllerChannel(runtime::Environment& environment) : shard_(environment.quorum_shard()) {}
 
-  // Of a controller; it may become the active one.
+  // Connects the local controller, which may become active.
   void connect(ActiveController& controller, Voter& voter) {
     controller_ = &controller;
     voter_ = &voter;
   }
-  // Of a node that is not alone.
+  // Connects the remote controller, in a multi-node cluster.
   void connect(RemoteController& controller) { remote_ = &controller; }
-  // Whether another node's controller decides. Clients' requests for it are then forwarded.
+  // Whether the active controller is on another node, in which case client requests for it are forwarded.
   [[nodiscard]] bool is_remote() const {
     return remote_ != nullptr && (controller_ == nullptr || !controller_->is_active());
   }
 
-  // The leader of the metadata quorum as this node knows it; -1: none.
+  // The metadata quorum leader known to this node; -1 if unknown.
   [[nodiscard]] runtime::task<int32_t> active_controller_id();
 
   // See ActiveController::missing_voters.
@@ -54,11 +55,11 @@ class ControllerChannel {
   template <class Request>
   using Response = decltype(std::declval<Answer<Request>>().response);
 
-  // Returns once what the request changed is durable and every shard of this node has applied it. The files of deleted
-  // topics are set aside later, because there may be thousands: clients only have to see that the topics are gone. If
-  // the metadata log cannot be written the response says KAFKA_STORAGE_ERROR, and nothing was changed. A remote
-  // controller answers once the change is committed; if none answers, the response says REQUEST_TIMED_OUT, and the
-  // change may take effect later. `requester`, if it is a client that asks, must live until then.
+  // Returns once the change is durable and applied on every local shard. Topic deletion waits only until it is visible
+  // to clients, because there may be thousands of files to move. If the metadata log cannot be written, the response
+  // has KAFKA_STORAGE_ERROR and nothing is changed. A remote controller responds once the change is committed; if none
+  // responds, the error is REQUEST_TIMED_OUT and the change may still take effect. `requester` is set for client
+  // requests and must outlive the call.
   template <class Request>
   [[nodiscard]] runtime::task<Response<Request>> ask([[maybe_unused]] security::Authorized access, Request request,
                                                      int16_t version,
@@ -69,24 +70,25 @@ class ControllerChannel {
     if (remote_ == nullptr) return change_by(std::move(request), version, until, requester);
     return ask_either(std::move(request), version, until, requester);
   }
-  // For other nodes, which ask on the controller's listener. Returns once the change is durable: they follow the
-  // metadata by themselves. The response says NOT_CONTROLLER if this node does not lead the metadata quorum.
+  // Handles a request from another node on the controller listener. Returns once the change is durable, since that node
+  // replays the metadata log independently. Responds with NOT_CONTROLLER if this node is not the metadata quorum
+  // leader.
   template <class Request>
   [[nodiscard]] runtime::task<Response<Request>> serve([[maybe_unused]] security::Authorized access, Request request,
                                                        int16_t version,
                                                        const controller::Requester* requester = nullptr) {
-    // This node authorizes the client's next forwarded request.
+    // ACL changes must be applied locally, because this node authorizes the client's next forwarded request.
     constexpr bool changes_acls =
         std::is_same_v<Request, protocol::CreateAclsRequest> || std::is_same_v<Request, protocol::DeleteAclsRequest>;
     return change_by(std::move(request), version, changes_acls ? Until::applied_here_or_timeout : Until::committed,
                      requester);
   }
 
-  // Lets a controller of this node decide on a request whose answer depends on who asks: `decide` checks that. Returns
-  // as ask() does, and `not_controller` if this node does not lead the metadata quorum.
+  // Runs `operation` on the local controller, for requests whose response depends on the principal; `operation` does
+  // the authorization. Completes like send(). Returns `not_controller` if this node is not the metadata quorum leader.
   [[nodiscard]] runtime::task<protocol::ErrorCode> decide_here(int16_t version, ActiveController::Decide decide);
 
-  // Whether a part of the response says NOT_CONTROLLER.
+  // Whether any entry in the response has the error NOT_CONTROLLER.
   template <class Response>
   [[nodiscard]] static bool is_from_follower(const Response& response) {
     bool is_refused = false;
@@ -99,11 +101,11 @@ class ControllerChannel {
   [[nodiscard]] runtime::task<protocol::DescribeQuorumResponse> ask(security::Authorized access,
                                                                     protocol::DescribeQuorumRequest request);
 
-  // Hands a client's request to a remote controller, which checks the client's access (KIP-590). Returns the response
-  // with its header, or the error for the client.
+  // Forwards a client request to the remote controller, which authorizes it (KIP-590). Returns the response with its
+  // header, or the error for the client.
   [[nodiscard]] runtime::task<result<Bytes, protocol::ErrorCode>> forward(ForwardedRequest request);
 
-  // Elections, and changes of the voters.
+  // Handles election and voter change requests.
   template <class Request>
   [[nodiscard]] auto ask_voter([[maybe_unused]] security::Authorized access, Request request,
                                std::string listener_name) {
@@ -113,16 +115,16 @@ class ControllerChannel {
     });
   }
 
-  // From now on, requests to a remote controller wait no longer than this for an answer, all together.
+  // Stops retrying all requests to a remote controller `wait_ms` from now.
   void limit_wait(int64_t wait_ms);
 
-  // For other nodes, which follow the metadata log; see FollowerFetches.
+  // Serves the nodes that replicate the metadata log; see FollowerFetches.
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchResponse>> fetch(security::Authorized access,
                                                                            protocol::FetchRequest request,
                                                                            FetchCaller caller);
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchSnapshotResponse>> fetch_snapshot(
       security::Authorized access, protocol::FetchSnapshotRequest request, FetchCaller caller);
-  // To be called when the connection of a waiting fetch has closed. From any shard.
+  // Call when the connection of a pending fetch has closed. Callable from any shard.
   void wake_fetches();
 
  private:
@@ -142,14 +144,14 @@ class ControllerChannel {
       return std::move(answer.records);
     };
     const protocol::ErrorCode error = co_await change(version, until, decide);
-    // If only the log failed, parts that were refused before keep their reason.
+    // On a storage error, entries that were already rejected keep their original error.
     if (error == protocol::ErrorCode::kafka_storage_error)
       refuse(response, error, "The metadata log cannot be written.", true);
     else if (error != protocol::ErrorCode::none)
       refuse(response, error, std::string(protocol::error_message(error)), false);
     co_return response;
   }
-  // This node is the active controller, unless another one is elected meanwhile.
+  // Tries the local controller, and falls back to the remote controller if leadership has moved.
   template <class Request>
   [[nodiscard]] runtime::task<Response<Request>> ask_either(Request request, int16_t version, Until until,
                                                             const controller::Requester* requester) {
@@ -177,7 +179,7 @@ class ControllerChannel {
     co_return response;
   }
 
-  // Calls `visit` with each part of a response that has an error code of its own.
+  // Calls `visit` with each response entry that has its own error code.
   template <class Response, class Visit>
   static void each_part(Response& response, const Visit& visit) {
     if constexpr (requires { response.error_code; })
@@ -193,7 +195,7 @@ class ControllerChannel {
     else
       for (auto& part : response.entries) visit(part);
   }
-  // Every part of the response reports the error, and none what the decision would have done.
+  // Sets the error on every response entry, and clears the results of the failed operation.
   template <class Response>
   static void refuse(Response& response, protocol::ErrorCode error, const std::string& message, bool keeps_reasons) {
     const auto set_error = [&](auto& part) {
@@ -205,7 +207,7 @@ class ControllerChannel {
         part = {.name = part.name, .error_code = error, .error_message = message};
     };
     each_part(response, set_error);
-    // Old versions have only the errors of the partitions.
+    // Older versions have only partition-level errors.
     if constexpr (std::is_same_v<Response, protocol::ElectLeadersResponse>)
       for (auto& topic : response.replica_election_results) std::ranges::for_each(topic.partition_result, set_error);
     if constexpr (std::is_same_v<Response, protocol::AlterPartitionReassignmentsResponse>)
@@ -214,7 +216,7 @@ class ControllerChannel {
   }
 
   runtime::Shard& shard_;
-  // A node that is alone has the first two, a broker only the last one.
+  // A single-node cluster sets only the first two; a broker-only node sets only the last.
   ActiveController* controller_ = nullptr;
   Voter* voter_ = nullptr;
   RemoteController* remote_ = nullptr;

@@ -12,7 +12,7 @@ using runtime::task;
 task<ControllerConnection::Opened> ControllerConnection::to(raft::Server server) {
   const runtime::Mutex::Held held = co_await connecting_.lock();
   if (is_closed_)
-    co_return fail(client::Error{.kind = client::Error::Kind::cannot_connect, .message = "the node is stopping"});
+    co_return fail(client::Error{.kind = client::Error::Kind::cannot_connect, .message = "the node is shutting down"});
   if (connection_ != nullptr && connection_->is_open() && server_ == server) co_return connection_;
   if (connection_ != nullptr) std::exchange(connection_, nullptr)->close();
   auto opened = co_await BrokerConnection::open(environment_, reader_, {server.host, server.port}, options_);

@@ -1,7 +1,7 @@
-// ControllerConnection: a connection to the controller of another node. It is opened when it is first needed, and anew
-// after a failure or for another server.
+// ControllerConnection: a connection to a remote controller. It is opened lazily, and reopened after a failure or when
+// the target server changes.
 //
-// Lives on the quorum's shard.
+// Runs on the quorum shard.
 #pragma once
 
 #include <memory>
@@ -20,10 +20,10 @@ class ControllerConnection {
 
   using Opened = client::client_result<std::shared_ptr<client::BrokerConnection>>;
   [[nodiscard]] runtime::task<Opened> to(raft::Server server);
-  // Closes the connection, because it may have reached another node than was meant: names and addresses change.
+  // Closes a connection that may have reached the wrong node, since DNS records and addresses can change.
   void drop();
 
-  // Ends it for good, with all calls under way. join() returns once nothing of it is left.
+  // Closes the connection permanently and fails in-flight calls. join() waits for its background tasks.
   void close();
   [[nodiscard]] runtime::task<void> join();
 

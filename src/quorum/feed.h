@@ -1,7 +1,7 @@
-// Feed: delivers each new metadata image to the node's shards, in order. Changes that arrive while the shards are busy
-// are merged, so a slow disk delays the shards but never the controller.
+// MetadataPublisher: delivers each new metadata image to the node's shards, in order. Changes that arrive while the
+// shards are busy are merged, so a slow disk delays the shards but never the controller.
 //
-// Lives on the quorum's shard.
+// Runs on the quorum shard.
 #pragma once
 
 #include <functional>
@@ -15,12 +15,12 @@ namespace moldau::quorum {
 
 class Feed {
  public:
-  // What the shards do with an image. Each must return once every shard has done it. The feed calls them one after the
-  // other, for one image at a time.
+  // The steps that the shards perform for each image. A step must return only when every shard has completed it. The
+  // publisher runs them sequentially, one image at a time.
   using Step = std::function<runtime::task<void>(std::shared_ptr<const metadata::PublishedMetadata>)>;
   struct Steps {
-    Step show;   // answer clients from this image
-    Step apply;  // make the partitions follow it, on disk too
+    Step show;   // serve client requests from this image
+    Step apply;  // reconcile the partitions with it, including their files
   };
 
   explicit Feed(Steps steps) : steps_(std::move(steps)) {}
@@ -29,15 +29,14 @@ class Feed {
   // be the newest.
   [[nodiscard]] runtime::task<void> start(metadata::MetadataImagePtr image);
   void publish(metadata::PublishedMetadata published);
-  // These return once the shards show, or have applied, everything that was published before the call; or at the
-  // deadline.
+  // These return once everything published before the call is visible or applied on all shards, or at the deadline.
   [[nodiscard]] runtime::task<void> all_shown() { return reached(shown_); }
   [[nodiscard]] runtime::task<void> all_applied(int64_t deadline_us = INT64_MAX) {
     return reached(applied_, deadline_us);
   }
   // Whether the shards have applied everything.
   [[nodiscard]] bool is_idle() const { return applied_ == published_; }
-  // The last record of the newest image that every shard has applied; no_offset before start().
+  // The offset of the latest image that every shard has applied; no_offset before start().
   [[nodiscard]] Offset applied_offset() const { return applied_offset_; }
   // Delivers the pending changes, and ignores later ones.
   [[nodiscard]] runtime::task<void> stop();
@@ -51,8 +50,8 @@ class Feed {
   bool is_open_ = false;
   bool is_delivering_ = false;
   uint64_t published_ = 0;  // number of images
-  uint64_t shown_ = 0;      // how many of these the shards show
-  uint64_t applied_ = 0;    // and have applied
+  uint64_t shown_ = 0;      // number of images visible on all shards
+  uint64_t applied_ = 0;    // number of images applied on all shards
   Offset applied_offset_ = no_offset;
   runtime::Signal advanced_;
   runtime::Scope deliveries_;

@@ -21,7 +21,7 @@ namespace {
 constexpr int16_t first_fetch_version_by_id = 13;
 constexpr int16_t first_fetch_version_with_endpoints = 17;
 constexpr int16_t first_snapshot_version_with_endpoints = 1;
-constexpr int32_t most_fetched_bytes = 8 << 20;  // as Kafka; a larger batch comes alone
+constexpr int32_t most_fetched_bytes = 8 << 20;  // as in Kafka; a larger batch is sent on its own
 
 bool names_metadata_log(const FetchRequest& request, int16_t version) {
   if (request.topics.size() != 1 || request.topics[0].partitions.size() != 1) return false;
@@ -41,8 +41,9 @@ int32_t replica_of(const FetchRequest& request) {
   return request.replica_state.replica_id >= 0 ? request.replica_state.replica_id : request.replica_id;
 }
 
-// Until a new leader has begun its epoch, a truncation from its time as a follower may still be under way. Whoever
-// fetched such a record would take it for the one that is committed in its place.
+// Until a new leader has written the first batch of its epoch, a truncation from its time as a follower may still be in
+// progress. A replica that fetched a record about to be truncated would mistake it for the record later committed at
+// that offset.
 bool is_elected_only(const raft::Quorum& quorum) {
   return quorum.elections().role() == raft::Elections::Role::leader &&
          quorum.history().last_epoch() != quorum.epoch() && !MOLDAU_MUTANT("metadata-served-before-epoch-begins");
@@ -66,7 +67,7 @@ ErrorCode FollowerFetches::check_epoch(int32_t leader_epoch) const {
 
 // --- Fetch ---
 
-// Names the leader, so that a node that knows only some controller finds it.
+// Includes the current leader, so that a node can discover it through any controller.
 FetchResponse FollowerFetches::begin_response(const FetchCaller& caller) const {
   FetchResponse response;
   auto& topic = response.responses.emplace_back();
@@ -84,7 +85,7 @@ FetchResponse FollowerFetches::begin_response(const FetchCaller& caller) const {
   return response;
 }
 
-// A fetch says that everything before its offset is on the follower's disk.
+// A fetch acknowledges that all records below the fetch offset are on the follower's disk (KIP-595).
 void FollowerFetches::note_progress(const FetchRequest& request) {
   const int32_t replica = replica_of(request);
   if (replica < 0) return;
@@ -121,12 +122,13 @@ task<FileResponse<FetchResponse>> FollowerFetches::read(const FetchRequest& requ
     partition.snapshot_id.epoch = verdict.snapshot->epoch.value();
     co_return fetched;
   }
+  // Only after the divergence check: a follower with different records must not count toward the high watermark.
   if (is_first) note_progress(request);
   partition.high_watermark = quorum_.high_watermark().value();
   const auto read =
       co_await log_.read(offset, static_cast<uint32_t>(std::clamp(request.max_bytes, 0, most_fetched_bytes)));
   if (!read) {
-    log_warning("cannot give the metadata log to node {}: {}", replica_of(request), read.error().message);
+    log_warning("cannot read the metadata log for a fetch from node {}: {}", replica_of(request), read.error().message);
     partition.error_code = ErrorCode::unknown_server_error;
     co_return fetched;
   }
@@ -185,7 +187,7 @@ task<FileResponse<FetchSnapshotResponse>> FollowerFetches::fetch_snapshot(FetchS
   const bool is_ours = topic.name == protocol::cluster_metadata_topic && asked.partition == 0;
   partition.error_code = is_ours ? check_epoch(asked.current_leader_epoch) : ErrorCode::unknown_topic_or_partition;
   if (partition.error_code != ErrorCode::none) co_return fetched;
-  // The first voters' snapshot, 0-0, is not for others: the log begins with what it says.
+  // The bootstrap snapshot (offset 0, epoch 0) is never served: its contents are at the start of the log.
   const raft::SnapshotId id{Offset(asked.snapshot_id.end_offset), LeaderEpoch(asked.snapshot_id.epoch)};
   std::optional<SnapshotFile> snapshot;
   if (id != raft::SnapshotId{} && asked.position == 0) co_await log_.verify_snapshot(id);

@@ -1,7 +1,7 @@
-// FollowerFetches: gives the metadata log and its snapshots to the nodes that follow it (KIP-595, KIP-630), and tells
-// the quorum how far they are. On a node that does not lead, it names the leader.
+// FollowerFetches: serves the metadata log and its snapshots to voters and observers (KIP-595, KIP-630), and reports
+// their progress to the quorum. On a non-leader, the response identifies the current leader.
 //
-// Part of the ActiveController, on the quorum's shard.
+// Part of the ActiveController; runs on the quorum shard.
 #pragma once
 
 #include <atomic>
@@ -20,16 +20,16 @@
 namespace moldau::quorum {
 
 struct FetchCaller {
-  int16_t version = 0;                               // of the API
-  std::string listener_name;                         // the response names the leader's endpoint on this listener
-  std::shared_ptr<const std::atomic<bool>> is_gone;  // the connection has closed, so nobody waits for the response
+  int16_t version = 0;                               // API version
+  std::string listener_name;                         // selects the leader endpoint in the response
+  std::shared_ptr<const std::atomic<bool>> is_gone;  // set when the connection closes
 };
 
-// A response whose records are a range of a file.
+// A response whose records are a file range.
 template <class Response>
 struct FileResponse {
   Response response;
-  runtime::FilePtr file;  // null: no records
+  runtime::FilePtr file;  // null if there are no records
   uint64_t position = 0;
 };
 
@@ -44,13 +44,13 @@ class FollowerFetches {
         environment_(environment),
         on_progress_(std::move(on_progress)) {}
 
-  // Waits for news until the request's deadline: records, or a high watermark that the follower does not know.
+  // Waits until there are new records or a higher high watermark (KIP-1166), for up to the request's max wait time.
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchResponse>> fetch(protocol::FetchRequest request,
                                                                            FetchCaller caller);
   [[nodiscard]] runtime::task<FileResponse<protocol::FetchSnapshotResponse>> fetch_snapshot(
       protocol::FetchSnapshotRequest request, FetchCaller caller);
-  // Lets waiting fetches look again: there are records, the high watermark has advanced, the epoch is over, or a
-  // connection has closed.
+  // Wakes up pending fetches. Call when records are appended, the high watermark advances, the epoch ends, or a
+  // connection closes.
   void wake() {
     ++changes_;
     changed_.notify_all();

@@ -1,4 +1,4 @@
-// Other nodes follow the metadata log of a controller.
+// Tests for replicating a controller's metadata log to other nodes.
 #include "quorum/follower_fetches.h"
 
 #include "protocol/messages/describe_quorum_request.h"
@@ -22,14 +22,14 @@ task<void> poll(Observer& observer, int64_t& answered_us) {
 task<void> follow(TestBroker& node) {
   Observer observer(node, 7);
   const auto first = co_await observer.fetch();
-  EXPECT_EQ(first.error_code, ErrorCode::fenced_leader_epoch) << "it does not know the leader yet";
+  EXPECT_EQ(first.error_code, ErrorCode::fenced_leader_epoch) << "the observer does not know the leader epoch yet";
   EXPECT_EQ(first.current_leader.leader_id, 1);
   co_await create(node, "t", 3);
   co_await observer.fetch_to_end();
   EXPECT_TRUE(same_content(observer.image(), image_of(node)));
   EXPECT_EQ(observer.high_watermark, observer.end);
 
-  // A fetch at the end waits for the next record.
+  // A fetch at the log end offset waits for the next record.
   int64_t answered_us = 0;
   runtime::Scope polls;
   const int64_t asked_us = runtime::Shard::current().now_us();
@@ -41,16 +41,16 @@ task<void> follow(TestBroker& node) {
   EXPECT_LT(answered_us - asked_us, 3'000'000);
   EXPECT_NE(observer.image().find_topic("u"), nullptr);
 
-  // Who does not know the high watermark need not wait for records to learn it (KIP-1166).
+  // A fetch with a stale high watermark returns immediately, even without records (KIP-1166).
   observer.high_watermark = observer.high_watermark - 1;
   const int64_t before_us = runtime::Shard::current().now_us();
   EXPECT_EQ((co_await observer.fetch(30'000)).high_watermark, observer.end.value());
   EXPECT_LT(runtime::Shard::current().now_us() - before_us, 1'000'000);
 }
 
-TEST(FollowerFetches, give_the_whole_log_and_wait_for_more) { server::with_broker(follow); }
+TEST(FollowerFetches, serves_whole_log_then_long_polls) { server::with_broker(follow); }
 
-// The only partition of the response, which names the leader's endpoint too.
+// Returns the response's only partition, and checks that the response includes the leader endpoint.
 task<FetchResponse::PartitionData> answer_to(Observer& observer, FetchRequest request) {
   const FetchResponse response = co_await observer.ask(std::move(request));
   EXPECT_EQ(response.node_endpoints.at(0).host, "10.0.0.1");
@@ -76,7 +76,7 @@ task<void> ask_wrongly(TestBroker& node) {
   request.topics[0].partitions[0].fetch_offset = -1;
   EXPECT_EQ((co_await answer_to(observer, request)).error_code, ErrorCode::invalid_request);
 
-  // Records that the leader does not have.
+  // The fetch offset is past the leader's log end offset.
   request = observer.request(30'000);
   request.topics[0].partitions[0].fetch_offset += 5;
   const auto diverging = (co_await answer_to(observer, request)).diverging_epoch;
@@ -84,7 +84,7 @@ task<void> ask_wrongly(TestBroker& node) {
   EXPECT_EQ(diverging.epoch, observer.last_epoch.value());
 }
 
-TEST(FollowerFetches, name_the_leader_and_the_error) { server::with_broker(ask_wrongly); }
+TEST(FollowerFetches, error_responses_include_current_leader) { server::with_broker(ask_wrongly); }
 
 task<protocol::DescribeQuorumResponse::PartitionData> describe_quorum(TestBroker& node) {
   protocol::DescribeQuorumRequest request;
@@ -108,7 +108,7 @@ task<void> list_observers(TestBroker& node) {
   EXPECT_TRUE((co_await describe_quorum(node)).observers.empty());
 }
 
-TEST(FollowerFetches, make_a_node_an_observer_of_the_quorum) { Machine().run(list_observers, {}); }
+TEST(FollowerFetches, fetching_node_is_listed_as_observer) { Machine().run(list_observers, {}); }
 
 task<raft::Snapshot> download(TestBroker& node, raft::SnapshotId id, LeaderEpoch leader_epoch) {
   TestBroker connection = connect_to_controller(node);
@@ -138,7 +138,7 @@ task<raft::Snapshot> download(TestBroker& node, raft::SnapshotId id, LeaderEpoch
 
 task<void> begin_with_a_snapshot(TestBroker& node) {
   for (int i = 0; i < 40; ++i) co_await create(node, fmt::format("topic-{}", i), 2);
-  co_await runtime::sleep_ms(60'000);  // the controller writes snapshots now and then
+  co_await runtime::sleep_ms(60'000);  // the controller writes snapshots periodically
   co_await create(node, "later", 1);
 
   Observer observer(node, 7);
@@ -153,24 +153,24 @@ task<void> begin_with_a_snapshot(TestBroker& node) {
   EXPECT_TRUE(same_content(observer.image(), image_of(node)));
 }
 
-TEST(FollowerFetches, send_a_new_follower_to_the_newest_snapshot) {
+TEST(FollowerFetches, redirects_new_follower_to_latest_snapshot) {
   Machine().run(begin_with_a_snapshot, {"metadata.log.max.record.bytes.between.snapshots=5000"});
 }
 
-// --- a full disk ---
+// --- full disk ---
 
-// Fetches all the time, also while an append is on its way to the disk.
+// Fetches continuously, even while an append is being flushed.
 task<void> follow_until(Observer& observer, const bool& is_over) {
   (void)co_await observer.fetch();
   runtime::Signal pause;
   while (!is_over) {
-    EXPECT_LT((co_await observer.fetch()).diverging_epoch.end_offset, 0) << "it got records that were taken back";
+    EXPECT_LT((co_await observer.fetch()).diverging_epoch.end_offset, 0) << "fetched records that were rolled back";
     (void)co_await pause.wait_until(runtime::Shard::current().now_us() + 20);
   }
 }
 
-// An append that finds no room is undone, and its offsets are given to other records.
-TEST(FollowerFetches, give_no_record_that_may_still_be_undone) {
+// An append that runs out of disk space is rolled back, and its offsets are reused.
+TEST(FollowerFetches, never_serves_records_that_may_be_rolled_back) {
   Machine machine;
   machine.run(
       [&](TestBroker& node) -> task<void> {

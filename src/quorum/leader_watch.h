@@ -1,4 +1,5 @@
-// LeaderWatch: what a voter's elections must learn of its fetches from the leader, and may decide about them.
+// LeaderWatch: connects a voter's fetch loop to its election state. The fetch loop reports what it learns about the
+// leader, and queries whether and where to fetch.
 #pragma once
 
 #include <optional>
@@ -13,20 +14,21 @@ namespace moldau::quorum {
 class LeaderWatch {
  public:
   virtual ~LeaderWatch() = default;
-  // Returns the current epoch once this node does not lead it.
+  // Waits until this node is not the leader, and returns the current epoch.
   [[nodiscard]] virtual runtime::task<LeaderEpoch> wait_to_follow() = 0;
-  // An answer names an epoch and its leader; -1: none. False: what else the answer says does not count, because there
-  // is a newer epoch, or this one cannot be put on disk.
+  // Reports the epoch and leader (-1 if unknown) from a response. Returns false if the rest of the response must be
+  // ignored, because its epoch is stale or cannot be persisted.
   [[nodiscard]] virtual runtime::task<bool> learn(LeaderEpoch epoch, int32_t leader) = 0;
-  // The leader has answered. `is_caught_up`: this log has everything that was committed then.
+  // Reports a response from the leader. `is_caught_up`: the local log has reached the high watermark in that response.
   virtual void hear_leader(bool is_caught_up) = 0;
-  // This node closed the connection, cannot be reached, or leads no more. Perhaps there is another leader by now.
+  // Reports that `node` disconnected, is unreachable, or is no longer the leader. Another leader may already be
+  // elected.
   virtual void lose_leader(int32_t node) = 0;
-  // The log may name other voters now.
+  // Reports a log change, which may have changed the voter set.
   virtual void log_changed() = 0;
-  // The leader of that epoch, if this node knows it.
+  // The leader of the current epoch, if known.
   [[nodiscard]] virtual std::optional<raft::Server> leader() const = 0;
-  // Who may know the leader; at least one.
+  // The servers to query for the leader; never empty.
   [[nodiscard]] virtual std::vector<raft::Server> servers() const = 0;
 };
 

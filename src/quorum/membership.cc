@@ -19,7 +19,7 @@ bool Membership::follows(LeaderEpoch epoch) const {
   return !stopping_ && quorum_.epoch() == epoch && quorum_.elections().role() == raft::Elections::Role::follower;
 }
 
-// Whether the log names this voter as it is now.
+// Whether the voter set in the log has this voter's current endpoints.
 bool Membership::is_listed_right() const {
   const auto self = std::ranges::find(quorum_.voters(), quorum_.node_id(), &raft::Voter::id);
   return quorum_.kraft_version() > 0 && self != quorum_.voters().end() && self->endpoints == quorum_.endpoints();
@@ -60,12 +60,13 @@ task<bool> Membership::tell_endpoints(raft::Server leader) {
   const auto connection = co_await peers_.connect(std::move(leader));
   if (connection == nullptr) co_return false;
   const auto reply = co_await connection->call<protocol::UpdateRaftVoterResponse>(std::move(request));
-  // Leaders before Kafka 3.9 do not know this request, and need no answer.
+  // Leaders older than Kafka 3.9 do not support UpdateRaftVoter, so do not retry.
   if (!reply) co_return reply.error().kind == client::Error::Kind::unsupported;
   co_return reply->message.error_code == ErrorCode::none;
 }
 
-// The disk of a voter was replaced: its old entry can never vote again, and only one of the same node may be there.
+// After a disk replacement, the voter's old entry can never vote again, and the voter set allows only one entry per
+// node.
 static protocol::RemoveRaftVoterRequest removal_of(const raft::Voter& voter, const std::string& cluster_id) {
   protocol::RemoveRaftVoterRequest request;
   request.cluster_id = cluster_id;
@@ -90,7 +91,7 @@ task<void> Membership::join(raft::Server leader) {
   add_listeners(request, quorum_.endpoints());
   const auto added = co_await peers_.call<protocol::AddRaftVoterResponse>(leader, std::move(request));
   if (added && added->error_code != ErrorCode::none)
-    log_info("this node cannot join the voters of the metadata quorum yet: {}",
+    log_info("this node cannot join the metadata quorum as a voter yet: {}",
              added->error_message.value_or(std::string(protocol::error_message(added->error_code))));
 }
 

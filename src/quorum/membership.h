@@ -1,8 +1,7 @@
-// Membership: what a controller that follows sees to by itself, so that the voters of the metadata quorum are as they
-// should be (KIP-853). It tells each new leader where it listens, and becomes a voter if
-// controller.quorum.auto.join.enable says so.
+// Membership: keeps a standby controller's entry in the voter set up to date (KIP-853). It sends its endpoints to each
+// new leader, and joins the voter set if controller.quorum.auto.join.enable is set.
 //
-// Part of the Voter, on the quorum's shard.
+// Part of the Voter; runs on the quorum shard.
 #pragma once
 
 #include <string>
@@ -14,26 +13,26 @@ namespace moldau::quorum {
 
 struct MembershipOptions {
   std::string cluster_id;
-  std::string listener_name;  // the controllers'
+  std::string listener_name;  // the controller listener
   bool joins = false;         // controller.quorum.auto.join.enable
   int64_t request_timeout_ms = 2000;
-  int64_t interval_ms = 2000;  // between two attempts
+  int64_t interval_ms = 2000;  // between attempts
 };
 
 class Membership {
  public:
-  // Both must outlive this object.
+  // `quorum` and `peers` must outlive this object.
   Membership(const raft::Quorum& quorum, VoterPeers& peers, MembershipOptions options)
       : quorum_(quorum), peers_(peers), options_(std::move(options)) {}
 
-  // Returns once there is nothing left to do while this node follows the leader of this epoch.
+  // Retries until the entry is up to date or this node is no longer a follower in `epoch`.
   [[nodiscard]] runtime::task<void> keep(LeaderEpoch epoch);
   void stop();
 
  private:
   [[nodiscard]] bool follows(LeaderEpoch epoch) const;
   [[nodiscard]] bool is_listed_right() const;
-  // False: to be tried again.
+  // Returns false if the request should be retried.
   [[nodiscard]] runtime::task<bool> tell_endpoints(raft::Server leader);
   [[nodiscard]] runtime::task<void> join(raft::Server leader);
 

@@ -1,5 +1,4 @@
-// A disk without room for the metadata log: nobody is told that something was done which was not, and it goes on once
-// there is room.
+// Tests for a full metadata log disk: failed changes are never acknowledged, and writes resume once space is freed.
 #include <set>
 
 #include "replicas/log_directories_for_test.h"
@@ -15,10 +14,10 @@ const std::vector<std::string> one_directory = {"log.dirs=/a", "metadata.log.dir
 
 task<ErrorCode> create_without_room(TestBroker& broker, std::string topic) {
   protocol::CreateTopicsRequest request;
-  auto& made = request.topics.emplace_back();
-  made.name = topic;
-  made.num_partitions = 1;
-  made.replication_factor = 1;
+  auto& new_topic = request.topics.emplace_back();
+  new_topic.name = topic;
+  new_topic.num_partitions = 1;
+  new_topic.replication_factor = 1;
   co_return (co_await broker.ask<protocol::CreateTopicsResponse>(std::move(request))).topics.at(0).error_code;
 }
 
@@ -42,7 +41,7 @@ std::string retention_of(TestBroker& broker, const std::string& topic) {
   return found == configs.end() ? "" : found->second;
 }
 
-TEST(MetadataOnAFullDisk, what_is_told_to_be_done_is_done_and_the_rest_is_refused) {
+TEST(MetadataOnAFullDisk, acknowledged_changes_persist_and_others_are_rejected) {
   Machine machine;
   std::set<std::string> made = {"t"};
   std::string retention;
@@ -68,7 +67,7 @@ TEST(MetadataOnAFullDisk, what_is_told_to_be_done_is_done_and_the_rest_is_refuse
           EXPECT_EQ(retention_of(broker, "t"), retention);
           machine.node.disk.capacity_bytes = UINT64_MAX;
         }
-        // There is room again, and no other start is needed.
+        // Space is available again, and no restart is needed.
         co_await create(broker, "later", 1);
         made.insert("later");
       },

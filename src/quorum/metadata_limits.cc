@@ -14,7 +14,7 @@ static bool creates_internal_topic(const metadata::MetadataRecord& record) {
   return topic != nullptr && protocol::is_internal_topic(topic->name);
 }
 
-// A request of forty bytes makes ten thousand.
+// A 40-byte request can create 10,000 partitions.
 static bool exceeds_own_replicas(const metadata::MetadataRecords& records, const metadata::MetadataImage& image,
                                  int32_t node_id, size_t max_replicas) {
   if (image.partition_count + records.size() <= max_replicas) return false;
@@ -44,12 +44,12 @@ std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& recor
   };
   using enum metadata::Section;
   const size_t bytes = plan.metadata_section_bytes;
-  // Tokens have their limits in controller/delegation_tokens.h.
+  // Delegation token limits are in controller/delegation_tokens.h.
   const Share shares[] = {
       {acls, "ACLs", bytes},
-      {topic_configs, "settings of topics", bytes},
-      {group_configs, "settings of groups", bytes / 4},
-      {cluster_configs, "settings of brokers and client metrics", bytes / 4},
+      {topic_configs, "topic configs", bytes},
+      {group_configs, "group configs", bytes / 4},
+      {cluster_configs, "broker and client metrics configs", bytes / 4},
       {quotas, "client quotas", bytes / 4},
       {credentials, "SCRAM credentials", bytes / 4},
   };
@@ -59,7 +59,7 @@ std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& recor
     if (added[share.section] > 0 &&
         std::cmp_greater(image.section_bytes[share.section] + added[share.section], share.bytes))
       return fmt::format(
-          "The {} would take more than {} KiB. Delete some, or give the nodes more memory (moldau.memory.limit.bytes).",
+          "The {} would exceed {} KiB. Delete some, or give the nodes more memory (moldau.memory.limit.bytes).",
           share.name, share.bytes >> 10);
   return std::nullopt;
 }

@@ -1,6 +1,6 @@
-// Keeps clients from storing more metadata than a node has memory for. Every node holds all of it, but only the limit
-// of the active controller is known. Each section has a share of its own, so that whoever fills one cannot keep an
-// administrator from adding an ACL.
+// Prevents clients from storing more metadata than fits in a node's memory. Every node holds all metadata, but only the
+// active controller's memory limit is known. Each section has its own limit, so that a client that fills one section
+// cannot prevent an administrator from adding an ACL.
 #pragma once
 
 #include <optional>
@@ -12,8 +12,8 @@
 
 namespace moldau::quorum {
 
-// Says which limit the records would exceed, for the client; null if none. What shrinks a section is always allowed,
-// and so is the creation of Kafka's internal topics.
+// Returns an error message for the client if the records would exceed a limit; otherwise null. Records that shrink a
+// section or create Kafka's internal topics are always allowed.
 [[nodiscard]] std::optional<std::string> exceeded_limit(const metadata::MetadataRecords& records,
                                                         const metadata::MetadataImage& image, int32_t node_id,
                                                         const runtime::MemoryPlan& plan);

@@ -18,14 +18,14 @@ struct MetadataLimits : testing::Test {
     return "";
   }
 
-  // `add` makes the record for a number, and `remove_first` undoes that for 0.
+  // `add(i)` creates the i-th record, and `remove_first` undoes `add(0)`.
   void expect_limit(const std::string& name, auto add, auto remove_first) {
     SCOPED_TRACE(name);
     int stored = 0;
     while (stored < 100 && apply(add(stored)).empty()) ++stored;
     EXPECT_GT(stored, 1);
     EXPECT_THAT(apply(add(stored)), testing::HasSubstr(name));
-    EXPECT_EQ(apply(add(1)), "") << "overwriting takes no room";
+    EXPECT_EQ(apply(add(1)), "") << "overwriting needs no extra space";
     EXPECT_EQ(apply(remove_first), "");
     EXPECT_EQ(apply(add(stored)), "");
   }
@@ -36,7 +36,7 @@ struct MetadataLimits : testing::Test {
   metadata::MetadataImagePtr image = std::make_shared<const metadata::MetadataImage>();
 };
 
-TEST_F(MetadataLimits, fill_and_free_each_section_by_itself) {
+TEST_F(MetadataLimits, limits_each_section_independently) {
   using namespace protocol;
   using metadata::ResourceType;
   const auto config = [](ResourceType type, std::optional<std::string> value = "v") {
@@ -48,9 +48,10 @@ TEST_F(MetadataLimits, fill_and_free_each_section_by_itself) {
   const auto credential = [](int i) { return UserScramCredentialRecord{.name = long_name(i)}; };
   const auto acl = [](int i) { return AccessControlEntryRecord{.id = {1, i}, .principal = long_name(i)}; };
   apply(TopicRecord{.name = long_name(0), .topic_id = {1, 1}});
-  expect_limit("of topics", config(ResourceType::topic), RemoveTopicRecord{.topic_id = {1, 1}});
-  expect_limit("of groups", config(ResourceType::group), config(ResourceType::group, std::nullopt)(0));
-  expect_limit("of brokers", config(ResourceType::broker), config(ResourceType::broker, std::nullopt)(0));
+  expect_limit("topic configs", config(ResourceType::topic), RemoveTopicRecord{.topic_id = {1, 1}});
+  expect_limit("group configs", config(ResourceType::group), config(ResourceType::group, std::nullopt)(0));
+  expect_limit("broker and client metrics configs", config(ResourceType::broker),
+               config(ResourceType::broker, std::nullopt)(0));
   expect_limit("quotas", quota, quota(0, true));
   expect_limit("credentials", credential, RemoveUserScramCredentialRecord{.name = long_name(0)});
   expect_limit("ACLs", acl, RemoveAccessControlEntryRecord{.id = {1, 0}});

@@ -28,7 +28,7 @@ task<result<std::unique_ptr<MetadataLog>, std::string>> MetadataLog::open(storag
     if (text) epochs = storage::decode_leader_epochs(*text).value_or(LeaderEpochs());
   }
   const auto checked = co_await storage::check_for_damage(opened->files_, opened->directory(), std::move(epochs));
-  if (!checked) co_return fail(fmt::format("the metadata log: {}", checked.error().message));
+  if (!checked) co_return fail(fmt::format("metadata log: {}", checked.error().message));
   co_return opened;
 }
 
@@ -37,20 +37,20 @@ task<Done> MetadataLog::begin(Offset end) {
   storage::LogOptions options = options_;
   options.open_files = &open_files_;
   options.is_dense = true;
-  // A log that the newest snapshot has overtaken has nothing to say: the next record goes behind the snapshot.
+  // A log that ends before the latest snapshot is obsolete, so continue at the snapshot's end offset.
   if (read_to_ < end) options.log_start_offset = end;
-  // Its topic id is a constant, so opening the log can write that again.
+  // The topic ID is a constant, so a bad partition.metadata file can be deleted; opening the log recreates it.
   const std::string topic_file = fmt::format("{}/{}", directory(), storage::partition_metadata_file);
   if (const auto text = co_await runtime::read_file(files_, topic_file);
       text && storage::decode_partition_metadata(*text).value_or(Uuid{}) != options.topic_id)
     (void)co_await files_.remove(topic_file);
   storage::LoadReport report;
   auto log = co_await storage::Log::open(std::move(options), &report);
-  if (!log) co_return fail(fmt::format("the metadata log: {}", log.error().message));
-  if (report.bytes_cut > 0) log_warning("the metadata log: cut a torn tail of {} bytes", report.bytes_cut);
+  if (!log) co_return fail(fmt::format("metadata log: {}", log.error().message));
+  if (report.bytes_cut > 0) log_warning("metadata log: truncated a torn tail of {} bytes", report.bytes_cut);
   log_ = std::move(*log);
   if (log_->log_end_offset() != end)
-    co_return fail(fmt::format("the metadata log ends at offset {}, but was read up to {}: start the node again",
+    co_return fail(fmt::format("the metadata log ends at offset {}, but was replayed up to offset {}: restart the node",
                                log_->log_end_offset(), end));
   MOLDAU_CO_TRY(snapshot_ids_, co_await snapshots());
   co_return Done{};
@@ -79,10 +79,10 @@ task<result<SnapshotRead, std::string>> MetadataLog::newest_snapshot() const {
   if (!bytes) co_return fail(bytes.error().message());
   auto snapshot = raft::read_snapshot(*bytes);
   if (!snapshot)
-    co_return fail(fmt::format(
-        "cannot read the newest snapshot of the metadata, {}: {}. Nothing was changed. Restore the file from a "
-        "backup, or, if the log still reaches back to an older snapshot, move this one away",
-        path, snapshot.error()));
+    co_return fail(
+        fmt::format("cannot read the latest metadata snapshot {}: {}. Nothing was changed. Restore the file from a "
+                    "backup, or move it aside if the log still has all records since an older snapshot",
+                    path, snapshot.error()));
   co_return SnapshotRead{.id = ids.back(), .snapshot = std::move(*snapshot)};
 }
 
@@ -117,7 +117,7 @@ task<result<raft::SnapshotFound, std::string>> MetadataLog::describe_snapshot(ra
   const auto bytes = co_await runtime::read_file(files_, path_of(id));
   if (!bytes) co_return fail(bytes.error().message());
   raft::SnapshotFound found{.id = id, .size_bytes = static_cast<int64_t>(bytes->size())};
-  // An old snapshot that cannot be read is of no use: its time of 0 lets it go first.
+  // An unreadable old snapshot is useless: it keeps timestamp 0, so it expires first.
   if (const auto snapshot = raft::read_snapshot(*bytes))
     found.last_contained_timestamp_ms = snapshot->last_contained_log_timestamp_ms;
   co_return found;
@@ -134,7 +134,7 @@ task<Done> MetadataLog::clean(MetadataRetention retention, int64_t now_ms) {
   const raft::Cleaning cleaning =
       raft::clean_metadata_log(std::move(found), static_cast<int64_t>(log_->size_bytes()), log_->log_start_offset(),
                                now_ms, retention.bytes, retention.ms);
-  // The log is cut first: a log that begins behind its oldest snapshot could not be replayed.
+  // Advance the log start offset before deleting snapshots, so that a snapshot always exists at the log start offset.
   if (cleaning.new_log_start) {
     if (const auto cut = co_await log_->delete_records_before(*cleaning.new_log_start); !cut)
       co_return fail(cut.error().message);
@@ -145,7 +145,7 @@ task<Done> MetadataLog::clean(MetadataRetention retention, int64_t now_ms) {
   for (const raft::SnapshotId id : cleaning.snapshots_to_delete) {
     std::erase(snapshot_ids_, id);
     if (const auto removed = co_await files_.remove(path_of(id)); !removed) co_return fail(removed.error().message());
-    log_info("deleted the snapshot of the metadata at offset {}", id.end_offset);
+    log_info("deleted the metadata snapshot at offset {}", id.end_offset);
   }
   co_return Done{};
 }
@@ -160,8 +160,8 @@ task<result<std::optional<raft::QuorumState>, std::string>> MetadataLog::read_st
   auto state = raft::read_quorum_state(as_text(*bytes));
   if (!state)
     co_return fail(
-        fmt::format("cannot read {}: {}. Nothing was changed. Restore the file from a backup; a node without "
-                    "peers may also move it away, because the metadata log holds the epoch too",
+        fmt::format("cannot read {}: {}. Nothing was changed. Restore the file from a backup; on a single controller "
+                    "you can instead move it aside, because the metadata log also records the epoch",
                     path, state.error()));
   co_return std::optional<raft::QuorumState>(std::move(*state));
 }
@@ -191,7 +191,7 @@ task<Done> MetadataLog::set_mark(std::string_view file_name) {
   co_return Done{};
 }
 
-// --- the log ---
+// --- log ---
 
 task<result<bool, std::string>> MetadataLog::replay_segment(std::string path, Offset from, Offset& next,
                                                             const Apply& apply) {
@@ -259,14 +259,14 @@ MetadataLog::WriteTimes MetadataLog::write_times() const {
 task<result<void, AppendFailure>> MetadataLog::append_and_flush(ByteView batches, LeaderEpoch epoch) {
   const Offset before = log_->log_end_offset();
   if (const auto appended = co_await log_->append_as_follower(batches, epoch); !appended) {
-    // A full disk leaves the log as it was, and the next batches may find room.
+    // A full disk leaves the log unchanged, and later appends may succeed.
     const bool is_undone = !log_->is_offline() && log_->log_end_offset() == before;
     co_return fail(AppendFailure{appended.error().message, is_undone});
   }
   if (MOLDAU_MUTANT("unflushed-metadata-confirmed")) co_return result<void, AppendFailure>{};
   if (const auto flushed = co_await log_->flush(); !flushed) {
-    // The indexes found no room: the batches are nobody's yet, so they can go again. If the truncation cannot write its
-    // checkpoints either, they are gone all the same, and the next append writes them.
+    // There was no space for the indexes. The batches have not been exposed yet, so they can be rolled back. Even if
+    // the truncation cannot write its checkpoints, the batches are removed, and the next append writes the checkpoints.
     if (!log_->is_offline()) (void)co_await log_->truncate_to(before);
     const bool is_undone = !log_->is_offline() && log_->log_end_offset() == before;
     co_return fail(AppendFailure{flushed.error().message, is_undone});

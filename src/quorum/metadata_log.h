@@ -1,8 +1,8 @@
-// MetadataLog: __cluster_metadata-0 on disk, its snapshots, and the file quorum-state.
+// MetadataLog: the on-disk __cluster_metadata-0 log, its snapshots, and the quorum-state file.
 //
-// Owned by the ActiveController or the MetadataReplica, on the quorum's shard. Bytes in, bytes out: what they mean is
-// raft's and the controller's business. Nothing is written before begin(), so that a start can be refused for what the
-// log says and leave it untouched.
+// Owned by the MetadataState; runs on the quorum shard. It stores opaque bytes, which the Raft layer and the controller
+// interpret. Nothing is written before open_for_writing(), so startup can fail on the log's contents and leave it
+// untouched.
 #pragma once
 
 #include <functional>
@@ -24,10 +24,10 @@ namespace moldau::quorum {
 
 struct SnapshotRead {
   raft::SnapshotId id;
-  std::optional<raft::Snapshot> snapshot;  // null: there is none
+  std::optional<raft::Snapshot> snapshot;  // null if there is no snapshot
 };
 
-// A snapshot's file, open for reading. It stays readable when the snapshot is deleted.
+// A snapshot file, open for reading. It remains readable after the snapshot is deleted.
 struct SnapshotFile {
   runtime::FilePtr file;
   uint64_t size_bytes = 0;
@@ -35,10 +35,10 @@ struct SnapshotFile {
 
 struct AppendFailure {
   std::string message;
-  bool is_undone = false;  // the log is as it was before, and takes further batches
+  bool is_undone = false;  // the log is unchanged and still writable
 };
 
-// metadata.max.retention.bytes and .ms; negative: no limit.
+// metadata.max.retention.bytes and metadata.max.retention.ms; negative means no limit.
 struct MetadataRetention {
   int64_t bytes = -1;
   int64_t ms = -1;
@@ -46,65 +46,65 @@ struct MetadataRetention {
 
 class MetadataLog {
  public:
-  // Checks an existing log for damage. `options` is complete but for its open files. The error is a sentence that says
-  // what to do.
+  // Checks an existing log for corruption. `options` must be complete except for `open_files`. The error includes
+  // advice for the operator.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataLog>, std::string>> open(
       storage::LogOptions options, bool compares_epochs = false);
 
-  // Called with a sentence when another node asks for something that turns out to be damaged.
+  // Called with an error message when corruption is found while serving another node.
   std::function<void(const std::string&)> on_damage;
 
   [[nodiscard]] runtime::task<result<SnapshotRead, std::string>> newest_snapshot() const;
   [[nodiscard]] runtime::task<result<std::optional<raft::QuorumState>, std::string>> read_state() const;
-  // Calls `apply` with each batch that ends behind `from`, in order. A last batch that a crash has torn is left out.
+  // Calls `apply` with each batch that ends after `from`, in order. Skips a torn final batch left by a crash.
   using Apply = std::function<result<void, std::string>(const raft::MetadataBatch&)>;
   [[nodiscard]] runtime::task<result<void, std::string>> replay(Offset from, const Apply& apply);
 
-  // Opens the log for writing, and makes it if there is none. It must end at `end`, which is what was replayed; if the
-  // newest snapshot reaches further than the log, the log begins anew behind the snapshot. The rest of the functions
-  // need this.
+  // Opens the log for writing, creating it if needed. The log end offset must equal `end`, the end of the replay; if
+  // the latest snapshot is ahead of the log, the log restarts at the snapshot's end offset. Call this before the
+  // functions below.
   [[nodiscard]] runtime::task<result<void, std::string>> begin(Offset end);
 
   // Replaces quorum-state atomically and syncs it.
   [[nodiscard]] runtime::task<result<void, std::string>> write_state(std::string text);
 
-  // Whether this log may lack what its node has acknowledged, because the disk was replaced (see raft::Elections).
-  // Files without content, which say something of the log: raft::blank_log_file_name, raft::sole_voter_file_name.
+  // Markers are empty files that flag a property of the log: raft::sole_voter_file_name, and raft::blank_log_file_name
+  // for a log that may be missing acknowledged records, as after a disk replacement (see raft::Elections).
   [[nodiscard]] runtime::task<bool> has_mark(std::string_view file_name) const;
   [[nodiscard]] runtime::task<result<void, std::string>> remove_mark(std::string_view file_name);
   [[nodiscard]] runtime::task<result<void, std::string>> set_mark(std::string_view file_name);
 
   // Appends batches and flushes them.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch);
-  // The same without the flush: a broker's copy commits nothing.
+  // Appends without flushing, for observers, whose logs do not count toward the high watermark.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append_copy(ByteView batches, LeaderEpoch epoch);
   [[nodiscard]] Offset end() const { return log_->log_end_offset(); }
-  // Where this log begins to differ from the leader's, which ends `epoch` at `end_offset`.
+  // The offset at which this log diverges from the leader's, given the leader's diverging epoch and its end offset.
   [[nodiscard]] Offset truncation_offset(raft::Observer::Truncate leader) const;
-  // Returns the new end.
+  // Returns the new log end offset.
   [[nodiscard]] runtime::task<result<Offset, std::string>> truncate_to(Offset offset);
-  // Deletes the whole log and goes on behind a snapshot, which must be on disk.
+  // Truncates the log fully and restarts it at the end offset of a snapshot, which must be on disk.
   [[nodiscard]] runtime::task<result<void, std::string>> begin_behind(raft::SnapshotId id);
-  // Other nodes may fetch what lies before `end`: it is on disk here, or only observers follow this node.
+  // Lets other nodes fetch records below `end`. They must be flushed, unless only observers fetch from this node.
   void serve_until(Offset end) { log_->update_high_watermark(end); }
 
   [[nodiscard]] runtime::task<result<void, std::string>> write_snapshot(raft::SnapshotId id, Bytes bytes);
-  // Deletes old snapshots, and the log below the oldest that stays (KIP-630). The newest snapshot always stays.
+  // Deletes old snapshots and the log below the oldest retained snapshot (KIP-630). Always retains the latest snapshot.
   [[nodiscard]] runtime::task<result<void, std::string>> clean(MetadataRetention retention, int64_t now_ms);
 
-  // For the nodes that follow this log. They get nothing that is not flushed: an append that failed is undone, and its
-  // offsets are used again in the same epoch.
+  // For serving followers. Unflushed records are never exposed, because a failed append is rolled back and its offsets
+  // are reused in the same epoch.
   [[nodiscard]] raft::LeaderLog describe() const;
   [[nodiscard]] runtime::task<storage::log_result<storage::ReadInfo>> read(Offset from, uint32_t max_bytes);
   // Null if there is no such snapshot.
   [[nodiscard]] runtime::task<std::optional<SnapshotFile>> open_snapshot(raft::SnapshotId id) const;
-  // Reads it, and calls on_damage if that fails.
+  // Reads the snapshot, and calls on_corruption if that fails.
   [[nodiscard]] runtime::task<void> verify_snapshot(raft::SnapshotId id) const;
 
-  // How long append() takes, in milliseconds.
+  // The latency of append(), in milliseconds.
   struct WriteTimes {
-    int64_t pending_ms = 0;  // of the one under way
-    int64_t last_ms = 0;     // of the last one that has finished
+    int64_t pending_ms = 0;  // elapsed time of the append in progress
+    int64_t last_ms = 0;     // duration of the last completed append
     int64_t since_last_ms = 0;
     Offset last_end{0};
   };
@@ -116,7 +116,8 @@ class MetadataLog {
   explicit MetadataLog(storage::LogOptions options)
       : files_(options.environment->files()), open_files_(files_, max_open_files), options_(std::move(options)) {}
   [[nodiscard]] const std::string& directory() const { return options_.directory; }
-  // Replays one segment's file; `next` is the offset that follows. False: the log ends in it.
+  // Replays one segment and advances `next`, the next expected offset. Returns false if the segment has an invalid
+  // tail.
   [[nodiscard]] runtime::task<result<bool, std::string>> replay_segment(std::string path, Offset from, Offset& next,
                                                                         const Apply& apply);
   [[nodiscard]] runtime::task<result<raft::SnapshotFound, std::string>> describe_snapshot(raft::SnapshotId id) const;
@@ -130,13 +131,13 @@ class MetadataLog {
   runtime::FileSystem& files_;
   storage::OpenFiles open_files_;
   storage::LogOptions options_;
-  std::shared_ptr<storage::Log> log_;           // null before begin()
-  std::vector<raft::SnapshotId> snapshot_ids_;  // of those on disk, ascending; empty before begin()
-  std::optional<int64_t> writing_since_ms_;     // this and the next: uptime
+  std::shared_ptr<storage::Log> log_;           // null before open_for_writing()
+  std::vector<raft::SnapshotId> snapshot_ids_;  // on disk, ascending; empty before open_for_writing()
+  std::optional<int64_t> writing_since_ms_;     // this and the next field are uptimes
   int64_t written_ms_ = 0;
   WriteTimes times_;
-  Offset read_to_{0};                           // where replay() found the log's end
-  std::vector<raft::SnapshotFound> described_;  // snapshots whose size and time are known
+  Offset read_to_{0};                           // the log end offset found by replay()
+  std::vector<raft::SnapshotFound> described_;  // cached snapshot sizes and timestamps
 };
 
 }  // namespace moldau::quorum

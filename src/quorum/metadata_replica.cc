@@ -52,7 +52,7 @@ task<void> MetadataReplica::fetch_until_stopped() {
     }
     if (const Done fetched = co_await fetch_once(**connection); !fetched) {
       if (stopping_) break;
-      log_error("this node cannot follow the cluster's metadata any more: {}", fetched.error());
+      log_error("this node can no longer replicate the metadata log: {}", fetched.error());
       options_.fail(fetched.error());
       co_return;
     }
@@ -60,7 +60,7 @@ task<void> MetadataReplica::fetch_until_stopped() {
   }
 }
 
-// The controllers of the configuration may be gone.
+// Includes the voters from the log, because the configured controllers may no longer exist.
 std::vector<raft::Server> MetadataReplica::known_servers() const {
   return raft::with_voters(options_.observer.bootstrap, state_.history().quorum().voters, options_.observer.node_id,
                            options_.controller_listener);
@@ -71,20 +71,20 @@ void MetadataReplica::lose_leader() {
   observer_.on_silence();
 }
 
-// A voter must have an epoch on disk before it acts in it.
+// A voter must persist an epoch before acting in it, or it could return to an older epoch after a crash.
 task<bool> MetadataReplica::may_go_on() {
   if (options_.watch == nullptr) return runtime::ready(true);
   return options_.watch->learn(observer_.epoch(), observer_.leader() ? observer_.leader()->id : -1);
 }
 
-// An error ends the replica. Everything else is tried again.
+// Returns only fatal errors; all other failures are retried.
 task<Done> MetadataReplica::fetch_once(BrokerConnection& connection) {
   const raft::LogEnd end{
       .offset = state_.history().end(), .epoch = state_.history().last_epoch(), .high_watermark = high_watermark_};
   const int64_t asked_us = runtime::Shard::current().now_us();
   const auto reply = co_await connection.call<protocol::FetchResponse>(observer_.fetch(end));
   if (!reply) {
-    // Its process may be gone, and then there is no need to wait for the timeout. Tries it once more all the same.
+    // The leader may have crashed, so report it without waiting for the fetch timeout. Still retry it once.
     if (reply.error().kind == client::Error::Kind::disconnected && !std::exchange(was_cut_off_, true)) {
       if (options_.watch != nullptr && observer_.leader()) options_.watch->lose_leader(observer_.leader()->id);
       co_return Done{};
@@ -98,7 +98,7 @@ task<Done> MetadataReplica::fetch_once(BrokerConnection& connection) {
   const raft::Observer::Step step = observer_.on_fetched(reply->message);
   const bool is_current = co_await may_go_on();
   if (const auto* retry = std::get_if<raft::Observer::Retry>(&step)) {
-    // Whoever was asked as the leader leads no more. An observer's elections do not find that out by themselves.
+    // The presumed leader is no longer the leader. An observer has no election timer that would detect this.
     if (asked && !observer_.leader() && options_.watch != nullptr) options_.watch->lose_leader(asked->id);
     if (retry->is_urgent) co_return Done{};
     std::string why = fmt::format("{}: {}", connection.address(), retry->reason);
@@ -106,21 +106,22 @@ task<Done> MetadataReplica::fetch_once(BrokerConnection& connection) {
     co_await retry_later(std::move(why));
     co_return Done{};
   }
-  // Either of the two may be the stranger. The right controller may come back.
+  // Either side may be in the wrong cluster. Keep retrying, since the right controller may come back.
   if (std::holds_alternative<raft::Observer::WrongCluster>(step)) {
     observer_.on_silence();
     connection_.drop();
-    co_await retry_later(fmt::format(
-        "a controller belongs to another cluster than this node, which is in cluster {}. If the other nodes work "
-        "together, this node has a volume of another installation: stop it, and start it with empty log directories",
-        options_.observer.cluster_id.value_or("")));
+    co_await retry_later(
+        fmt::format("INCONSISTENT_CLUSTER_ID: a controller belongs to a different cluster than this node, which is in "
+                    "cluster {}. If the other nodes form a working cluster, this node has a volume from another "
+                    "installation: stop it, and restart it with empty log directories",
+                    options_.observer.cluster_id.value_or("")));
     co_return Done{};
   }
   if (!is_current) co_return Done{};
   if (const auto* download_step = std::get_if<raft::Observer::Download>(&step))
     co_return co_await download(connection, download_step->id);
   const runtime::Mutex::Held held = co_await state_.changing().lock();
-  // Elections go on meanwhile.
+  // The epoch may have changed while waiting for the lock.
   if (!co_await may_go_on()) co_return Done{};
   if (const auto* truncate = std::get_if<raft::Observer::Truncate>(&step)) {
     if (auto truncated = co_await state_.truncate(*truncate, observer_.epoch()); !truncated)
@@ -176,7 +177,7 @@ task<Done> MetadataReplica::download(BrokerConnection& connection, raft::Snapsho
     snapshot.insert(snapshot.end(), piece.bytes.begin(), piece.bytes.end());
     if (static_cast<int64_t>(snapshot.size()) >= piece.size_bytes) break;
   }
-  log_info("downloaded the snapshot of the metadata at offset {}: {} bytes", id.end_offset, snapshot.size());
+  log_info("downloaded the metadata snapshot at offset {}: {} bytes", id.end_offset, snapshot.size());
   const runtime::Mutex::Held held = co_await state_.changing().lock();
   if (!co_await may_go_on()) co_return Done{};
   if (auto started = co_await state_.start_from(id, std::move(snapshot), observer_.epoch()); !started)
@@ -186,9 +187,9 @@ task<Done> MetadataReplica::download(BrokerConnection& connection, raft::Snapsho
   co_return Done{};
 }
 
-// --- the rest ---
+// --- quorum state, retries and shutdown ---
 
-// Apache Kafka starts on this directory too, and looks for the quorum's epoch there.
+// Apache Kafka must be able to start on this directory too, and it reads the epoch from quorum-state.
 task<void> MetadataReplica::note_epoch() {
   if (observer_.epoch() == written_epoch_) co_return;
   written_epoch_ = observer_.epoch();
@@ -212,7 +213,7 @@ task<void> MetadataReplica::retry_later(std::string why) {
   const runtime::Shard& shard = runtime::Shard::current();
   if (!stopping_ && why != logged_problem_ && shard.now_us() >= next_warning_us_) {
     logged_problem_ = why;
-    log_warning("cannot fetch the cluster's metadata; trying again: {}", why);
+    log_warning("cannot fetch the metadata log; retrying: {}", why);
     next_warning_us_ = shard.now_us() + warning_interval_us;
   }
   last_problem_ = std::move(why);

@@ -1,8 +1,8 @@
-// MetadataReplica: fetches the metadata log from the leader of the quorum (KIP-595): for a broker, which observes it,
-// or for a voter that does not lead.
+// MetadataReplica: fetches the metadata log from the quorum leader (KIP-595), for an observer such as a broker or for a
+// follower voter.
 //
-// Lives on the quorum's shard. An observer's copy on disk spares a restarted broker the download; it commits nothing,
-// so it is not flushed for each batch. A voter's is.
+// Runs on the quorum shard. An observer keeps the log on disk only to avoid downloading it after a restart. Its log
+// does not count toward the high watermark, so unlike a voter it does not flush each batch.
 #pragma once
 
 #include <functional>
@@ -21,14 +21,14 @@ namespace moldau::quorum {
 struct MetadataReplicaOptions {
   raft::ObserverOptions observer;
   std::string controller_listener;  // the first of controller.listener.names
-  client::SecurityPtr security;     // of connections to it
+  client::SecurityPtr security;     // for connections to that listener
   int64_t fetch_timeout_ms = 2000;  // controller.quorum.fetch.timeout.ms
   int64_t retry_backoff_ms = 100;
-  // Called when the shards know all that the leader had committed at `asked_us`. Its answer may have waited long, if
-  // this process was frozen.
-  std::function<void(int64_t asked_us)> on_current;
-  std::function<void(const std::string&)> fail;  // called once, with a sentence, if this node cannot follow any more
-  LeaderWatch* watch = nullptr;                  // of a voter
+  // Called when the shards have applied everything that the leader had committed at `request_time_us`. The request time
+  // is used because the response may be stale if this process was paused.
+  std::function<void(int64_t request_time_us)> on_current;
+  std::function<void(const std::string&)> fail;  // called once, with a message, if replication fails permanently
+  LeaderWatch* watch = nullptr;                  // null on a broker-only node
 };
 
 class MetadataReplica {
@@ -36,15 +36,15 @@ class MetadataReplica {
   // The state must outlive this object.
   MetadataReplica(runtime::Environment& environment, MetadataState& state, MetadataReplicaOptions options);
 
-  // Starts to fetch in the background.
+  // Starts fetching in the background.
   void follow() { background_.spawn(fetch_until_stopped()); }
-  // Returns once the image contains everything that was committed when the leader answered, or the deadline has passed.
+  // Waits until the image has reached a high watermark reported by the leader. Returns false on timeout or shutdown.
   [[nodiscard]] runtime::task<bool> caught_up(int64_t deadline_us);
 
   // The active controller; null while it is unknown.
   [[nodiscard]] const std::optional<raft::Server>& leader() const { return observer_.leader(); }
 
-  // Why the last fetch has failed; empty if it has not.
+  // The error from the last fetch; empty if it succeeded.
   [[nodiscard]] const std::string& problem() const { return last_problem_; }
 
   [[nodiscard]] runtime::task<void> stop();
@@ -60,7 +60,7 @@ class MetadataReplica {
   [[nodiscard]] runtime::task<bool> may_go_on();
   void lose_leader();
   runtime::task<void> note_epoch();
-  // An error that has changed nothing is tried again later; any other one is returned.
+  // Backs off after a retriable error; returns any other error.
   [[nodiscard]] runtime::task<Done> handle(AppendFailure failure);
   runtime::task<void> retry_later(std::string why);
 
@@ -68,10 +68,10 @@ class MetadataReplica {
   MetadataReplicaOptions options_;
   raft::Observer observer_;
   ControllerConnection connection_;
-  Offset high_watermark_{-1};      // the leader's, as far as this log reaches; -1: not known yet
-  bool is_caught_up_ = false;      // since the start
-  bool was_cut_off_ = false;       // in the last fetch
-  LeaderEpoch written_epoch_{-1};  // in quorum-state, by an observer
+  Offset high_watermark_{-1};      // the leader's, capped at the local log end offset; -1 if unknown
+  bool is_caught_up_ = false;      // at least once since startup
+  bool was_cut_off_ = false;       // during the last fetch
+  LeaderEpoch written_epoch_{-1};  // last epoch written to quorum-state; observers only
   std::string last_problem_;
   std::string logged_problem_;
   int64_t next_warning_us_ = 0;

@@ -1,4 +1,4 @@
-// The metadata log does not grow without end: snapshots take the place of old records, and old snapshots go (KIP-630).
+// Tests that the metadata log stays bounded: snapshots replace old records, and old snapshots are deleted (KIP-630).
 #include "replicas/log_directories_for_test.h"
 
 namespace moldau::quorum {
@@ -29,7 +29,7 @@ task<OnDisk> measure(runtime::FileSystem& files) {
     if (entry.name.ends_with(".checkpoint")) ++found.snapshots;
     if (entry.name == "00000000000000000000.log") found.has_first_segment = true;
     const auto status = co_await files.status(directory + "/" + entry.name);
-    // Index files have their size from the start.
+    // Index files are preallocated.
     if (status && !entry.name.ends_with("index")) found.bytes += status->size_bytes;
   }
   co_return found;
@@ -53,7 +53,7 @@ std::string retention_of(TestBroker& broker) {
   return found == configs.end() ? "" : found->second;
 }
 
-TEST(MetadataRetention, the_directory_stays_small_and_the_next_start_knows_everything) {
+TEST(MetadataRetention, disk_usage_stays_bounded_and_state_survives_restart) {
   Machine machine;
   int64_t value = 1'000'000;
   for (int run = 0; run < 3; ++run) {
@@ -66,7 +66,7 @@ TEST(MetadataRetention, the_directory_stays_small_and_the_next_start_knows_every
             co_await set_retention(broker, std::to_string(++value));
             co_await runtime::sleep_ms(100);
           }
-          // Deleted files stay for a minute.
+          // Deleted segments are removed after a one-minute delay.
           co_await runtime::sleep_ms(120'000);
           const OnDisk found = co_await measure(broker.broker().replicas.environment.files());
           EXPECT_LT(found.bytes, 100'000u);

@@ -31,7 +31,7 @@ MetadataState::MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOpti
       feed_(options_.steps),
       committed_end_(history_.end()) {}
 
-// --- start ---
+// --- startup ---
 
 task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(MetadataStateOptions options,
                                                                               bool is_replaced) {
@@ -54,15 +54,16 @@ task<result<std::unique_ptr<MetadataState>, std::string>> MetadataState::open(Me
   co_return opened;
 }
 
-// Nothing in Kafka's files says to which cluster the log belongs, and two logs may well agree in offsets and epochs.
+// Kafka's log files do not record the cluster ID, and logs from different clusters can have matching offsets and
+// epochs.
 task<Done> MetadataState::check_cluster_id() {
   const auto file = co_await runtime::read_file(options_.log.environment->files(), cluster_id_path(), 4096);
   const std::optional<std::string_view> named = file ? without_checksum(as_text(*file)) : std::nullopt;
   has_cluster_id_ = named == options_.cluster_id + "\n";
   if (!named || has_cluster_id_ || !options_.has_peers) co_return Done{};
   co_return fail(
-      fmt::format("the metadata log in {} belongs to another cluster than meta.properties. Restore the right one; or, "
-                  "if the cluster id was changed on purpose, remove {}",
+      fmt::format("the metadata log in {} has a different cluster ID than meta.properties. Restore the correct log; "
+                  "or, if the cluster ID was changed intentionally, remove {}",
                   options_.log.directory, cluster_id_path()));
 }
 
@@ -84,23 +85,24 @@ task<Done> MetadataState::check_against_seal(bool is_replaced) {
     co_return fail(
         fmt::format("the metadata log in {} has leader epoch {}, but this node has never been in an epoch above {}",
                     options_.log.directory, history_.last_epoch(), quorum_state_->leader_epoch));
-  // The others would adopt it, and soon have no epoch left.
+  // The other voters would adopt this epoch and soon overflow the int32 range.
   if (quorum_state_ && quorum_state_->leader_epoch - history_.last_epoch().value() > INT32_MAX / 4)
-    co_return fail(fmt::format("quorum-state in {} has epoch {}, which cannot be right: remove the file",
+    co_return fail(fmt::format("quorum-state in {} has the implausible epoch {}: remove the file",
                                options_.log.directory, quorum_state_->leader_epoch));
   const raft::VoterSeal& seal = progress_->seal();
-  // The owner of an only log has more to say about one that is empty.
+  // On a single controller, the caller reports an empty log with a more specific error.
   const bool is_left_to_owner = !options_.has_peers && options_.has_partitions && history_.end() == Offset(0);
   if (is_behind() && !is_replaced && !is_left_to_owner)
     co_return fail(fmt::format(
         "the metadata log in {} ends at offset {}, but everything below offset {} was committed. Nothing was changed. "
-        "Restore the directory from a backup; or, to go on without the missing changes, remove {}",
+        "Restore the directory from a backup; or, to continue without the missing changes, remove {}",
         options_.log.directory, history_.end(), seal.committed_end, progress_->path()));
   const bool has_forgotten =
       history_.end() < seal.flushed_end || (history_.end() > Offset(0) ? !quorum_state_ : options_.has_partitions);
   if (options_.has_peers && progress_->is_copy())
     log_warning(
-        "{} is a copy. This node votes only together with all other voters until it has caught up with a leader",
+        "{} was copied or restored from a backup. Until this node has caught up with a leader, its vote counts only in "
+        "unanimous elections",
         options_.log.health->path());
   is_blank_ = co_await log_->has_mark(raft::blank_log_file_name) ||
               (options_.has_peers && (is_replaced || has_forgotten || progress_->is_copy()));
@@ -127,7 +129,7 @@ task<Done> MetadataState::begin() {
                                                                  to_bytes(with_checksum(options_.cluster_id + "\n")));
     if (!written) log_warning("{}", written.error().message());
   }
-  // A killed process may have left records that are not flushed yet.
+  // After a crash, the log may contain records that were never flushed.
   if (progress_) MOLDAU_CO_CHECK(co_await progress_->begin(std::min(progress_->seal().flushed_end, history_.end())));
   if (quorum_state_ != state_in_file_) MOLDAU_CO_CHECK(co_await save_quorum_state(*quorum_state_));
   log_->serve_until(history_.end());
@@ -136,18 +138,19 @@ task<Done> MetadataState::begin() {
   co_return Done{};
 }
 
-// --- the log ---
+// --- log ---
 
-// No checksum covers offsets and epochs. A leader's history has its own batches already.
+// The batch CRC does not cover the base offset or leader epoch, so validate them here. Compares against the on-disk log
+// end offset, because a leader's history already includes its own batches.
 result<void, AppendFailure> MetadataState::check_continuation(const std::vector<raft::MetadataBatch>& batches,
                                                               LeaderEpoch epoch) const {
-  if (batches.empty()) return fail(AppendFailure{"the leader's records hold no whole batch", true});
+  if (batches.empty()) return fail(AppendFailure{"the leader's records contain no complete batch", true});
   Offset next = log_->end();
   LeaderEpoch last = history_.last_epoch();
   for (const raft::MetadataBatch& batch : batches) {
     if (batch.base_offset != next || batch.epoch < last || batch.epoch > epoch)
       return fail(
-          AppendFailure{fmt::format("the leader's batch of offset {} and epoch {} cannot follow offset {} of epoch {}",
+          AppendFailure{fmt::format("the leader's batch at offset {} in epoch {} cannot follow offset {} in epoch {}",
                                     batch.base_offset, batch.epoch, next - 1, last),
                         true});
     next = batch.next_offset();
@@ -159,7 +162,7 @@ result<void, AppendFailure> MetadataState::check_continuation(const std::vector<
 task<result<void, AppendFailure>> MetadataState::append(ByteView batches, LeaderEpoch epoch, bool flushes) {
   const auto read = raft::read_batches(batches);
   if (!read)
-    co_return fail(AppendFailure{"the leader's records are damaged: " + read.error(),
+    co_return fail(AppendFailure{"the leader's records are corrupt: " + read.error(),
                                  !MOLDAU_MUTANT("damaged-leader-ends-followers")});
   MOLDAU_CO_CHECK(check_continuation(read->batches, epoch));
   const ByteView whole = batches.first(read->valid_bytes);
@@ -167,7 +170,7 @@ task<result<void, AppendFailure>> MetadataState::append(ByteView batches, Leader
       !appended)
     co_return fail(appended.error());
   for (const raft::MetadataBatch& batch : read->batches) {
-    // A leader's history has its own batches already.
+    // A leader's history already includes its own batches.
     if (batch.base_offset >= history_.end())
       if (const Done taken = history_.append(batch); !taken) co_return fail(AppendFailure{taken.error()});
     pending_.push_back({batch});
@@ -217,7 +220,7 @@ Done MetadataState::commit(Offset high_watermark) {
   return {};
 }
 
-// What was replayed behind the image is forgotten, and replayed again when its time comes.
+// Discards state replayed past the committed image. The remaining batches are replayed again when needed.
 void MetadataState::start_loading_from_image() {
   for (Pending& pending : pending_) pending.published.reset();
   replayed_ = 0;
@@ -227,19 +230,20 @@ void MetadataState::start_loading_from_image() {
 }
 
 result<void, AppendFailure> MetadataState::check_truncation(Offset end, LeaderEpoch epoch) const {
-  // After `moldau storage take-over`, or on a broker, the controllers have the last word; but what was applied stays.
+  // On a broker, or after `moldau storage take-over`, the leader's log is authoritative. Even then, applied records
+  // cannot be rolled back without a restart.
   const bool is_accepted = !progress_ || epoch.value() - history_.last_epoch().value() >= raft::take_over_epochs / 2;
   if (is_accepted && end < committed_end_)
     return fail(AppendFailure{
-        fmt::format("the leader's log differs from offset {} on, but this node has applied everything below {}. The "
-                    "controllers have lost committed metadata. Restart this node to take their state",
+        fmt::format("the leader's log diverges at offset {}, but this node has applied all records below offset {}. "
+                    "The controllers have lost committed metadata. Restart this node to adopt their state",
                     end, committed_end_)});
   const Offset committed =
       std::max(committed_end_, std::min(progress_ ? progress_->seal().committed_end : Offset(0), history_.end()));
   if (is_accepted || end >= committed || MOLDAU_MUTANT("committed-metadata-truncated")) return {};
-  return fail(AppendFailure{fmt::format("the leader of the metadata quorum lacks committed offsets {} to {}; refusing "
-                                        "to truncate. To keep them, stop the other controllers and start them with "
-                                        "empty metadata logs. To accept their loss, stop this node and remove {}",
+  return fail(AppendFailure{fmt::format("the metadata quorum leader is missing committed offsets {} to {}; refusing to "
+                                        "truncate. To keep them, stop the other controllers and start them with empty "
+                                        "metadata logs. To accept their loss, stop this node and remove {}",
                                         end, committed - 1, progress_->path()),
                             true});
 }
@@ -253,6 +257,7 @@ task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Trunca
   const Offset end = *truncated;
   history_.truncate(end);
   while (!pending_.empty() && pending_.back().batch.base_offset >= end) pending_.pop_back();
+  // A former leader has replayed uncommitted records. If any were truncated, rebuild the controller's state.
   if (replayed_ > pending_.size() && !MOLDAU_MUTANT("decisions-outlive-their-epoch")) start_loading_from_image();
   co_return result<void, AppendFailure>{};
 }
@@ -260,14 +265,14 @@ task<result<void, AppendFailure>> MetadataState::truncate(raft::Observer::Trunca
 task<result<void, AppendFailure>> MetadataState::start_from(raft::SnapshotId id, Bytes snapshot, LeaderEpoch epoch) {
   MOLDAU_CO_CHECK(check_truncation(id.end_offset, epoch));
   auto read = raft::read_snapshot(snapshot);
-  if (!read) co_return fail(AppendFailure{"the leader's snapshot is damaged: " + read.error(), true});
+  if (!read) co_return fail(AppendFailure{"the leader's snapshot is corrupt: " + read.error(), true});
   if (const Done loaded = co_await load_snapshot({id, std::move(*read)}, std::move(snapshot)); !loaded)
     co_return fail(AppendFailure{loaded.error()});
   co_return result<void, AppendFailure>{};
 }
 
-// The snapshot is on disk before the log that it replaces goes. A restart in between finds both, and begins the log
-// behind the snapshot.
+// Persists the snapshot before deleting the log that it replaces. After a crash in between, recovery finds both and
+// restarts the log at the snapshot's end offset.
 task<Done> MetadataState::load_snapshot(SnapshotRead read, Bytes bytes) {
   const raft::SnapshotId id = read.id;
   MOLDAU_CO_TRY(raft::LogHistory history, raft::LogHistory::open(options_.snapshots, &*read.snapshot, id));
@@ -288,7 +293,7 @@ task<Done> MetadataState::load_snapshot(SnapshotRead read, Bytes bytes) {
   co_return Done{};
 }
 
-// --- the rest ---
+// --- waiting, maintenance and shutdown ---
 
 task<bool> MetadataState::reached(Offset offset, int64_t deadline_us) {
   while (committed_end_ <= offset && !stopping_)
@@ -298,7 +303,7 @@ task<bool> MetadataState::reached(Offset offset, int64_t deadline_us) {
 
 task<void> MetadataState::maintain() {
   const runtime::Mutex::Held held = co_await changing_.lock();
-  // A snapshot cannot hold half of a metadata transaction.
+  // A snapshot cannot contain a partial metadata transaction (KIP-868).
   const bool is_in_transaction = !pending_.empty() && pending_.front().batch.base_offset < committed_end_;
   if (!is_open_ || stopping_ || is_in_transaction) co_return;
   co_await maintain_snapshots(*log_, history_, image(), committed_end_, options_.retention, wall_clock_ms());

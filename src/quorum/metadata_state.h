@@ -1,8 +1,8 @@
-// MetadataState: this node's metadata log with the image of all that is committed in it. Hands each new image to the
+// MetadataState: the local metadata log and the image built from its committed records. Publishes each new image to the
 // node's shards.
 //
-// Lives on the quorum's shard. Whoever leads the metadata quorum, or follows its leader, appends here. Everything that
-// changes the log needs the lock of changing().
+// Runs on the quorum shard. Both the leader and followers append through this class. Callers must hold log_mutex() to
+// modify the log.
 #pragma once
 
 #include <deque>
@@ -21,12 +21,12 @@
 namespace moldau::quorum {
 
 struct MetadataStateOptions {
-  storage::LogOptions log;  // of __cluster_metadata-0, but for its open files
+  storage::LogOptions log;  // for __cluster_metadata-0; `open_files` is left unset
   MetadataRetention retention;
   raft::SnapshotPolicy snapshots;
-  Feed::Steps steps;                                        // hand an image to the node's shards
-  std::optional<controller::ControllerOptions> controller;  // null: the node is only a broker
-  bool has_peers = false;  // other controllers may have the log, should this one be damaged
+  Feed::Steps steps;                                        // deliver an image to the node's shards
+  std::optional<controller::ControllerOptions> controller;  // null on a broker-only node
+  bool has_peers = false;                                   // other controllers may be able to restore a corrupt log
   std::string cluster_id;
   bool has_partitions = false;  // the log directories show that the node has run before
 };
@@ -35,65 +35,66 @@ class MetadataState {
  public:
   using Done = result<void, std::string>;
 
-  // Reads the newest snapshot and the log behind it. Nothing is written. The error is a sentence that says what to do.
-  // `is_replaced`: a damaged log has just been set aside, so it is known to lack records.
+  // Reads the latest snapshot and the log after it, without writing anything. The error includes advice for the
+  // operator. `is_replaced`: a corrupt log has just been moved aside, so records are known to be missing.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<MetadataState>, std::string>> open(
       MetadataStateOptions options, bool is_replaced = false);
   // Opens the log for writing.
   [[nodiscard]] runtime::task<Done> begin();
 
-  // What formatting has put into the snapshot of the empty log: the features of a new cluster (Kafka 4.4). They begin
-  // the log, as the records of bootstrap.checkpoint do.
+  // The records that formatting wrote to the bootstrap snapshot: a new cluster's feature levels (Kafka 4.4). Like the
+  // records in bootstrap.checkpoint, they are written at the start of the log.
   [[nodiscard]] const metadata::MetadataRecords& first_records() const { return first_records_; }
-  // The content of quorum-state; null if there is none.
+  // The contents of the quorum-state file; null if there is none.
   [[nodiscard]] const std::optional<raft::QuorumState>& saved_quorum_state() const { return quorum_state_; }
 
-  // Writes it, and returns once it is on disk.
+  // Writes the quorum state, and returns once it is durable.
   [[nodiscard]] runtime::task<Done> save_quorum_state(raft::QuorumState state);
-  // Whether this log may lack what its node has acknowledged (see raft::Elections). As found at the start.
+  // Whether the log may be missing acknowledged records (see raft::Elections), as determined at startup.
   [[nodiscard]] bool is_blank() const { return is_blank_; }
-  // Whether it still lacks records that this node once knew to be committed.
+  // Whether the log is still missing records that this node once knew to be committed.
   [[nodiscard]] bool is_behind() const { return progress_ && history_.end() < progress_->seal().committed_end; }
 
   [[nodiscard]] MetadataLog& log() { return *log_; }
   [[nodiscard]] raft::LogHistory& history() { return history_; }
   [[nodiscard]] Feed& feed() { return feed_; }
   [[nodiscard]] runtime::Mutex& changing() { return changing_; }
-  // Of a node that may lead. It knows what is committed; after replay_all(), everything in the log.
+  // Only on controller nodes. Reflects the committed records or, after replay_all(), the whole log.
   [[nodiscard]] controller::Controller& controller() { return *controller_; }
-  // All that is known to be committed.
+  // The image of all records known to be committed.
   [[nodiscard]] const metadata::MetadataImagePtr& image() const { return image_; }
   [[nodiscard]] Offset committed_end() const { return committed_end_; }
 
-  // Appends batches of this epoch. `flushes`: a voter must have on disk what it acknowledges.
+  // Appends batches from the leader of `epoch`. Voters must set `flush`, because records must be durable before they
+  // are acknowledged.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> append(ByteView batches, LeaderEpoch epoch, bool flushes);
-  // Everything below the high watermark is committed. The error means that this node cannot follow any more.
+  // Commits and publishes all records below the high watermark. An error is fatal to replication on this node.
   [[nodiscard]] Done commit(Offset high_watermark);
-  // As leader: has the controller know everything in the log, committed or not, for its next decision. The error is
-  // that of commit().
+  // Leader only: replays all records into the controller, committed or not, so that the next operation sees them.
+  // Errors are as for commit().
   [[nodiscard]] Done replay_all();
-  // Takes back what the log of the leader of `epoch` does not have. If that was committed, nothing is changed, and the
-  // error says what to do; `is_undone` unless this node cannot go on.
+  // Truncates the records that the leader of `epoch` does not have. If any of them are committed, changes nothing and
+  // returns an error with advice for the operator; `is_retriable` is set unless the error is fatal.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> truncate(raft::Observer::Truncate leader, LeaderEpoch epoch);
-  // Replaces the log by a snapshot of the leader. Errors as above; a damaged snapshot changes nothing either.
+  // Replaces the log with a snapshot from the leader. Errors are as for truncate(); a corrupt snapshot changes nothing.
   [[nodiscard]] runtime::task<result<void, AppendFailure>> start_from(raft::SnapshotId id, Bytes snapshot,
                                                                       LeaderEpoch epoch);
 
   // Returns once the image contains the record at `offset`, or the deadline has passed.
   [[nodiscard]] runtime::task<bool> reached(Offset offset, int64_t deadline_us);
-  // Writes a snapshot and cuts the log where that is due. To be called now and then.
+  // Writes a snapshot if one is due, and applies retention. Call periodically.
   [[nodiscard]] runtime::task<void> maintain();
   [[nodiscard]] runtime::task<void> stop();
 
  private:
   MetadataState(std::unique_ptr<MetadataLog> log, MetadataStateOptions options, raft::LogHistory history,
                 metadata::MetadataImagePtr start);
-  // A batch that the image does not have yet.
+  // A batch that is not yet in the image.
   struct Pending {
     raft::MetadataBatch batch;
-    // What it makes of the metadata; null if it was not replayed yet, or only continues a metadata transaction.
+    // The resulting metadata; null if the batch is not yet replayed or only continues a metadata transaction.
     std::optional<metadata::PublishedMetadata> published;
-    bool is_whole = false;  // replayed, and no metadata transaction is open behind it
+    bool is_whole = false;  // replayed, and leaves no metadata transaction open
   };
 
   [[nodiscard]] std::string cluster_id_path() const { return options_.log.directory + "/moldau.cluster"; }
@@ -114,21 +115,21 @@ class MetadataState {
   std::unique_ptr<MetadataLog> log_;
   MetadataStateOptions options_;
   raft::LogHistory history_;
-  std::unique_ptr<controller::Controller> controller_;  // null: the next one is used
+  std::unique_ptr<controller::Controller> controller_;  // if null, `loader_` is used instead
   metadata::MetadataLoader loader_;
   metadata::MetadataImagePtr image_;  // committed
   Feed feed_;
   metadata::MetadataRecords first_records_;
   std::optional<raft::QuorumState> quorum_state_;
   std::optional<raft::QuorumState> state_in_file_;
-  std::optional<SealedProgress> progress_;  // of a controller
+  std::optional<SealedProgress> progress_;  // controllers only
   bool is_blank_ = false;
-  bool has_cluster_id_ = false;  // the log's directory names this cluster
+  bool has_cluster_id_ = false;  // moldau.cluster holds this cluster's ID
   std::deque<Pending> pending_;
-  size_t replayed_ = 0;      // how many of them the loader has seen
-  Offset committed_end_{0};  // all before it is committed, and in the image unless a metadata transaction is open
+  size_t replayed_ = 0;      // number of pending batches that the loader has seen
+  Offset committed_end_{0};  // records below this are committed, and in the image unless a transaction is open
   runtime::Mutex changing_;
-  runtime::Signal advanced_;  // the image is newer, or the node stops
+  runtime::Signal advanced_;  // signaled on a new image and on shutdown
   bool is_open_ = false;
   bool stopping_ = false;
 };

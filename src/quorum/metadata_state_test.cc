@@ -44,7 +44,7 @@ task<void> append_topic(MetadataState& state, std::string name, LeaderEpoch epoc
   EXPECT_TRUE(co_await state.append(batch, epoch, true));
 }
 
-// The leader of the quorum may still take back what it has sent.
+// Records above the high watermark may still be truncated.
 task<void> commit_step_by_step(runtime::Environment& environment, bool& done) {
   const auto opened = co_await open(environment);
   MetadataState& state = *opened;
@@ -59,7 +59,7 @@ task<void> commit_step_by_step(runtime::Environment& environment, bool& done) {
   done = true;
 }
 
-// A leader decides on what it has appended. If another one is elected before that is committed, it counts for nothing.
+// A leader replays its records before they are committed. They must be discarded if a new leader truncates them.
 task<void> take_back_a_decision(runtime::Environment& environment, bool& done) {
   const auto opened = co_await open(environment);
   MetadataState& state = *opened;
@@ -77,7 +77,7 @@ task<void> take_back_a_decision(runtime::Environment& environment, bool& done) {
 
 constexpr auto first_metadata_segment = "/data/__cluster_metadata-0/00000000000000000000.log";
 
-// Leaves three committed batches of the epochs 1, 3 and 3, and a vote in epoch 4. Returns the size of a batch.
+// Writes three committed batches in epochs 1, 3 and 3, and a vote in epoch 4. Returns the size of one batch.
 task<size_t> write_three_batches(runtime::Environment& environment) {
   const auto state = co_await open(environment);
   EXPECT_TRUE(co_await state->save_quorum_state({.leader_epoch = 4, .voted_id = 2}));
@@ -162,13 +162,15 @@ void run(task<void> (*story)(runtime::Environment&, bool&)) {
   EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000));
 }
 
-TEST(MetadataState, shows_nothing_that_is_not_committed) { run(commit_step_by_step); }
-TEST(MetadataState, forgets_decisions_that_another_leader_takes_back) { run(take_back_a_decision); }
-TEST(MetadataState, is_not_served_before_its_leader_has_begun_its_epoch) { run(fetch_from_one_just_elected); }
-TEST(MetadataState, knows_that_its_log_has_lost_a_whole_batch) { run(lose_a_whole_batch); }
-TEST(MetadataState, does_not_believe_the_epoch_of_a_batch) { run(flip_an_epoch); }
-TEST(MetadataState, keeps_a_vote_that_quorum_state_has_forgotten) { run(forget_a_vote); }
-TEST(MetadataState, neither_truncates_committed_records_nor_ends_for_a_damaged_leader) { run(follow_a_damaged_leader); }
+TEST(MetadataState, image_excludes_uncommitted_records) { run(commit_step_by_step); }
+TEST(MetadataState, truncation_discards_replayed_records) { run(take_back_a_decision); }
+TEST(MetadataState, fetches_are_not_served_before_leader_begins_epoch) { run(fetch_from_one_just_elected); }
+TEST(MetadataState, detects_loss_of_whole_batch) { run(lose_a_whole_batch); }
+TEST(MetadataState, detects_corrupt_batch_epoch) { run(flip_an_epoch); }
+TEST(MetadataState, recovers_vote_missing_from_quorum_state) { run(forget_a_vote); }
+TEST(MetadataState, rejects_truncation_of_committed_records_and_survives_corrupt_leader) {
+  run(follow_a_damaged_leader);
+}
 
 }  // namespace
 }  // namespace moldau::quorum

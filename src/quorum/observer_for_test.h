@@ -1,4 +1,4 @@
-// For tests: a node that follows a controller's metadata log, and keeps what it gets.
+// Test helper: an observer that fetches a controller's metadata log and stores the records.
 #pragma once
 
 #include "metadata/loader.h"
@@ -20,7 +20,7 @@ using protocol::FetchSnapshotResponse;
 using runtime::task;
 using server::TestBroker;
 
-// A connection to the controller's listener of the node.
+// Connects to the node's controller listener.
 inline TestBroker connect_to_controller(TestBroker& node) {
   TestBroker connection(node.broker());
   connection.client().listener_name = "CONTROLLER";
@@ -32,7 +32,7 @@ class Observer {
  public:
   Observer(TestBroker& node, int32_t id) : connection_(connect_to_controller(node)), id_(id) {}
 
-  // What this observer asks next.
+  // Builds the next fetch request.
   [[nodiscard]] FetchRequest request(int32_t max_wait_ms = 0) const {
     FetchRequest request;
     request.replica_state.replica_id = id_;
@@ -51,7 +51,7 @@ class Observer {
     return connection_.ask<FetchResponse>(std::move(request), version);
   }
 
-  // Fetches once, and takes the leader's epoch, the records and the high watermark from the response.
+  // Fetches once, and applies the leader epoch, records and high watermark from the response.
   [[nodiscard]] task<FetchResponse::PartitionData> fetch(int32_t max_wait_ms = 0) {
     const FetchResponse response = co_await ask(request(max_wait_ms));
     FetchResponse::PartitionData partition = response.responses.at(0).partitions.at(0);
@@ -66,7 +66,7 @@ class Observer {
     while (end != before) {
       before = end;
       (void)co_await fetch();
-      if (before == Offset(0) && end == before) (void)co_await fetch();  // the first one only finds the epoch
+      if (before == Offset(0) && end == before) (void)co_await fetch();  // the first fetch only discovers the epoch
     }
   }
 
@@ -84,7 +84,7 @@ class Observer {
   Offset end{0};
   LeaderEpoch last_epoch{0};
   Offset high_watermark{-1};
-  Bytes log;  // every batch
+  Bytes log;  // all fetched batches
 
  private:
   void take(ByteView records) {

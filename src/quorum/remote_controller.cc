@@ -23,11 +23,11 @@ ControllerConnection& RemoteController::lane_of(ApiKey key) {
   }
 }
 
-task<ControllerConnection::Opened> RemoteController::connect(ControllerConnection& lane) {
+task<ControllerConnection::Opened> RemoteController::connect(ControllerConnection& channel) {
   std::optional<raft::Server> leader = leader_();
   if (stopping_ || !leader)
     co_return fail(Error{.kind = Error::Kind::cannot_connect, .message = "the active controller is not known"});
-  co_return co_await lane.to(*std::move(leader));
+  co_return co_await channel.to(*std::move(leader));
 }
 
 task<client_result<Answer>> RemoteController::exchange(client::AnyRequest request, int16_t max_version,
@@ -62,8 +62,8 @@ void RemoteController::limit_wait(int64_t wait_ms) {
 task<void> RemoteController::stop() {
   stopping_ = true;
   stop_asked_.notify_all();
-  for (ControllerConnection& lane : lanes_) lane.close();
-  for (ControllerConnection& lane : lanes_) co_await lane.join();
+  for (ControllerConnection& channel : lanes_) channel.close();
+  for (ControllerConnection& channel : lanes_) co_await channel.join();
 }
 
 }  // namespace moldau::quorum

@@ -1,7 +1,7 @@
-// RemoteController: sends this broker's requests to the active controller, and finds it again when it has moved.
+// RemoteController: sends this broker's requests to the active controller, and rediscovers it after a failover.
 //
-// Lives on the quorum's shard. Heartbeats, changes of the ISR and clients' requests have a connection each, so that a
-// slow request delays no heartbeat.
+// Runs on the quorum shard. Heartbeats, ISR changes and client requests use separate connections, so that a slow
+// request never delays a heartbeat.
 #pragma once
 
 #include <array>
@@ -19,8 +19,8 @@ namespace moldau::quorum {
 struct RemoteControllerOptions {
   int32_t node_id = -1;
   int64_t connect_timeout_ms = 2000;
-  int64_t request_timeout_ms = 4500;  // for one try; below the broker's session timeout
-  int64_t retry_timeout_ms = 30'000;  // request.timeout.ms: for all tries
+  int64_t request_timeout_ms = 4500;  // per attempt; less than the broker session timeout
+  int64_t retry_timeout_ms = 30'000;  // request.timeout.ms; covers all attempts
   int64_t retry_backoff_ms = 50;
   client::SecurityPtr security;
 };
@@ -36,15 +36,15 @@ class RemoteController {
 
   [[nodiscard]] std::optional<raft::Server> leader() const { return leader_(); }
 
-  // Returns the first answer for which `is_from_leader` is true, or the last failure after the retry timeout. The
-  // request may have taken effect even then.
+  // Returns the first response for which `is_from_leader` is true, or the last error after the retry timeout. A failed
+  // request may still have taken effect.
   using IsFromLeader = std::function<bool(const client::Answer&)>;
   [[nodiscard]] runtime::task<client::client_result<client::Answer>> exchange(client::AnyRequest request,
                                                                               int16_t max_version,
                                                                               IsFromLeader is_from_leader);
-  // From now on, all requests together wait no longer than this for an answer.
+  // Stops retrying all requests, current and future, `wait_ms` from now.
   void limit_wait(int64_t wait_ms);
-  // Fails all requests under way, and later ones.
+  // Fails all in-flight and future requests.
   [[nodiscard]] runtime::task<void> stop();
 
  private:
@@ -56,13 +56,13 @@ class RemoteController {
              .security = options_.security}};
   }
   [[nodiscard]] ControllerConnection& lane_of(protocol::ApiKey key);
-  [[nodiscard]] runtime::task<ControllerConnection::Opened> connect(ControllerConnection& lane);
+  [[nodiscard]] runtime::task<ControllerConnection::Opened> connect(ControllerConnection& channel);
 
   RemoteControllerOptions options_;
   std::function<std::optional<raft::Server>()> leader_;
   std::array<ControllerConnection, 3> lanes_;
   runtime::Signal stop_asked_;
-  int64_t last_try_us_ = INT64_MAX;  // see limit_wait()
+  int64_t last_try_us_ = INT64_MAX;  // see limit_retries()
   bool stopping_ = false;
 };
 

@@ -16,7 +16,7 @@ task<SealedProgress> SealedProgress::read(runtime::FileSystem& files, std::strin
   const auto text = co_await runtime::read_file(files, progress.path_, 4096);
   if (!text || MOLDAU_MUTANT("voter-seal-ignored")) co_return progress;
   const std::optional<raft::VoterSeal> seal = raft::read_voter_seal(as_text(*text));
-  if (!seal) log_warning("{} is damaged; writing it again", progress.path_);
+  if (!seal) log_warning("{} is corrupt; rewriting it", progress.path_);
   progress.seal_ = seal.value_or(raft::VoterSeal{});
   const auto status = co_await files.status(progress.path_);
   progress.is_copy_ = status && progress.seal_.created_ns != 0 && status->created_ns != progress.seal_.created_ns;

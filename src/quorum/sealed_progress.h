@@ -1,7 +1,7 @@
 // SealedProgress: keeps a controller's `.moldau_voter` (raft/voter_seal.h) up to date.
 //
-// Offsets are written after the log was flushed, and are not flushed themselves: a power cut leaves older ones, which
-// are still true. Owned by the MetadataState, on the quorum's shard.
+// Offsets are written after the log is flushed, but are not synced: a power loss leaves older values, which are still
+// valid lower bounds. Owned by the MetadataState; runs on the quorum shard.
 #pragma once
 
 #include <string>
@@ -16,21 +16,21 @@ class SealedProgress {
  public:
   using Done = result<void, std::string>;
 
-  // Reads the file in this directory. One that is missing or damaged says nothing.
+  // Reads the seal in `directory`. A missing or corrupt file yields an empty seal.
   [[nodiscard]] static runtime::task<SealedProgress> read(runtime::FileSystem& files, std::string directory);
 
   [[nodiscard]] const raft::VoterSeal& seal() const { return seal_; }
   [[nodiscard]] const std::string& path() const { return path_; }
-  // Whether the file is a copy of the one that was written, as after a restore from a backup.
+  // Whether the file is a copy of the original, as after a restore from a backup.
   [[nodiscard]] bool is_copy() const { return is_copy_; }
 
-  // Opens the file for the rest, which do nothing before. The log ends at `flushed_end`.
+  // Opens the file for writing; until then, the functions below write nothing. The log is flushed up to `flushed_end`.
   [[nodiscard]] runtime::task<Done> begin(Offset flushed_end);
   void note_flushed(Offset end);
   void note_committed(Offset end);
-  // Call it before the log is truncated.
+  // Call before truncating the log.
   void note_truncation(Offset end);
-  // Returns once it is on disk.
+  // Returns once the state is durable.
   [[nodiscard]] runtime::task<Done> note_state(raft::QuorumState state);
 
  private:

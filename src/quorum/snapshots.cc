@@ -32,12 +32,12 @@ static task<Done> write_snapshot(MetadataLog& log, raft::LogHistory& history, co
   std::vector<Bytes> values;
   for (const metadata::MetadataRecord& record : metadata::snapshot_records(image))
     values.push_back(metadata::encode_record(record));
-  MOLDAU_ASSERT_MSG(!values.back().empty(), "an image holds only what was decoded");
+  MOLDAU_ASSERT_MSG(!values.back().empty(), "an image holds only decoded records, which must be encodable");
   Bytes bytes = history.snapshot_bytes(id, std::move(values), image.timestamp_ms, now_ms);
   const size_t size_bytes = bytes.size();
   MOLDAU_CO_CHECK(co_await log.write_snapshot(id, std::move(bytes)));
   history.snapshot_written(id, now_ms);
-  log_info("wrote a snapshot of the metadata at offset {}: {} bytes", id.end_offset, size_bytes);
+  log_info("wrote a metadata snapshot at offset {}: {} bytes", id.end_offset, size_bytes);
   co_return Done{};
 }
 
@@ -45,10 +45,10 @@ task<void> maintain_snapshots(MetadataLog& log, raft::LogHistory& history, metad
                               MetadataRetention retention, int64_t now_ms) {
   if (history.wants_snapshot(end, now_ms)) {
     if (const Done written = co_await write_snapshot(log, history, *image, end, now_ms); !written)
-      log_warning("cannot write a snapshot of the metadata; the log is kept: {}", written.error());
+      log_warning("cannot write a metadata snapshot; retaining the log: {}", written.error());
   }
   if (const Done cleaned = co_await log.clean(retention, now_ms); !cleaned)
-    log_warning("cannot delete old metadata: {}", cleaned.error());
+    log_warning("cannot delete old metadata snapshots and log segments: {}", cleaned.error());
 }
 
 }  // namespace moldau::quorum

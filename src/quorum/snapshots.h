@@ -1,4 +1,4 @@
-// Snapshots of the metadata: from the records of a file to an image, and back.
+// Metadata snapshots: converts between snapshot files and metadata images.
 #pragma once
 
 #include <string>
@@ -11,11 +11,11 @@
 namespace moldau::quorum {
 
 [[nodiscard]] result<metadata::MetadataRecords, std::string> decode_records(const std::vector<Bytes>& values);
-// The image of a snapshot; empty if there is none, or only the one that formatting wrote.
+// Builds the image from a snapshot. The image is empty if there is no snapshot or only the bootstrap snapshot.
 [[nodiscard]] result<metadata::MetadataImagePtr, std::string> image_of_snapshot(const SnapshotRead& read);
 
-// Writes a snapshot if one is due, and deletes old snapshots and the log that they replace (KIP-630). `image` contains
-// all records below `end`, which is committed and the end of a batch. Problems are logged; the log then stays.
+// Writes a snapshot if one is due, and deletes old snapshots and log segments (KIP-630). `image` contains all records
+// below `end`, which must be a committed batch boundary. On failure, logs a warning and retains the log.
 [[nodiscard]] runtime::task<void> maintain_snapshots(MetadataLog& log, raft::LogHistory& history,
                                                      metadata::MetadataImagePtr image, Offset end,
                                                      MetadataRetention retention, int64_t now_ms);

@@ -1,5 +1,5 @@
-// The last step of Kafka's upgrade guide, on a directory that Kafka 3 formatted: `kafka-features upgrade
-// --release-version 4.3` raises every feature at once, kraft.version among them.
+// Tests the last step of Kafka's upgrade guide on a directory formatted by Kafka 3: `kafka-features upgrade
+// --release-version 4.3` upgrades all features in one request, including kraft.version.
 #include "protocol/messages/update_features_request.h"
 #include "protocol/messages/update_features_response.h"
 #include "raft/format.h"
@@ -14,7 +14,7 @@ namespace {
 
 const std::vector<std::string> static_voters = {"controller.quorum.voters=1@10.0.0.1:9093"};
 
-// What kafka-storage 3.6 writes: no directory.id, no __cluster_metadata-0, and metadata.version as the only feature.
+// Mimics kafka-storage 3.6: no directory.id, no __cluster_metadata-0, and metadata.version as the only feature.
 task<void> format_as_kafka_3_6(runtime::FileSystem& files) {
   EXPECT_TRUE(co_await runtime::make_directories(files, "/data"));
   protocol::FeatureLevelRecord version;
@@ -38,7 +38,7 @@ task<std::string> upgrade(TestBroker& broker, std::vector<std::pair<std::string,
   co_return response.error_message.value_or("");
 }
 
-TEST(UpgradeFromKafka3, every_feature_is_raised_at_once) {
+TEST(UpgradeFromKafka3, upgrades_all_features_in_one_request) {
   const std::vector<std::pair<std::string, int16_t>> release_4_3 = {{"eligible.leader.replicas.version", 1},
                                                                     {"group.version", 1},
                                                                     {"kraft.version", 1},
@@ -59,7 +59,7 @@ TEST(UpgradeFromKafka3, every_feature_is_raised_at_once) {
   machine.run(
       [&](TestBroker& broker) -> task<void> {
         directory = broker.broker().replicas.directories->metadata_directory().id;
-        EXPECT_FALSE(directory.is_reserved_directory()) << "Kafka 3.6 gave none";
+        EXPECT_FALSE(directory.is_reserved_directory()) << "must be generated, since Kafka 3.6 wrote none";
         EXPECT_EQ(levels(broker)->feature_level("metadata.version"), 14);
         EXPECT_EQ(levels(broker)->feature_level("kraft.version"), 0);
         EXPECT_NE(co_await upgrade(broker, {{"eligible.leader.replicas.version", 1}}), "") << "needs metadata.version";
@@ -67,11 +67,11 @@ TEST(UpgradeFromKafka3, every_feature_is_raised_at_once) {
         EXPECT_EQ(levels(broker)->feature_level("kraft.version"), 0) << "only validated";
         EXPECT_EQ(co_await upgrade(broker, release_4_3), "");
         for (const auto& [name, level] : release_4_3) EXPECT_EQ(levels(broker)->feature_level(name), level) << name;
-        EXPECT_EQ(co_await upgrade(broker, release_4_3), "") << "a second time";
+        EXPECT_EQ(co_await upgrade(broker, release_4_3), "") << "the upgrade is idempotent";
         co_await create(broker, "t", 1);
       },
       static_voters);
-  // Now the voters are in the log: Kafka's guide takes controller.quorum.voters out of the file.
+  // The voter set is now in the log, so Kafka's guide removes controller.quorum.voters from the config.
   machine.run(
       [&](TestBroker& broker) -> task<void> {
         for (const auto& [name, level] : release_4_3) EXPECT_EQ(levels(broker)->feature_level(name), level) << name;

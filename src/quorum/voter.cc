@@ -19,7 +19,7 @@ using protocol::VoteResponse;
 using runtime::task;
 using Done = result<void, std::string>;
 
-static constexpr int16_t first_vote_version_with_pre_vote = 2;  // of Kafka 4.0
+static constexpr int16_t first_vote_version_with_pre_vote = 2;  // since Kafka 4.0
 
 Voter::Voter(runtime::Environment& environment, MetadataState& state, raft::Quorum& quorum,
              ActiveController& controller, VoterOptions options)
@@ -38,15 +38,15 @@ Voter::Voter(runtime::Environment& environment, MetadataState& state, raft::Quor
       written_(state.saved_quorum_state().value_or(raft::QuorumState{})),
       is_blank_on_disk_(quorum.elections().is_blank()) {}
 
-// --- the loop ---
+// --- main loop ---
 
 task<Done> Voter::begin() {
   quorum_.voters_changed(now_ms());
   look_if_leaving();
   if (quorum_.history().end() > Offset(0) && !MOLDAU_MUTANT("first-two-voters-elect-at-once"))
     elections().await_all_voters_until(now_ms() + options_.fetch_timeout_ms * 5 / 2);
-  // A blank voter may have forgotten its vote for a newer epoch. With its fetches the leader of an older one could
-  // commit records that the new leader lacks. Without them, that one resigns (watch_majority).
+  // A blank voter may have lost its vote in a newer epoch. Its fetches could let the leader of an older epoch commit
+  // records that the new leader lacks. Delay them until such a leader has resigned (check_quorum).
   if (elections().is_blank() && elections().is_voter() && !MOLDAU_MUTANT("blank-voter-follows-at-once"))
     follows_from_ms_ = now_ms() + options_.fetch_timeout_ms * 2;
   elections().tick(now_ms());
@@ -66,7 +66,8 @@ task<void> Voter::run() {
       (void)co_await changed_.wait_until(wake_ms * 1000);
     if (stopping_) break;
     look_if_leaving();
-    // It has led until a majority of the others knew that it is no voter any more.
+    // A leader removed from the voter set resigns only once the removal is committed (Raft dissertation, section
+    // 4.2.2).
     if (leads() && !elections().is_voter() && quorum_.high_watermark() > quorum_.history().quorum_since())
       co_await hand_over();
     else if (leads() && is_slower_than_others())
@@ -79,7 +80,7 @@ task<void> Voter::run() {
   }
 }
 
-// Nothing is committed faster than the leader writes it. If all disks are slow, an election would only make it worse.
+// The leader's disk bounds commit latency. But if all disks are slow, an election would only make things worse.
 bool Voter::is_slower_than_others() const {
   const MetadataLog::WriteTimes times = state_.log().write_times();
   const std::vector<raft::ReplicaKey>& voters = quorum_.elections().voters();
@@ -88,15 +89,16 @@ bool Voter::is_slower_than_others() const {
   const bool is_slow = times.last_ms > options_.fetch_timeout_ms &&
                        times.since_last_ms < options_.fetch_timeout_ms / 2 && end_of_others >= times.last_end;
   if (voters.size() < 3 || !(hangs || is_slow) || MOLDAU_MUTANT("slow-controller-stays")) return false;
-  log_warning("this node resigns as the leader of the metadata quorum: a write to its metadata log took {} ms",
+  log_warning("resigning as the metadata quorum leader: a metadata log write took {} ms",
               std::max(times.pending_ms, times.last_ms));
   return true;
 }
 
-// A leader that no majority hears can commit nothing, and perhaps there is another one.
+// Check quorum (Raft dissertation, section 6.2): a leader that a majority no longer fetches from cannot commit and may
+// already have been replaced, so it resigns.
 void Voter::watch_majority() {
   if (led_epoch_ != elections().epoch()) return;
-  if (quorum_.is_only_voter()) return options_.on_current(INT64_MAX / 1000);  // nobody can take its place
+  if (quorum_.is_only_voter()) return options_.on_current(INT64_MAX / 1000);  // no other node can become leader
   if (controller_.has_failed()) return elections().resign(now_ms());
   const int64_t heard_ms = std::max(
       leading_since_ms_, quorum_.followers().majority_heard_ms(elections().voters(), elections().self(), now_ms()));
@@ -104,7 +106,7 @@ void Voter::watch_majority() {
     options_.on_current(heard_ms);
     return;
   }
-  log_warning("this node no longer leads the metadata quorum: no majority of the voters has fetched for {} ms",
+  log_warning("resigning as the metadata quorum leader: no fetch from a majority of voters for {} ms",
               now_ms() - heard_ms);
   elections().resign(now_ms());
 }
@@ -115,18 +117,18 @@ task<void> Voter::pause(int64_t ms) {
     (void)co_await changed_.wait_until(deadline_us);
 }
 
-// --- what must be on disk, and what follows ---
+// --- persistence and state transitions ---
 
 task<bool> Voter::write_state() {
   const runtime::Mutex::Held held = co_await writing_.lock();
   const raft::QuorumState now = elections().quorum_state(quorum_.kraft_version());
   if (now != written_ && !MOLDAU_MUTANT("vote-not-persisted")) {
     if (const Done written = co_await state_.save_quorum_state(now); !written) {
-      log_warning("cannot take part in the elections of the metadata quorum: {}", written.error());
+      log_warning("cannot participate in metadata quorum elections: {}", written.error());
       co_return false;
     }
     if (now.voted_id >= 0 && (now.voted_id != written_.voted_id || now.leader_epoch != written_.leader_epoch)) {
-      follows_from_ms_ = 0;  // an election after the start, as in a new cluster
+      follows_from_ms_ = 0;  // voted since startup, as in a new cluster, so no delay is needed
       changed_.notify_all();
     }
     written_ = now;
@@ -139,7 +141,7 @@ task<bool> Voter::write_state() {
   co_return true;
 }
 
-// Puts the elections' state on disk, and lets everybody act on it. False: it could not be written.
+// Persists the election state, then acts on it. Returns false if the write failed.
 task<bool> Voter::settle() {
   const bool is_written = co_await write_state();
   if (is_written) act();
@@ -169,7 +171,7 @@ void Voter::act() {
 }
 
 task<void> Voter::lead(LeaderEpoch epoch) {
-  if (!quorum_.is_only_voter()) log_info("this node leads the metadata quorum in epoch {}", epoch);
+  if (!quorum_.is_only_voter()) log_info("this node is the metadata quorum leader in epoch {}", epoch);
   announce_to_all(epoch);
   led_ = co_await controller_.lead();
   if (!led_) {
@@ -228,8 +230,8 @@ void Voter::log_changed() {
   look_if_leaving();
   if (elections().wake_ms() != wake_ms) changed_.notify_all();
   if (was_voter && !elections().is_voter())
-    log_info("this node is no voter of the metadata quorum any more: it only follows the others");
-  if (!was_voter && elections().is_voter()) log_info("this node is a voter of the metadata quorum now");
+    log_info("this node is no longer a metadata quorum voter and is now an observer");
+  if (!was_voter && elections().is_voter()) log_info("this node is now a metadata quorum voter");
 }
 
 std::vector<raft::Server> Voter::servers() const {
@@ -240,7 +242,7 @@ std::vector<raft::Server> Voter::servers() const {
   return known;
 }
 
-// --- asking others ---
+// --- outbound requests ---
 
 raft::ReplicaKey Voter::key_of(int32_t voter) const {
   const auto& voters = quorum_.elections().voters();
@@ -258,7 +260,7 @@ std::optional<raft::Server> Voter::leader() const {
   return id < 0 ? std::nullopt : server_of(id);
 }
 
-// Null: no answer.
+// Returns null if there is no response.
 template <class Response>
 task<std::optional<Response>> Voter::call(int32_t voter, client::AnyRequest request) {
   std::optional<raft::Server> server = server_of(voter);
@@ -271,7 +273,7 @@ task<std::optional<Response>> Voter::call(int32_t voter, client::AnyRequest requ
   co_return response;
 }
 
-// Returns the part of a request or a response that is about the metadata log.
+// Adds the metadata partition to a request or response, and returns it.
 static auto& add_metadata_log(auto& message) {
   auto& topic = message.topics.emplace_back();
   topic.topic_name = protocol::cluster_metadata_topic;
@@ -298,7 +300,7 @@ task<void> Voter::ask(raft::Elections::Ballot ballot, int32_t voter) {
     const auto response = co_await call<VoteResponse>(voter, std::move(any));
     if (response && !response->topics.empty() && !response->topics[0].partitions.empty()) {
       const auto& answer = response->topics[0].partitions[0];
-      // Who grants a vote has not heard the leader that it names.
+      // A voter that grants a vote is not in contact with the leader that it reports, so ignore that leader.
       if (!answer.vote_granted) (void)elections().learn(LeaderEpoch(answer.leader_epoch), answer.leader_id, now_ms());
       elections().answered(ballot, voter, {.is_granted = answer.vote_granted, .is_blank = answer.is_blank}, now_ms());
       (void)co_await settle();
@@ -308,7 +310,8 @@ task<void> Voter::ask(raft::Elections::Ballot ballot, int32_t voter) {
   }
 }
 
-// Voters look for the leader by themselves, but sooner hear of it so. Repeated for those that do not fetch.
+// Sends BeginQuorumEpoch, so that the voter need not discover the leader. Resends it whenever the voter is not
+// fetching.
 task<void> Voter::announce(LeaderEpoch epoch, int32_t voter) {
   const auto goes_on = [&] {
     return !stopping_ && leads() && elections().epoch() == epoch &&
@@ -338,26 +341,25 @@ task<void> Voter::announce(LeaderEpoch epoch, int32_t voter) {
   announced_.erase({epoch, voter});
 }
 
-// --- answering others ---
+// --- inbound requests ---
 
 static bool names_metadata_log(const auto& request) {
   return request.topics.size() == 1 && request.topics[0].topic_name == protocol::cluster_metadata_topic &&
          request.topics[0].partitions.size() == 1 && request.topics[0].partitions[0].partition_index == 0;
 }
 
-// Older versions do not say which voter they mean.
+// Older request versions do not identify the target voter.
 static bool is_meant(const raft::ReplicaKey& self, const auto& request) {
   return self.matches(
       {request.voter_id < 0 ? self.id : request.voter_id, request.topics[0].partitions[0].voter_directory_id});
 }
 
-// Whether a quorum can have this epoch. Epochs are int32 and never go back, so one near the end would stop all
-// elections.
+// Epochs are int32 and never decrease, so adopting one close to the maximum would prevent all future elections.
 static bool is_plausible_epoch(int32_t epoch, LeaderEpoch own) {
   return epoch <= std::max<int64_t>(INT32_MAX / 2, int64_t{own.value()} + 1000);
 }
 
-// The answer to what cannot be answered otherwise; every answer names the leader.
+// Builds the common part of a response: a top-level error if the request is invalid, otherwise the current leader.
 template <class Response, class Request>
 Response Voter::begin_response(const Request& request, const std::string& listener_name) const {
   Response response;
@@ -414,7 +416,7 @@ task<BeginQuorumEpochResponse> Voter::serve(BeginQuorumEpochRequest request, std
   else if (!is_plausible_epoch(asked.leader_epoch, elections().epoch()))
     error = ErrorCode::invalid_request;
   else if (!co_await learn(LeaderEpoch(asked.leader_epoch), asked.leader_id))
-    error = ErrorCode::broker_not_available;  // any other error would end an Apache Kafka that leads
+    error = ErrorCode::broker_not_available;  // any other error is fatal to an Apache Kafka leader
   response = begin_response<BeginQuorumEpochResponse>(request, listener_name);
   response.topics[0].partitions[0].error_code = error;
   co_return response;
@@ -441,7 +443,7 @@ task<EndQuorumEpochResponse> Voter::serve(EndQuorumEpochRequest request, std::st
   co_return response;
 }
 
-// --- changes of the voters ---
+// --- voter changes ---
 
 task<protocol::AddRaftVoterResponse> Voter::serve(protocol::AddRaftVoterRequest request, std::string /*listener*/) {
   auto response = co_await changes_.serve(std::move(request));
@@ -452,11 +454,11 @@ task<protocol::AddRaftVoterResponse> Voter::serve(protocol::AddRaftVoterRequest 
 task<protocol::RemoveRaftVoterResponse> Voter::serve(protocol::RemoveRaftVoterRequest request,
                                                      std::string /*listener*/) {
   auto response = co_await changes_.serve(std::move(request));
-  changed_.notify_all();  // perhaps it has removed itself
+  changed_.notify_all();  // the leader may have removed itself
   co_return response;
 }
 
-// --- stop ---
+// --- shutdown ---
 
 task<void> Voter::resign_to(int32_t voter, EndQuorumEpochRequest request) {
   (void)co_await call<EndQuorumEpochResponse>(voter, std::move(request));
@@ -489,7 +491,7 @@ task<void> Voter::hand_over() {
 
 task<void> Voter::stop() {
   if (leads() && !quorum_.is_only_voter() && !controller_.has_failed()) co_await hand_over();
-  elections().resign(now_ms());  // slow voters may have elected this node again meanwhile
+  elections().resign(now_ms());  // slow voters may have reelected this node in the meantime
   stopping_ = true;
   changed_.notify_all();
   membership_.stop();

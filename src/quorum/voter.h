@@ -1,7 +1,8 @@
-// Voter: takes part in the elections of the metadata quorum (KIP-595). Asks the other voters and answers them, and lets
-// the ActiveController lead when this node is elected.
+// Voter: participates in metadata quorum elections (KIP-595). Sends and handles the election requests, and activates
+// the ActiveController when this node is elected.
 //
-// Lives on the quorum's shard. An epoch or a vote is on disk before anybody hears of it.
+// Runs on the quorum shard. An epoch or vote is persisted before it is sent to any other node; otherwise a restarted
+// voter could vote twice in one epoch (Raft paper, figure 2).
 #pragma once
 
 #include <functional>
@@ -28,26 +29,28 @@ namespace moldau::quorum {
 
 struct VoterOptions {
   std::string cluster_id;
-  std::string listener_name;  // the controllers', of which other voters have an endpoint
+  std::string listener_name;  // the controller listener, used to reach other voters
   int64_t fetch_timeout_ms = 2000;
   int64_t request_timeout_ms = 2000;
   int64_t retry_backoff_ms = 20;
-  client::SecurityPtr security;       // of connections to other controllers
+  client::SecurityPtr security;       // for connections to other controllers
   bool joins = false;                 // controller.quorum.auto.join.enable
-  std::vector<raft::Server> servers;  // other controllers that the configuration names
-  // Called while this node leads and a majority of the voters hears it; the argument is when they last did.
+  std::vector<raft::Server> servers;  // the other controllers in the configuration
+  // Called while this node is the leader and a majority of voters is fetching, with the time (ms) since which a
+  // majority has fetched.
   std::function<void(int64_t)> on_current;
 };
 
 class Voter final : public LeaderWatch {
  public:
-  // All must outlive this object.
+  // All reference arguments must outlive this object.
   Voter(runtime::Environment& environment, MetadataState& state, raft::Quorum& quorum, ActiveController& controller,
         VoterOptions options);
 
-  // Takes part from now on. Returns at once, but an only voter leads by then, or the error says why it cannot.
+  // Starts participating in elections. Does not wait for a leader, except that a sole voter returns once it is active
+  // or with the reason it cannot lead.
   [[nodiscard]] runtime::task<result<void, std::string>> begin();
-  // The leader's controller listener; null: none is known. It may be this node.
+  // The controller endpoint of the leader, which may be this node; null if unknown.
   [[nodiscard]] std::optional<raft::Server> leader() const override;
 
   [[nodiscard]] runtime::task<protocol::VoteResponse> serve(protocol::VoteRequest request, std::string listener_name);
@@ -64,7 +67,7 @@ class Voter final : public LeaderWatch {
     return changes_.serve(std::move(request), std::move(listener_name));
   }
 
-  // A leader hands over to the voter with the longest log.
+  // If this node is the leader, it resigns with the most up-to-date voter as its preferred successor.
   [[nodiscard]] runtime::task<void> stop();
 
   [[nodiscard]] runtime::task<LeaderEpoch> wait_to_follow() override;
@@ -112,18 +115,18 @@ class Voter final : public LeaderWatch {
   VoterChanges changes_;
   Membership membership_;
 
-  raft::QuorumState written_;  // in quorum-state
+  raft::QuorumState written_;  // the contents of quorum-state
   runtime::Mutex writing_;
   bool is_blank_on_disk_ = false;
-  int64_t follows_from_ms_ = 0;  // it fetches nothing before
+  int64_t follows_from_ms_ = 0;  // fetching is delayed until this time
   uint64_t asked_ballot_ = 0;
-  LeaderEpoch led_epoch_{-1};  // the last one that this node was elected for
-  bool is_leading_ = false;    // the controller has been told so
+  LeaderEpoch led_epoch_{-1};  // the last epoch in which this node was elected
+  bool is_leading_ = false;    // whether the controller has been told to lead
   int64_t leading_since_ms_ = 0;
-  Done led_;                                             // how the attempt to lead that epoch ended
-  LeaderEpoch followed_epoch_{-1};                       // the last one in which this node has followed a leader
-  std::set<std::pair<LeaderEpoch, int32_t>> announced_;  // who is being told of this leader
-  runtime::Signal changed_;                              // the elections have moved on, or the node stops
+  Done led_;                                             // the outcome of activating the controller
+  LeaderEpoch followed_epoch_{-1};                       // the last epoch in which this node was a follower
+  std::set<std::pair<LeaderEpoch, int32_t>> announced_;  // running BeginQuorumEpoch loops, by epoch and voter
+  runtime::Signal changed_;                              // signaled on election state changes and on shutdown
   bool stopping_ = false;
   runtime::Scope background_;
 };

@@ -43,15 +43,15 @@ Changed VoterChanges::check_cluster(const std::optional<std::string>& cluster_id
                    fmt::format("The given id \"{}\" doesn't match the cluster id \"{}\"", *cluster_id, cluster_id_)});
 }
 
-// --- adding ---
+// --- AddRaftVoter ---
 
 task<AddRaftVoterResponse> VoterChanges::serve(AddRaftVoterRequest request) {
   const int32_t id = request.voter_id;
   const Changed added = co_await add(std::move(request));
   if (added)
-    log_info("node {} is a voter of the metadata quorum now", id);
+    log_info("added node {} as a metadata quorum voter", id);
   else
-    log_warning("cannot make node {} a voter of the metadata quorum: {}", id, added.error().message);
+    log_warning("cannot add node {} as a metadata quorum voter: {}", id, added.error().message);
   co_return response_of<AddRaftVoterResponse>(added);
 }
 
@@ -60,16 +60,16 @@ task<Changed> VoterChanges::add(AddRaftVoterRequest request) {
   const raft::Voter voter{request.voter_id, request.voter_directory_id, endpoints_of(request.listeners)};
   const auto decide = [&voter](const std::vector<raft::Voter>& voters) { return raft::add_voter(voters, voter); };
   if (voter.id < 0 || voter.directory_id.is_reserved_directory())
-    co_return fail(VoterRefusal{ErrorCode::invalid_request,
-                                "A voter needs its node id and the id of its metadata directory, which meta.properties "
-                                "has."});
-  if (auto obstacle = quorum_.obstacle_to_voter_change()) co_return fail(*std::move(obstacle));
-  MOLDAU_CO_CHECK(decide(quorum_.voters()));  // what cannot be, needs no waiting
-  const auto endpoint = std::ranges::find(voter.endpoints, listener_name_, &raft::VoterEndpoint::name);
-  if (endpoint == voter.endpoints.end())
     co_return fail(VoterRefusal{
         ErrorCode::invalid_request,
-        fmt::format("Node {} has no listener {}, where the voters reach each other.", voter.id, listener_name_)});
+        "A voter requires a node ID and the ID of its metadata directory (directory.id in meta.properties)."});
+  if (auto obstacle = quorum_.obstacle_to_voter_change()) co_return fail(*std::move(obstacle));
+  MOLDAU_CO_CHECK(decide(quorum_.voters()));  // reject an invalid change before waiting
+  const auto endpoint = std::ranges::find(voter.endpoints, listener_name_, &raft::VoterEndpoint::name);
+  if (endpoint == voter.endpoints.end())
+    co_return fail(
+        VoterRefusal{ErrorCode::invalid_request,
+                     fmt::format("Node {} has no endpoint for the controller listener {}.", voter.id, listener_name_)});
   MOLDAU_CO_CHECK(co_await check_features({voter.id, endpoint->host, endpoint->port}));
   MOLDAU_CO_CHECK(co_await wait_to_catch_up({voter.id, voter.directory_id}, request.timeout_ms / 2));
   co_return co_await controller_.change_voters(decide, request.ack_when_committed);
@@ -78,10 +78,10 @@ task<Changed> VoterChanges::add(AddRaftVoterRequest request) {
 task<Changed> VoterChanges::check_features(raft::Server server) {
   const auto connection = co_await peers_.connect(server);
   if (connection == nullptr)
-    co_return fail(VoterRefusal{ErrorCode::request_timed_out,
-                                fmt::format("Node {} does not answer at {}:{}: start it, and check that this node can "
-                                            "reach it there.",
-                                            server.id, server.host, server.port)});
+    co_return fail(VoterRefusal{
+        ErrorCode::request_timed_out,
+        fmt::format("Node {} is not responding at {}:{}: start it, and check that this node can reach that address.",
+                    server.id, server.host, server.port)});
   const int16_t level = quorum_.kraft_version();
   for (const auto& feature : connection->api_versions().supported_features)
     if (feature.name == metadata::kraft_version_feature && feature.min_version <= level && feature.max_version >= level)
@@ -100,9 +100,9 @@ task<Changed> VoterChanges::wait_to_catch_up(raft::ReplicaKey voter, int64_t tim
       co_return fail(*std::move(obstacle));
     const Uuid fetching = quorum_.followers().directory_of(voter.id);
     if (!fetching.is_zero() && fetching != voter.directory_id)
-      co_return fail(VoterRefusal{ErrorCode::invalid_request,
-                                  fmt::format("Node {} keeps its metadata log in directory {}, not in {}.", voter.id,
-                                              fetching, voter.directory_id)});
+      co_return fail(VoterRefusal{
+          ErrorCode::invalid_request,
+          fmt::format("Node {} has the metadata directory ID {}, not {}.", voter.id, fetching, voter.directory_id)});
     if (shard.now_ms() >= deadline_ms)
       co_return fail(VoterRefusal{ErrorCode::request_timed_out,
                                   fmt::format("Node {} has not caught up with the metadata log yet: check that it runs "
@@ -113,7 +113,7 @@ task<Changed> VoterChanges::wait_to_catch_up(raft::ReplicaKey voter, int64_t tim
   co_return Changed{};
 }
 
-// --- removing ---
+// --- RemoveRaftVoter ---
 
 task<RemoveRaftVoterResponse> VoterChanges::serve(RemoveRaftVoterRequest request) {
   const raft::ReplicaKey removed{request.voter_id, request.voter_directory_id};
@@ -122,16 +122,16 @@ task<RemoveRaftVoterResponse> VoterChanges::serve(RemoveRaftVoterRequest request
     done = co_await controller_.change_voters(
         [removed](const std::vector<raft::Voter>& voters) { return raft::remove_voter(voters, removed); }, true);
   if (done)
-    log_info("node {} is no voter of the metadata quorum any more", removed.id);
+    log_info("removed node {} from the metadata quorum voters", removed.id);
   else
-    log_warning("cannot take node {} out of the voters of the metadata quorum: {}", removed.id, done.error().message);
+    log_warning("cannot remove node {} from the metadata quorum voters: {}", removed.id, done.error().message);
   co_return response_of<RemoveRaftVoterResponse>(done);
 }
 
-// --- where a voter listens ---
+// --- UpdateRaftVoter ---
 
-// With kraft.version 0, the followers' fetches tell the directories that an upgrade needs, and the configuration has
-// the addresses.
+// With kraft.version 0, nothing is stored: the directory IDs needed for an upgrade come from follower fetches, and the
+// endpoints from the configuration.
 task<UpdateRaftVoterResponse> VoterChanges::serve(UpdateRaftVoterRequest request, std::string asked_listener) {
   const raft::Voter voter{request.voter_id, request.voter_directory_id, endpoints_of(request.listeners)};
   const auto& levels = request.kraft_version_feature;

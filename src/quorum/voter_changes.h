@@ -1,7 +1,6 @@
-// VoterChanges: adds voters to the metadata quorum, removes them and learns where they listen, while this node leads it
-// (KIP-853).
+// VoterChanges: handles AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter on the metadata quorum leader (KIP-853).
 //
-// Part of the Voter, on the quorum's shard.
+// Part of the Voter; runs on the quorum shard.
 #pragma once
 
 #include <string>
@@ -19,7 +18,7 @@ namespace moldau::quorum {
 
 class VoterChanges {
  public:
-  // All must outlive this object. `listener_name`: the controllers', where voters reach each other.
+  // All reference arguments must outlive this object. `listener_name` is the controller listener used between voters.
   VoterChanges(raft::Quorum& quorum, ActiveController& controller, VoterPeers& peers, std::string cluster_id,
                std::string listener_name)
       : quorum_(quorum),
@@ -28,8 +27,8 @@ class VoterChanges {
         cluster_id_(std::move(cluster_id)),
         listener_name_(std::move(listener_name)) {}
 
-  // Waits until the new voter has caught up with the metadata log, for half of the request's timeout at most. Until
-  // then it could commit nothing, and a quorum of two would stand still.
+  // Waits up to half the request timeout for the new voter to catch up with the metadata log. A lagging voter cannot
+  // acknowledge new records, so a quorum of two would stall (Raft dissertation, section 4.2.1).
   [[nodiscard]] runtime::task<protocol::AddRaftVoterResponse> serve(protocol::AddRaftVoterRequest request);
   [[nodiscard]] runtime::task<protocol::RemoveRaftVoterResponse> serve(protocol::RemoveRaftVoterRequest request);
   [[nodiscard]] runtime::task<protocol::UpdateRaftVoterResponse> serve(protocol::UpdateRaftVoterRequest request,

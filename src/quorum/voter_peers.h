@@ -1,6 +1,6 @@
-// VoterPeers: this voter's connections to other controllers, by their node ids.
+// VoterPeers: this voter's connections to other controllers, keyed by node ID.
 //
-// Lives on the quorum's shard.
+// Runs on the quorum shard.
 #pragma once
 
 #include <map>
@@ -20,9 +20,9 @@ class VoterPeers {
         request_timeout_ms_(request_timeout_ms),
         security_(std::move(security)) {}
 
-  // Null: it cannot be reached.
+  // Returns null if the server is unreachable.
   [[nodiscard]] runtime::task<std::shared_ptr<client::BrokerConnection>> connect(raft::Server server);
-  // Null: no answer.
+  // Returns null if there is no response.
   template <class Response>
   [[nodiscard]] runtime::task<std::optional<Response>> call(raft::Server server, client::AnyRequest request) {
     const std::shared_ptr<client::BrokerConnection> connection = co_await connect(std::move(server));
