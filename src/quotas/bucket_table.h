@@ -1,8 +1,7 @@
-// BucketTable: the buckets of a process, by quota and sharers. Lives on one shard; the buckets themselves may be used
-// on any.
+// BucketTable: the process's token buckets, keyed by quota type and scope. Owned by one shard; the buckets themselves
+// may be used on any shard.
 //
-// Forgets buckets that nobody holds and that are full again, so that clients which always change their ids fill no
-// memory.
+// Evicts buckets that are unreferenced and full, so that clients that keep changing their ids cannot exhaust memory.
 #pragma once
 
 #include <map>
@@ -26,7 +25,7 @@ class BucketTable {
   static constexpr size_t first_sweep = 1000;
 
   std::map<std::pair<std::string, Sharers>, std::shared_ptr<Bucket>> buckets_;
-  size_t next_sweep_ = first_sweep;  // at this size
+  size_t next_sweep_ = first_sweep;  // table size that triggers the next sweep
 };
 
 }  // namespace moldau::quotas

@@ -10,7 +10,7 @@ namespace {
 constexpr int64_t second_us = 1'000'000;
 constexpr int64_t start_us = 5 * second_us;
 
-TEST(Bucket, lets_a_silent_client_use_a_burst_at_once) {
+TEST(Bucket, lets_an_idle_client_burst) {
   Bucket bucket;
   const Terms terms{.rate_per_s = 1000, .burst_s = 10};
   EXPECT_TRUE(bucket.is_full(10, start_us));
@@ -23,8 +23,8 @@ TEST(Bucket, lets_a_silent_client_use_a_burst_at_once) {
   EXPECT_TRUE(bucket.is_full(10, start_us + second_us * 21 / 2));
 }
 
-// A client that pauses as it is told, however large its requests are.
-TEST(Bucket, holds_the_rate_once_the_burst_is_used) {
+// A client that honors the throttle time gets the quota rate, whatever its request size.
+TEST(Bucket, enforces_the_rate_after_the_burst) {
   for (const double request_bytes : {100.0, 16'000.0, 1'000'000.0, 3'000'000.0}) {
     Bucket bucket;
     const Terms terms{.rate_per_s = 1'000'000, .burst_s = 10};
@@ -40,7 +40,7 @@ TEST(Bucket, holds_the_rate_once_the_burst_is_used) {
   }
 }
 
-TEST(Bucket, forgets_a_debt_after_a_bursts_time) {
+TEST(Bucket, caps_debt_at_one_burst_period) {
   Bucket bucket;
   EXPECT_EQ(bucket.take(1'000'000, {.rate_per_s = 1, .burst_s = 10}, start_us), 999'990'000);
   EXPECT_EQ(bucket.wait_ms(start_us), 10'000) << "the quota may have been a mistake";
@@ -54,13 +54,13 @@ TEST(Bucket, survives_extreme_numbers) {
   EXPECT_EQ(Bucket().take(1e9, {.rate_per_s = 1e300}, start_us), 0);
 }
 
-TEST(Window, gives_kafkas_bursts) {
+TEST(Window, burst_periods_match_kafka) {
   EXPECT_EQ(Window().burst_s(), 10);
   EXPECT_EQ(Window().mutation_burst_s(), 11);
   EXPECT_EQ((Window{.samples = 1, .sample_s = 5}.burst_s()), 5);
 }
 
-TEST(BucketTable, forgets_full_buckets_that_nobody_holds) {
+TEST(BucketTable, evicts_full_unreferenced_buckets) {
   BucketTable table;
   const Terms terms{.rate_per_s = 1, .burst_s = 10};
   const auto held = table.bucket("k", {.user = "held", .client_id = {}}, 10, start_us);

@@ -1,4 +1,5 @@
-// Which quota limits a client, and with whom the client shares it (KIP-13, KIP-55). Pure functions of the metadata.
+// Resolves which quota applies to a client, and which clients share it (KIP-13, KIP-55). Pure functions of the
+// metadata.
 //
 // Kafka: ClientQuotaManager.DefaultQuotaCallback.
 #pragma once
@@ -18,10 +19,10 @@ inline constexpr const char* request_percentage = "request_percentage";
 inline constexpr const char* controller_mutation_rate = "controller_mutation_rate";
 inline constexpr const char* connection_creation_rate = "connection_creation_rate";
 
-// Clients whose longer ids begin alike share their quotas, so that ids cannot fill the memory.
+// Client ids are truncated to this length to bound memory, so longer ids with the same prefix share a quota.
 inline constexpr size_t max_client_id_bytes = 256;
 
-// Those who share a quota: all with this user and this client id; null: any.
+// The clients that share a quota: all with this user and client id. Null matches any.
 struct Sharers {
   std::optional<std::string> user;
   std::optional<std::string> client_id;
@@ -33,8 +34,8 @@ struct Limit {
   Sharers sharers;
 };
 
-// The value of the most specific entity that has this key; null if none limits the client. As in Kafka, quotas of
-// client ids do not concern a client that names none.
+// Returns the quota of the most specific entity that has this key; null if the client is unlimited. As in Kafka,
+// client-id quotas do not apply to a client with an empty id.
 [[nodiscard]] std::optional<Limit> find_limit(const ClientQuotas& quotas, const std::string& key,
                                               const std::string& user, const std::string& client_id);
 

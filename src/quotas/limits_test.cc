@@ -7,7 +7,7 @@ namespace {
 
 const std::string key = producer_byte_rate;
 
-// The sharers and the rate, as USER/CLIENT=RATE with * for any.
+// Formats the scope and rate as USER/CLIENT=RATE, with * for any.
 std::string found(const ClientQuotas& quotas, const std::string& user, const std::string& client_id) {
   const auto limit = find_limit(quotas, key, user, client_id);
   if (!limit) return "none";
@@ -15,13 +15,13 @@ std::string found(const ClientQuotas& quotas, const std::string& user, const std
          std::to_string(static_cast<int>(limit->rate));
 }
 
-TEST(FindLimit, takes_the_most_specific_entity) {
+TEST(FindLimit, uses_the_most_specific_entity) {
   const std::optional<std::string> fallback;
   struct Step {
     metadata::QuotaEntity entity;
     const char* found;
   };
-  // From the least specific to the most: each hides those before it.
+  // From least to most specific: each overrides the previous ones.
   const Step steps[] = {
       {{{"client-id", fallback}}, "*/app=1"},
       {{{"client-id", "app"}}, "*/app=2"},
@@ -42,18 +42,18 @@ TEST(FindLimit, takes_the_most_specific_entity) {
   EXPECT_EQ(found(quotas, "ann", "other"), "ann/other=7");
   EXPECT_EQ(found(quotas, "bob", "app"), "bob/app=5");
   EXPECT_EQ(found(quotas, "bob", "other"), "bob/other=4");
-  EXPECT_EQ(found(quotas, "ann", ""), "ann/*=6") << "quotas of client ids do not concern a client without one";
+  EXPECT_EQ(found(quotas, "ann", ""), "ann/*=6") << "client-id quotas do not apply to an empty client id";
   EXPECT_EQ(found(quotas, "bob", ""), "bob/*=3");
 }
 
-TEST(FindLimit, looks_at_each_key_by_itself) {
+TEST(FindLimit, resolves_each_key_independently) {
   ClientQuotas quotas;
   quotas.insert_or_assign({{"user", "ann"}, {"client-id", "app"}}, {{consumer_byte_rate, 1}});
   quotas.insert_or_assign({{"client-id", "app"}}, {{key, 2}});
   EXPECT_EQ(found(quotas, "ann", "app"), "*/app=2");
 }
 
-TEST(FindLimit, keeps_only_the_beginning_of_a_long_client_id) {
+TEST(FindLimit, truncates_a_long_client_id) {
   ClientQuotas quotas;
   quotas.insert_or_assign({{"client-id", std::nullopt}}, {{key, 2}});
   EXPECT_EQ(found(quotas, "ann", std::string(32'000, 'c')), "*/" + std::string(max_client_id_bytes, 'c') + "=2");
