@@ -10,7 +10,7 @@ namespace moldau::raft {
 using protocol::ErrorCode;
 
 static constexpr int64_t never = INT64_MAX;
-static constexpr int64_t first_backoff_ms = 20;  // after a round without a majority; it doubles with each
+static constexpr int64_t first_backoff_ms = 20;  // after a failed round; doubles each time
 
 Elections::Elections(ElectionOptions options, const std::optional<QuorumState>& state, LeaderEpoch last_epoch_of_log)
     : options_(std::move(options)), epoch_(last_epoch_of_log) {
@@ -19,7 +19,8 @@ Elections::Elections(ElectionOptions options, const std::optional<QuorumState>& 
   leader_ = state->leader_id;
   is_leader_from_disk_ = true;
   if (state->voted_id >= 0) voted_ = ReplicaKey{state->voted_id, state->voted_directory_id};
-  // Its own epoch is over: what it had sent before it died may differ from what is on its disk.
+  // A restarted leader must not resume its epoch: the records it sent before the crash may differ from those on its
+  // disk.
   if (leader_ >= 0 && leader_ != options_.self.id) role_ = Role::follower;
 }
 
@@ -27,7 +28,7 @@ QuorumState Elections::quorum_state(int16_t kraft_version) const {
   QuorumState state;
   state.leader_id = leader_;
   state.leader_epoch = epoch_.value();
-  // Once the epoch has a leader, nobody gets a vote any more.
+  // Once the epoch has a leader, no more votes are granted, so the vote need not be stored.
   if (leader_ < 0 && voted_) state.voted_id = voted_->id;
   state.data_version = kraft_version >= 1 ? int16_t{1} : int16_t{0};
   if (state.data_version == 1 && state.voted_id >= 0) state.voted_directory_id = voted_->directory_id;
@@ -51,7 +52,7 @@ void Elections::set_leaving(bool is_leaving, int64_t now_ms) {
   is_leaving_ = is_leaving && !MOLDAU_MUTANT("removed-voter-never-stands");
 }
 
-// --- standing ---
+// --- campaigning ---
 
 int64_t Elections::wake_ms() const {
   return (is_voter() || is_leaving_) && role_ != Role::leader && !is_behind_ ? deadline_ms_ : never;
@@ -62,6 +63,7 @@ void Elections::tick(int64_t now_ms) {
 }
 
 void Elections::ask(bool is_pre_vote, int64_t now_ms) {
+  // A pre-vote leaves the epoch unchanged, so an isolated voter cannot inflate it (Raft dissertation, section 9.6).
   if (!is_pre_vote) {
     epoch_ = epoch_ + 1;
     leader_ = -1;
@@ -77,12 +79,14 @@ void Elections::ask(bool is_pre_vote, int64_t now_ms) {
   count(now_ms);
 }
 
+// A blank vote does not prove that the candidate has the records that the voter once acknowledged. A unanimous vote
+// does prove that no surviving log is more up to date.
 bool Elections::has_won() const {
   const size_t counted = granted_.size() - (MOLDAU_MUTANT("blank-voter-votes") ? 0 : blank_votes_);
   return counted > voters_.size() / 2 || granted_.size() == voters_.size();
 }
 
-// A dead leader never answers. If its voters waited for it, a split vote would cost them a whole election timeout.
+// Ignores a crashed leader, which never responds. Waiting for it would make a split vote cost a full election timeout.
 bool Elections::awaits_answer() const {
   return std::ranges::any_of(voters_, [this](const ReplicaKey& voter) {
     return voter.id != lost_leader_ && !granted_.contains(voter.id) && !refused_.contains(voter.id);
@@ -114,7 +118,7 @@ void Elections::answered(const Ballot& ballot, int32_t voter, const Answer& answ
 
 // --- voting ---
 
-// Everything of an older epoch is over.
+// Moves to a newer epoch, discarding the previous role, vote and leader (Raft paper, section 5.1).
 void Elections::enter(LeaderEpoch epoch, int64_t now_ms) {
   MOLDAU_ASSERT(epoch > epoch_);
   epoch_ = epoch;
@@ -129,15 +133,22 @@ void Elections::enter(LeaderEpoch epoch, int64_t now_ms) {
 Elections::Answer Elections::vote(const Question& question, EpochEnd log_end, int64_t now_ms) {
   if (question.epoch < epoch_) return {ErrorCode::fenced_leader_epoch, false};
   if (question.epoch > epoch_) enter(question.epoch, now_ms);
+  // Election restriction (Raft paper, section 5.4.1): the candidate's log must be at least as up to date as ours, by
+  // last epoch and then end offset. Any two majorities overlap, so the winner has every committed record.
   const bool has_all = question.log_end >= log_end || MOLDAU_MUTANT("vote-for-a-shorter-log");
-  // Two empty logs are a new cluster, as far as one can tell.
+  // If both logs are empty, assume a new cluster.
   const bool are_empty = log_end.end_offset == Offset(0) && question.log_end.end_offset == Offset(0);
   const bool is_blank = counts_as_blank(now_ms);
+  // A blank voter rejects a candidate that would count its vote as a regular one.
   if (!has_all || (is_blank && !question.knows_blank_logs && !are_empty)) return {};
   if (question.is_pre_vote) {
+    // KIP-996: deny a pre-vote while in contact with a leader, so that a rejoining node cannot depose it. A pre-vote is
+    // not binding, so it is not recorded.
     const bool has_leader = role_ == Role::leader || (role_ == Role::follower && has_heard_leader_);
     return {.is_granted = !has_leader || MOLDAU_MUTANT("pre-vote-against-a-leader"), .is_blank = is_blank};
   }
+  // One vote per epoch ensures at most one leader per epoch (Raft paper, section 5.2). A retry from the same candidate
+  // is granted again, since the response may have been lost.
   if (leader_ >= 0 || (voted_ && !(*voted_ == question.candidate) && !MOLDAU_MUTANT("two-votes-in-an-epoch")))
     return {};
   voted_ = question.candidate;
@@ -149,7 +160,7 @@ Elections::Answer Elections::vote(const Question& question, EpochEnd log_end, in
   return {.is_granted = true, .is_blank = is_blank};
 }
 
-// --- the leader ---
+// --- leader tracking ---
 
 bool Elections::learn(LeaderEpoch epoch, int32_t leader, int64_t now_ms) {
   if (epoch < epoch_) return true;
@@ -157,7 +168,8 @@ bool Elections::learn(LeaderEpoch epoch, int32_t leader, int64_t now_ms) {
   if (leader < 0 || leader == options_.self.id) return true;
   if (leader_ >= 0 && leader_ != leader && !is_leader_from_disk_) return false;
   if (role_ == Role::follower && leader_ == leader) return true;
-  // Two nodes that tell each other of a dead leader must not give it time again and again.
+  // Reset the timer only for a new leader. Otherwise, two nodes reporting a dead leader to each other would postpone
+  // the election forever.
   if (leader_ < 0) deadline_ms_ = now_ms + options_.fetch_timeout_ms;
   leader_ = leader;
   role_ = Role::follower;

@@ -1,17 +1,18 @@
-// Elections: who leads the metadata quorum, as one of its nodes sees it (KIP-595). No I/O.
+// Elections: one node's leader election state machine for the metadata quorum (KIP-595). Performs no I/O.
 //
-// A voter without a leader first asks whether the others would elect it (pre-vote, KIP-996), which disturbs nobody.
-// Only with a majority does it open a new epoch and ask for their votes. The owner calls tick() at wake_ms(). After
-// every call it writes quorum_state() to disk if that has changed; only then may it answer, or send what ballot() asks
-// for. One thread; all times are monotonic milliseconds.
+// A voter without a leader first runs a pre-vote (KIP-996), which cannot disrupt the quorum. Only after winning it does
+// the voter bump the epoch and request real votes. The owner calls tick() at wake_ms(). After every call, it must
+// persist quorum_state() if that has changed, before responding or sending the Vote requests for ballot().
+// Single-threaded; all times are monotonic milliseconds.
 //
-// The voters of a static quorum know each other by node id alone. One whose disk was replaced would vote as if it still
-// had its log, and committed metadata could be lost. Its log is therefore *blank* until it has once caught up with a
-// leader. A candidate needs a majority of the voters whose logs are not blank, or the votes of all; a new cluster
-// begins with the latter.
+// In a static quorum, voters are identified only by node ID. A voter whose disk was replaced would vote as if it still
+// had its log, and committed metadata could be lost. Its log is therefore *blank* until it first catches up with a
+// leader. A candidate needs non-blank votes from a majority of all voters, or a unanimous vote; a new cluster starts
+// with the latter.
 //
-// A volume that was rolled back to a snapshot cannot know it. So for its first seconds every voter counts as blank,
-// unless it hears a leader: of voters that start together, the one with the longest log is elected.
+// A voter cannot detect that its volume was rolled back to a snapshot. Every voter therefore counts as blank for a few
+// seconds after startup, or until it catches up with a leader. When voters start together, this elects the one with the
+// most up-to-date log.
 #pragma once
 
 #include <cstdint>
@@ -40,9 +41,9 @@ struct ElectionOptions {
 class Elections {
  public:
   enum class Role : uint8_t {
-    unattached,   // knows no leader
-    prospective,  // asks whether the others would elect it
-    candidate,    // asks for their votes
+    unattached,   // no known leader
+    prospective,  // requesting pre-votes
+    candidate,    // requesting votes
     follower,
     leader,
   };
@@ -50,28 +51,28 @@ class Elections {
   // `state` is the content of the quorum-state file; null if there is none.
   Elections(ElectionOptions options, const std::optional<QuorumState>& state, LeaderEpoch last_epoch_of_log);
 
-  // The voters of the newest record, even if it is not committed yet (KIP-853).
+  // Sets the voters from the latest VotersRecord, which takes effect before it is committed (KIP-853).
   void set_voters(std::vector<ReplicaKey> voters, int64_t now_ms);
   [[nodiscard]] const std::vector<ReplicaKey>& voters() const { return voters_; }
   [[nodiscard]] bool is_voter() const;
-  // Whether this node was a voter before the newest record, which is not known to be committed. Then perhaps only its
-  // own log has that record, so nobody else can be elected, and it stands without a vote of its own (Raft
-  // thesis, 4.2.2).
+  // Sets whether this node was removed by a VotersRecord that is not known to be committed. If only its own log has
+  // that record, no other node may be electable, so it must still campaign, without counting its own vote (Raft
+  // dissertation, section 4.2.2).
   void set_leaving(bool is_leaving, int64_t now_ms);
-  // Until then this voter's own votes count as those of a blank log.
+  // This voter's votes count as blank until the given time.
   void await_all_voters_until(int64_t ms) { awaits_all_until_ms_ = ms; }
-  // While its log lacks records that it knows to be committed, it does not stand: the voters may be others by now.
+  // A voter that is missing records known to be committed does not campaign, because its voter set may be stale.
   void set_behind(bool is_behind) { is_behind_ = is_behind; }
   [[nodiscard]] const ReplicaKey& self() const { return options_.self; }
 
   [[nodiscard]] Role role() const { return role_; }
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
-  // The node that leads, as far as this one knows; -1: none.
+  // The leader known to this node; -1 if unknown.
   [[nodiscard]] int32_t leader() const { return role_ == Role::leader || role_ == Role::follower ? leader_ : -1; }
-  // What must survive a restart. `kraft_version` decides the format.
+  // The state that must survive a restart. `kraft_version` selects the format.
   [[nodiscard]] QuorumState quorum_state(int16_t kraft_version) const;
 
-  // A round of questions to the other voters. Each is asked until it has answered, or the ballot has changed.
+  // A round of Vote requests. The request to each other voter is retried until it responds or the ballot changes.
   struct Ballot {
     uint64_t number = 0;
     LeaderEpoch epoch{0};
@@ -79,46 +80,47 @@ class Elections {
     friend bool operator==(const Ballot&, const Ballot&) = default;
   };
   [[nodiscard]] const std::optional<Ballot>& ballot() const { return ballot_; }
-  // Who voted for this leader, itself included.
+  // The voters that voted for this leader, including itself.
   [[nodiscard]] const std::set<int32_t>& supporters() const { return granted_; }
 
-  // --- what happens ---
+  // --- events ---
 
   [[nodiscard]] int64_t wake_ms() const;
   void tick(int64_t now_ms);
 
   struct Question {
     ReplicaKey candidate;
-    LeaderEpoch epoch{0};  // of a pre-vote: the one that the candidate is in
+    LeaderEpoch epoch{0};  // for a pre-vote, the candidate's current epoch
     EpochEnd log_end;
     bool is_pre_vote = false;
-    bool knows_blank_logs = true;  // the candidate counts their votes as described above; Apache Kafka's does not
+    bool knows_blank_logs = true;  // the candidate counts blank votes as described above; false for Apache Kafka
   };
   struct Answer {
     protocol::ErrorCode error = protocol::ErrorCode::none;
     bool is_granted = false;
     bool is_blank = false;
   };
-  // `log_end` is that of this node's log.
+  // Handles a vote or pre-vote request. `log_end` is the end of the local log.
   [[nodiscard]] Answer vote(const Question& question, EpochEnd log_end, int64_t now_ms);
   void answered(const Ballot& ballot, int32_t voter, const Answer& answer, int64_t now_ms);
 
-  // Somebody says who leads an epoch; -1: not known there either. False: another node leads it, which must never
-  // happen.
+  // Records an epoch and its leader (-1 if unknown) as reported by another node. Returns false if the epoch already has
+  // a different leader, which must never happen.
   [[nodiscard]] bool learn(LeaderEpoch epoch, int32_t leader, int64_t now_ms);
-  // The leader has answered a fetch. `is_caught_up`: this log has everything that was committed then.
+  // Records a fetch response from the leader. `is_caught_up`: the local log has reached the high watermark in it.
   void hear_leader(bool is_caught_up, int64_t now_ms);
-  // The leader's process seems to be gone. If it is not, a pre-vote finds out.
+  // The leader appears to have crashed, so start an election early. If it is still alive, the pre-vote fails.
   void lose_leader(int64_t now_ms);
-  // The leader stops and names its successors, the best first (EndQuorumEpoch). `rank` is this node's place among them.
+  // Handles EndQuorumEpoch. `rank` is this node's index among the preferred successors, best first. Elections are
+  // staggered by rank to avoid a split vote.
   void leader_resigned(LeaderEpoch epoch, size_t rank, int64_t now_ms);
-  // Gives up the leadership. The others elect first.
+  // Gives up leadership, and delays this node's next campaign so that the other voters go first.
   void resign(int64_t now_ms);
 
-  // As leader: a record of this epoch is committed.
+  // Leader only: a record from this epoch has been committed.
   void commit() { options_.is_blank = false; }
 
-  // Whether this log may lack what its node has acknowledged.
+  // Whether the log may be missing records that this node has acknowledged.
   [[nodiscard]] bool is_blank() const { return options_.is_blank; }
 
  private:
@@ -127,6 +129,7 @@ class Elections {
   }
   [[nodiscard]] bool has_won() const;
   [[nodiscard]] bool awaits_answer() const;
+  // Returns a random time in [ms, 2 * ms), which makes split votes unlikely (Raft paper, section 5.2).
   [[nodiscard]] int64_t spread(int64_t ms) const { return ms + static_cast<int64_t>(options_.random() % ms); }
   void enter(LeaderEpoch epoch, int64_t now_ms);
   void ask(bool is_pre_vote, int64_t now_ms);
@@ -137,20 +140,20 @@ class Elections {
   bool is_leaving_ = false;
   Role role_ = Role::unattached;
   LeaderEpoch epoch_;
-  int32_t leader_ = -1;  // whom the epoch has elected, even if it is lost meanwhile: there is no other in this epoch
+  int32_t leader_ = -1;  // the leader elected in this epoch, even if since lost: an epoch has at most one
   std::optional<ReplicaKey> voted_;
-  bool is_leader_from_disk_ = false;  // nobody has confirmed `leader_` since the start
+  bool is_leader_from_disk_ = false;  // `leader_` has not been confirmed since startup
   bool is_behind_ = false;
   int64_t awaits_all_until_ms_ = INT64_MIN;
   bool has_heard_leader_ = false;
-  int32_t lost_leader_ = -1;  // the last leader, if its process seemed to be gone
-  int64_t deadline_ms_ = 0;   // of a leader, or of an answer
+  int32_t lost_leader_ = -1;  // the previous leader, if it appears to have crashed
+  int64_t deadline_ms_ = 0;   // when the fetch or election timeout expires
   std::optional<Ballot> ballot_;
   uint64_t ballots_ = 0;
-  int lost_rounds_ = 0;  // since the last leader
+  int lost_rounds_ = 0;  // failed rounds since the last leader
   std::set<int32_t> granted_;
   std::set<int32_t> refused_;
-  size_t blank_votes_ = 0;  // among those granted
+  size_t blank_votes_ = 0;  // number of granted votes that are blank
 };
 
 }  // namespace moldau::raft

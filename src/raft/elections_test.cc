@@ -26,13 +26,13 @@ Elections::Question question_of(const Elections& candidate, EpochEnd log_end) {
           .is_pre_vote = candidate.ballot()->is_pre_vote};
 }
 
-// Asks one voter, and gives its answer to the candidate.
+// Sends the candidate's vote request to one voter, and delivers the response.
 void ask(Elections& candidate, EpochEnd log_end, Elections& voter, EpochEnd of_voter, int64_t now_ms) {
   const Elections::Ballot ballot = *candidate.ballot();
   candidate.answered(ballot, voter.self().id, voter.vote(question_of(candidate, log_end), of_voter, now_ms), now_ms);
 }
 
-TEST(Elections, an_only_voter_leads_at_once) {
+TEST(Elections, sole_voter_becomes_leader_immediately) {
   Elections one = node(1, {1}, true);
   EXPECT_EQ(one.wake_ms(), 0);
   one.tick(0);
@@ -41,12 +41,12 @@ TEST(Elections, an_only_voter_leads_at_once) {
   EXPECT_EQ(one.quorum_state(0).leader_id, 1);
 }
 
-TEST(Elections, a_majority_elects_after_a_pre_vote) {
+TEST(Elections, majority_elects_leader_after_pre_vote) {
   Elections one = node(1);
   Elections two = node(2);
   one.tick(0);
   ASSERT_EQ(one.role(), Role::prospective);
-  EXPECT_EQ(one.epoch(), LeaderEpoch(0)) << "a pre-vote opens no epoch";
+  EXPECT_EQ(one.epoch(), LeaderEpoch(0)) << "a pre-vote does not bump the epoch";
   ask(one, empty, two, empty, 1);
   ASSERT_EQ(one.role(), Role::candidate);
   EXPECT_EQ(one.epoch(), LeaderEpoch(1));
@@ -57,7 +57,7 @@ TEST(Elections, a_majority_elects_after_a_pre_vote) {
   EXPECT_EQ(two.epoch(), LeaderEpoch(1));
 }
 
-TEST(Elections, nobody_votes_for_a_shorter_log_or_twice_in_an_epoch) {
+TEST(Elections, rejects_stale_log_and_second_vote_in_same_epoch) {
   Elections voter = node(3);
   const EpochEnd own{LeaderEpoch(2), Offset(10)};
   const auto vote = [&](int32_t id, int32_t epoch, EpochEnd end) {
@@ -66,7 +66,7 @@ TEST(Elections, nobody_votes_for_a_shorter_log_or_twice_in_an_epoch) {
   EXPECT_FALSE(vote(1, 3, {LeaderEpoch(2), Offset(9)}));
   EXPECT_FALSE(vote(1, 3, {LeaderEpoch(1), Offset(99)}));
   EXPECT_TRUE(vote(2, 3, own));
-  EXPECT_TRUE(vote(2, 3, own)) << "the answer was lost";
+  EXPECT_TRUE(vote(2, 3, own)) << "retry after a lost response";
   EXPECT_FALSE(vote(1, 3, own));
   EXPECT_TRUE(vote(1, 4, {LeaderEpoch(3), Offset(5)}));
   EXPECT_EQ(voter.vote({.candidate = {2, {}}, .epoch = LeaderEpoch(3), .log_end = own}, own, 0).error,
@@ -82,12 +82,12 @@ TEST(Elections, a_vote_survives_a_restart) {
   EXPECT_TRUE(voter.learn(LeaderEpoch(3), 1, 0));
   Elections follower = node(3, {1, 2, 3}, false, voter.quorum_state(0));
   EXPECT_EQ(follower.leader(), 1);
-  EXPECT_TRUE(follower.learn(LeaderEpoch(3), 2, 0)) << "the file may be damaged";
+  EXPECT_TRUE(follower.learn(LeaderEpoch(3), 2, 0)) << "quorum-state may be corrupt";
   follower.hear_leader(true, 0);
   EXPECT_FALSE(follower.learn(LeaderEpoch(3), 1, 0)) << "an epoch has one leader";
 }
 
-TEST(Elections, a_restarted_leader_does_not_go_on_in_its_epoch) {
+TEST(Elections, restarted_leader_does_not_resume_its_epoch) {
   Elections one = node(1, {1});
   one.tick(0);
   Elections restarted = node(1, {1, 2, 3}, false, one.quorum_state(0));
@@ -96,25 +96,25 @@ TEST(Elections, a_restarted_leader_does_not_go_on_in_its_epoch) {
   EXPECT_FALSE(restarted.vote({.candidate = {2, {}}, .epoch = LeaderEpoch(1), .log_end = empty}, empty, 0).is_granted);
 }
 
-TEST(Elections, a_node_that_was_cut_off_does_not_disturb_a_living_leader) {
+TEST(Elections, isolated_node_does_not_disrupt_live_leader) {
   Elections one = node(1);
   Elections two = node(2);
   Elections three = node(3);
   ASSERT_TRUE(two.learn(LeaderEpoch(5), 1, 0) && three.learn(LeaderEpoch(5), 1, 0));
   two.hear_leader(true, 0);
   three.hear_leader(true, 0);
-  three.tick(2000);  // hears nobody
+  three.tick(2000);  // the fetch timeout expires
   ASSERT_EQ(three.role(), Role::prospective);
   two.hear_leader(true, 2000);
   ask(three, empty, two, empty, 2001);
   EXPECT_EQ(three.role(), Role::prospective);
   EXPECT_EQ(two.leader(), 1);
   EXPECT_EQ(two.epoch(), LeaderEpoch(5));
-  EXPECT_TRUE(three.learn(LeaderEpoch(5), 1, 2002)) << "the answer names the leader";
+  EXPECT_TRUE(three.learn(LeaderEpoch(5), 1, 2002)) << "the response identifies the leader";
   EXPECT_EQ(three.role(), Role::follower);
 }
 
-TEST(Elections, followers_elect_at_once_when_the_leaders_process_is_gone) {
+TEST(Elections, followers_elect_immediately_after_leader_crash) {
   Elections two = node(2);
   Elections three = node(3);
   for (Elections* each : {&two, &three}) {
@@ -129,7 +129,7 @@ TEST(Elections, followers_elect_at_once_when_the_leaders_process_is_gone) {
   EXPECT_EQ(two.role(), Role::leader);
 }
 
-TEST(Elections, a_split_vote_does_not_wait_for_the_leader_that_is_gone) {
+TEST(Elections, split_vote_does_not_wait_for_crashed_leader) {
   Elections two = node(2);
   Elections three = node(3);
   for (Elections* each : {&two, &three}) {
@@ -150,7 +150,7 @@ TEST(Elections, a_split_vote_does_not_wait_for_the_leader_that_is_gone) {
   }
 }
 
-TEST(Elections, rumours_of_a_dead_leader_give_it_no_time) {
+TEST(Elections, reports_of_dead_leader_do_not_reset_election_timer) {
   Elections two = node(2);
   ASSERT_TRUE(two.learn(LeaderEpoch(5), 1, 0));
   two.hear_leader(true, 0);
@@ -161,7 +161,7 @@ TEST(Elections, rumours_of_a_dead_leader_give_it_no_time) {
   EXPECT_EQ(two.wake_ms(), wake_ms);
 }
 
-TEST(Elections, the_best_successor_of_a_resigning_leader_stands_first) {
+TEST(Elections, preferred_successor_of_resigning_leader_campaigns_first) {
   Elections two = node(2);
   Elections three = node(3);
   for (Elections* each : {&two, &three}) {
@@ -174,12 +174,12 @@ TEST(Elections, the_best_successor_of_a_resigning_leader_stands_first) {
   EXPECT_GT(three.wake_ms(), 200);
 }
 
-// --- replaced disks in a quorum of static voters ---
+// --- disk replacement in a static quorum ---
 
 constexpr EpochEnd old{LeaderEpoch(4), Offset(50)};
 constexpr EpochEnd complete{LeaderEpoch(4), Offset(90)};
 
-TEST(Elections, a_new_cluster_begins_with_the_votes_of_all) {
+TEST(Elections, new_cluster_requires_unanimous_vote) {
   Elections one = node(1, {1, 2, 3}, true);
   Elections two = node(2, {1, 2, 3}, true);
   Elections three = node(3, {1, 2, 3}, true);
@@ -199,7 +199,7 @@ TEST(Elections, a_new_cluster_begins_with_the_votes_of_all) {
   EXPECT_FALSE(two.is_blank());
 }
 
-TEST(Elections, a_stale_log_is_not_elected_by_a_replaced_disk) {
+TEST(Elections, blank_voter_cannot_elect_stale_candidate) {
   Elections stale = node(1);
   Elections replaced = node(2, {1, 2, 3}, true);
   stale.tick(0);
@@ -214,7 +214,7 @@ TEST(Elections, a_stale_log_is_not_elected_by_a_replaced_disk) {
   EXPECT_EQ(whole.role(), Role::leader);
 }
 
-TEST(Elections, apache_kafkas_candidates_get_a_blank_vote_only_in_a_new_cluster) {
+TEST(Elections, blank_voter_votes_for_kafka_candidate_only_in_new_cluster) {
   Elections replaced = node(2, {1, 2, 3}, true);
   Elections::Question question{
       .candidate = {1, {}}, .epoch = LeaderEpoch(5), .log_end = complete, .knows_blank_logs = false};

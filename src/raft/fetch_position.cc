@@ -3,7 +3,7 @@
 namespace moldau::raft {
 
 FetchVerdict check_fetch_position(Offset offset, LeaderEpoch last_epoch, const LeaderLog& log) {
-  // A follower without any records gets them sooner from a snapshot.
+  // An empty follower catches up faster from a snapshot.
   if (offset == Offset(0) && log.newest_snapshot) return {.diverging = std::nullopt, .snapshot = log.newest_snapshot};
   if (offset == Offset(0) && log.start == Offset(0)) return {};
   if (log.start_snapshot) {
@@ -13,8 +13,9 @@ FetchVerdict check_fetch_position(Offset offset, LeaderEpoch last_epoch, const L
       return {.diverging = std::nullopt, .snapshot = log.newest_snapshot};
   }
   EpochEnd end = log.end_of_epoch(last_epoch).value_or(EpochEnd{log.last_epoch, log.end});
-  // An epoch that is older than the log, but younger than the snapshot before it, has left nothing here.
+  // An epoch between the start snapshot's epoch and the log's first epoch has no records here, so use the snapshot's.
   if (log.start_snapshot && end == EpochEnd{last_epoch, log.start}) end.epoch = log.start_snapshot->epoch;
+  // Log matching (Raft paper, section 5.3): logs with the same epoch at the same offset are identical up to there.
   if (end.epoch != last_epoch || end.end_offset < offset) return {.diverging = end, .snapshot = std::nullopt};
   return {};
 }

@@ -1,5 +1,5 @@
-// Whether a follower's log agrees with the leader's, by the offset and the epoch that its Fetch names (KIP-595,
-// KIP-630). A pure function.
+// Checks whether a follower's log matches the leader's, using the fetch offset and last fetched epoch in its Fetch
+// request (KIP-595, KIP-630). A pure function.
 #pragma once
 
 #include <functional>
@@ -10,8 +10,8 @@
 
 namespace moldau::raft {
 
-// The end of an epoch, or of the last one before it. Of the ends of two logs, the greater one is that of the log which
-// has everything that is committed, if one of them does (Raft paper, section 5.4.1).
+// The end offset of an epoch, or of the latest epoch before it. When two log ends are compared, the greater is more up
+// to date: if either log has all committed records, that one does (Raft paper, section 5.4.1).
 struct EpochEnd {
   LeaderEpoch epoch;
   Offset end_offset;
@@ -22,19 +22,19 @@ struct LeaderLog {
   Offset start{0};
   Offset end{0};
   LeaderEpoch last_epoch{0};
-  std::optional<SnapshotId> start_snapshot;   // ends where the log starts; null if the log starts at 0
-  std::optional<SnapshotId> newest_snapshot;  // never 0-0, which holds only the first voters
-  // Null if the log knows neither this epoch nor a later one.
+  std::optional<SnapshotId> start_snapshot;   // ends at the log start offset; null if that is 0
+  std::optional<SnapshotId> newest_snapshot;  // never the bootstrap snapshot (0-0)
+  // Returns null if the log has neither this epoch nor a later one.
   std::function<std::optional<EpochEnd>(LeaderEpoch)> end_of_epoch;
 };
 
-// At most one is set; if none is, the follower may read on from its offset.
+// At most one field is set; if neither is, the follower may continue from its fetch offset.
 struct FetchVerdict {
-  std::optional<EpochEnd> diverging;   // the follower must truncate its log, at most to this end
-  std::optional<SnapshotId> snapshot;  // the log does not reach back so far: the follower needs this snapshot
+  std::optional<EpochEnd> diverging;   // the follower must truncate to this end offset or below
+  std::optional<SnapshotId> snapshot;  // the follower needs this snapshot, because the log starts too late
 };
 
-// `last_epoch` is that of the record before `offset`.
+// `last_epoch` is the epoch of the record before `offset`.
 [[nodiscard]] FetchVerdict check_fetch_position(Offset offset, LeaderEpoch last_epoch, const LeaderLog& log);
 
 }  // namespace moldau::raft

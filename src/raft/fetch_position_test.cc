@@ -34,7 +34,7 @@ FetchVerdict check(const LeaderLog& log, int64_t offset, int32_t epoch) {
 
 bool is_good(const FetchVerdict& verdict) { return !verdict.diverging && !verdict.snapshot; }
 
-TEST(FetchPosition, is_good_where_both_logs_have_the_same_records) {
+TEST(FetchPosition, is_valid_when_logs_match) {
   const LeaderLog log = log_of(0, 20, {{1, 0}, {3, 10}});
   EXPECT_TRUE(is_good(check(log, 0, 0)));
   EXPECT_TRUE(is_good(check(log, 5, 1)));
@@ -42,7 +42,7 @@ TEST(FetchPosition, is_good_where_both_logs_have_the_same_records) {
   EXPECT_TRUE(is_good(check(log, 20, 3)));
 }
 
-TEST(FetchPosition, of_a_diverging_log_gives_the_end_of_the_last_common_epoch) {
+TEST(FetchPosition, diverging_log_gets_end_of_last_common_epoch) {
   const LeaderLog log = log_of(0, 20, {{1, 0}, {3, 10}});
   EXPECT_EQ(check(log, 15, 1).diverging, (EpochEnd{LeaderEpoch(1), Offset(10)}));
   EXPECT_EQ(check(log, 12, 2).diverging, (EpochEnd{LeaderEpoch(1), Offset(10)}));
@@ -50,19 +50,19 @@ TEST(FetchPosition, of_a_diverging_log_gives_the_end_of_the_last_common_epoch) {
   EXPECT_EQ(check(log, 25, 4).diverging, (EpochEnd{LeaderEpoch(3), Offset(20)}));
 }
 
-TEST(FetchPosition, before_the_log_needs_a_snapshot) {
+TEST(FetchPosition, offset_below_log_start_requires_snapshot) {
   LeaderLog log = log_of(10, 30, {{2, 10}, {4, 20}});
   log.start_snapshot = SnapshotId{Offset(10), LeaderEpoch(2)};
   log.newest_snapshot = SnapshotId{Offset(25), LeaderEpoch(4)};
   EXPECT_EQ(check(log, 0, 0).snapshot, log.newest_snapshot);
   EXPECT_EQ(check(log, 5, 2).snapshot, log.newest_snapshot);
-  EXPECT_EQ(check(log, 10, 1).snapshot, log.newest_snapshot) << "other records lie before the log's start";
+  EXPECT_EQ(check(log, 10, 1).snapshot, log.newest_snapshot) << "the logs diverge before the log start offset";
   EXPECT_EQ(check(log, 15, 1).snapshot, log.newest_snapshot);
   EXPECT_TRUE(is_good(check(log, 10, 2)));
   EXPECT_TRUE(is_good(check(log, 25, 4)));
 }
 
-TEST(FetchPosition, an_empty_follower_gets_a_snapshot_although_the_log_has_everything) {
+TEST(FetchPosition, empty_follower_gets_snapshot_even_if_log_is_complete) {
   LeaderLog log = log_of(0, 30, {{2, 0}});
   EXPECT_TRUE(is_good(check(log, 0, 0)));
   log.newest_snapshot = SnapshotId{Offset(25), LeaderEpoch(2)};
@@ -70,8 +70,8 @@ TEST(FetchPosition, an_empty_follower_gets_a_snapshot_although_the_log_has_every
   EXPECT_TRUE(is_good(check(log, 5, 2)));
 }
 
-// The snapshot ends with epoch 2, and the log behind it begins with epoch 5.
-TEST(FetchPosition, an_epoch_between_snapshot_and_log_diverges_at_the_snapshots_end) {
+// The snapshot ends in epoch 2, and the log after it starts in epoch 5.
+TEST(FetchPosition, epoch_between_snapshot_and_log_diverges_at_snapshot_end) {
   LeaderLog log = log_of(10, 30, {{5, 10}});
   log.start_snapshot = log.newest_snapshot = SnapshotId{Offset(10), LeaderEpoch(2)};
   EXPECT_TRUE(is_good(check(log, 10, 2)));

@@ -26,7 +26,7 @@ const Followers::Progress* Followers::find(const ReplicaKey& replica) const {
   return is_same ? &found->second : nullptr;
 }
 
-// The value that a majority reaches.
+// The largest value that a majority has reached.
 template <class Value>
 static Value of_majority(std::vector<Value> values) {
   std::ranges::sort(values, std::greater{});
@@ -62,7 +62,7 @@ Uuid Followers::directory_of(int32_t node) const {
   return found == progress_.end() ? zero_uuid : found->second.directory_id;
 }
 
-// --- for tools ---
+// --- DescribeQuorum ---
 
 Followers::State Followers::state_of(int32_t id, const Progress& progress) {
   State state;

@@ -1,7 +1,7 @@
-// Followers: how far the nodes are that fetch the metadata log from this leader. Voters among them commit records;
-// observers, such as brokers, only follow.
+// Followers: the replication progress of the nodes that fetch the metadata log from this leader. Voters count toward
+// the high watermark; observers, such as brokers, do not.
 //
-// Part of the leader. `now_ms` is monotonic; `wall_ms` is the wall clock, because tools show it.
+// Part of the leader state. `now_ms` is monotonic; `wall_ms` is wall-clock time, which DescribeQuorum reports.
 #pragma once
 
 #include <cstdint>
@@ -17,31 +17,31 @@ namespace moldau::raft {
 
 class Followers {
  public:
-  // The replica has everything before `offset` on disk; `log_end` is where the leader's log ends now.
+  // Records a fetch: the replica has flushed all records below `offset`. `log_end` is the leader's log end offset.
   void fetched(const ReplicaKey& replica, Offset offset, Offset log_end, int64_t now_ms, int64_t wall_ms);
 
-  // Up to where a majority of the voters has the log. `own_end` is the leader's, on disk.
+  // The highest end offset that a majority of voters has reached. `leader_end` is the leader's flushed end offset.
   [[nodiscard]] Offset majority_end(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
                                     Offset own_end) const;
-  // The latest time since which a majority of the voters, the leader included, has fetched; INT64_MIN: it never has.
+  // The latest time since which a majority of voters, including the leader, has fetched; INT64_MIN if there is none.
   [[nodiscard]] int64_t majority_heard_ms(const std::vector<ReplicaKey>& voters, const ReplicaKey& self,
                                           int64_t now_ms) const;
   [[nodiscard]] std::optional<int64_t> heard_ms(const ReplicaKey& replica) const;
   [[nodiscard]] Offset end_of(const ReplicaKey& replica) const;
-  // Zero if the node has not told it.
+  // The node's directory ID; zero if it has not reported one.
   [[nodiscard]] Uuid directory_of(int32_t node) const;
 
   using State = protocol::DescribeQuorumResponse::ReplicaState;
-  // A voter that has never fetched has the offset and the times -1.
+  // The offset and timestamps are -1 for a voter that has never fetched.
   [[nodiscard]] State describe(const ReplicaKey& voter) const;
-  // All but the voters. Forgets those that have been silent for five minutes.
+  // Describes all non-voters, and expires replicas that have not fetched for five minutes.
   [[nodiscard]] std::vector<State> describe_observers(const std::vector<ReplicaKey>& voters, int64_t wall_ms);
 
  private:
   struct Progress {
     Uuid directory_id;
     Offset offset{0};
-    Offset log_end_at_fetch = no_offset;  // where the leader's log ended at the last fetch
+    Offset log_end_at_fetch = no_offset;  // the leader's log end offset at the last fetch
     int64_t heard_ms = 0;                 // monotonic
     int64_t last_fetch_ms = -1;
     int64_t last_caught_up_ms = -1;
@@ -49,7 +49,7 @@ class Followers {
   [[nodiscard]] const Progress* find(const ReplicaKey& replica) const;
   [[nodiscard]] static State state_of(int32_t id, const Progress& progress);
 
-  std::map<int32_t, Progress> progress_;  // by node: it has one metadata directory
+  std::map<int32_t, Progress> progress_;  // keyed by node ID, since a node has one metadata directory
 };
 
 }  // namespace moldau::raft

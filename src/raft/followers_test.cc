@@ -7,7 +7,7 @@ namespace {
 
 constexpr Uuid directory{1, 2};
 
-TEST(Followers, were_caught_up_when_they_had_everything_that_there_was) {
+TEST(Followers, tracks_last_caught_up_timestamp) {
   Followers followers;
   followers.fetched({7, directory}, Offset(0), Offset(10), 1, 1000);
   auto state = followers.describe_observers({}, 1000).at(0);
@@ -20,12 +20,12 @@ TEST(Followers, were_caught_up_when_they_had_everything_that_there_was) {
   followers.fetched({7, directory}, Offset(10), Offset(12), 2, 2000);
   state = followers.describe_observers({}, 2000).at(0);
   EXPECT_EQ(state.log_end_offset, 10);
-  EXPECT_EQ(state.last_caught_up_timestamp, 1000) << "it now has what the log had at the last fetch";
+  EXPECT_EQ(state.last_caught_up_timestamp, 1000) << "it reached the log end offset as of its previous fetch";
   followers.fetched({7, directory}, Offset(12), Offset(12), 3, 3000);
   EXPECT_EQ(followers.describe_observers({}, 3000).at(0).last_caught_up_timestamp, 3000);
 }
 
-TEST(Followers, are_forgotten_after_five_silent_minutes) {
+TEST(Followers, observers_expire_after_five_minutes_without_fetch) {
   Followers followers;
   followers.fetched({7, {1, 2}}, Offset(0), Offset(10), 0, 0);
   followers.fetched({8, {1, 3}}, Offset(0), Offset(10), 1, 1);
@@ -34,7 +34,7 @@ TEST(Followers, are_forgotten_after_five_silent_minutes) {
   EXPECT_TRUE(followers.describe_observers({}, 300'001).empty());
 }
 
-TEST(Followers, commit_what_a_majority_of_the_voters_has) {
+TEST(Followers, majority_end_counts_only_voters) {
   const ReplicaKey self{1, {}};
   const std::vector<ReplicaKey> three{self, {2, {}}, {3, {}}};
   Followers followers;
@@ -50,7 +50,7 @@ TEST(Followers, commit_what_a_majority_of_the_voters_has) {
   EXPECT_EQ(followers.majority_heard_ms(three, self, 30), 20);
 }
 
-TEST(Followers, with_a_new_disk_are_other_replicas) {
+TEST(Followers, new_directory_id_is_a_different_replica) {
   const ReplicaKey self{1, {1, 1}};
   const std::vector<ReplicaKey> voters{self, {2, {1, 2}}, {3, {1, 3}}};
   Followers followers;

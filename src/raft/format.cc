@@ -85,9 +85,7 @@ result<MetaProperties, std::string> read_meta_properties(std::string_view text) 
   const std::string* version = value("version");
   if (version == nullptr) return fail(std::string("meta.properties has no version"));
   if (*version == "0")
-    return fail(
-        std::string("meta.properties has version 0, from the time of ZooKeeper: migrate to KRaft with Kafka 3.9 "
-                    "first"));
+    return fail(std::string("meta.properties has version 0 (ZooKeeper mode): migrate to KRaft with Kafka 3.9 first"));
   if (*version != "1")
     return fail(fmt::format("meta.properties has version {}, but this release reads version 1", *version));
   if (const std::string* id = value("cluster.id")) properties.cluster_id = *id;
@@ -147,7 +145,7 @@ result<DirectoriesState, std::string> recognise_directories(const std::vector<Di
       const auto other = std::ranges::find_if_not(one.entries, is_of_format);
       if (other != one.entries.end() || one.has_metadata_log)
         return fail(
-            fmt::format("{} holds {} but no meta.properties: put that file back, or name an empty directory in "
+            fmt::format("{} holds {} but no meta.properties: restore that file, or list an empty directory in "
                         "log.dirs; hidden files count too",
                         one.directory, one.has_metadata_log ? "a metadata log" : *other));
       state.to_format.push_back(one.directory);
@@ -156,28 +154,28 @@ result<DirectoriesState, std::string> recognise_directories(const std::vector<Di
     auto properties = read_meta_properties(*one.meta_properties);
     if (!properties) return fail(fmt::format("{}: {}", one.directory, properties.error()));
     if (properties->node_id != node_id)
-      return fail(
-          fmt::format("{} belongs to node {}, but node.id is {}: name this node's own directory in log.dirs, or "
-                      "set node.id={}",
-                      one.directory, properties->node_id, node_id, properties->node_id));
+      return fail(fmt::format(
+          "{} belongs to node {}, but node.id is {}: list this node's own directory in log.dirs, or set node.id={}",
+          one.directory, properties->node_id, node_id, properties->node_id));
     if (cluster_id && properties->cluster_id != *cluster_id)
       return fail(
-          fmt::format("{0} belongs to cluster {1}, not to {2}: name a directory of {2}, or an empty one, in log.dirs",
+          fmt::format("{0} belongs to cluster {1}, not to {2}: set log.dirs to a directory from cluster {2} or to an "
+                      "empty directory",
                       one.directory, properties->cluster_id, *cluster_id));
     if (first_formatted.empty()) {
       first_formatted = one.directory;
       state.cluster_id = properties->cluster_id;
     } else if (properties->cluster_id != state.cluster_id) {
-      return fail(fmt::format("{} belongs to cluster {}, but {} to {}: name directories of one cluster in log.dirs",
-                              one.directory, properties->cluster_id, first_formatted, state.cluster_id));
+      return fail(
+          fmt::format("{} belongs to cluster {}, but {} belongs to {}: all log.dirs must have the same cluster.id",
+                      one.directory, properties->cluster_id, first_formatted, state.cluster_id));
     }
     if (properties->directory_id) {
       for (const auto& [directory, id] : state.directory_ids)
         if (id == *properties->directory_id)
-          return fail(
-              fmt::format("{} and {} have the same directory.id {}: one is a copy of the other; take it out of "
-                          "log.dirs",
-                          directory, one.directory, id));
+          return fail(fmt::format(
+              "{} and {} have the same directory.id {}: one is a copy of the other; remove it from log.dirs", directory,
+              one.directory, id));
       state.directory_ids[one.directory] = *properties->directory_id;
     }
   }
@@ -194,13 +192,13 @@ result<void, std::string> check_metadata_directory(const std::vector<DirectoryFo
                                                    const DirectoriesState& state,
                                                    const std::string& metadata_directory) {
   if (std::ranges::find(state.to_format, metadata_directory) == state.to_format.end()) {
-    // The directories of log.dirs in another order, without metadata.log.dir, name another metadata directory.
+    // If metadata.log.dir is unset, reordering log.dirs selects a different metadata directory.
     const auto own = std::ranges::find(found, metadata_directory, &DirectoryFound::directory);
     const auto other = std::ranges::find(found, true, &DirectoryFound::has_metadata_log);
     if (own == found.end() || own->has_metadata_log || other == found.end()) return {};
     return fail(
         fmt::format("metadata.log.dir: {} has no metadata log, but {} holds the cluster's metadata: set "
-                    "metadata.log.dir={}, or name that directory first in log.dirs",
+                    "metadata.log.dir={}, or list that directory first in log.dirs",
                     metadata_directory, other->directory, other->directory));
   }
   for (const DirectoryFound& other : found) {
@@ -210,9 +208,9 @@ result<void, std::string> check_metadata_directory(const std::vector<DirectoryFo
                       metadata_directory, other.directory, other.directory));
     if (!std::ranges::all_of(other.entries, is_of_format))
       return fail(
-          fmt::format("metadata.log.dir: {} is empty, but {} holds partitions whose topics only the cluster's metadata "
-                      "knows: name the directory that holds {} in metadata.log.dir. If it is lost and other "
-                      "controllers run, start with all log directories empty",
+          fmt::format("metadata.log.dir: {} is empty, but {} holds partitions that are unusable without the cluster "
+                      "metadata: set metadata.log.dir to the directory that holds {}. If it is lost and other "
+                      "controllers are running, start with all log directories empty",
                       metadata_directory, other.directory, metadata_partition_directory));
   }
   return {};

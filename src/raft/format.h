@@ -1,9 +1,9 @@
-// Formatting and recognising data directories, without I/O: which files to write, and what existing files mean. The
-// owner reads and writes them.
+// Storage formatting and data directory validation. Decides which files to write and interprets existing files; the
+// caller does the I/O.
 //
-// Produces the same files as `kafka-storage format`: meta.properties in every directory, and the 0-0 checkpoint in the
-// metadata directory of a controller. That has the voters and, from Kafka 4.4 on, the records that the metadata log
-// begins with; Kafka 4.3 has these in bootstrap.checkpoint of every directory.
+// Produces the same files as `kafka-storage format`: meta.properties in every directory, and the 0-0 checkpoint in a
+// controller's metadata directory. The checkpoint holds the initial voters and, since Kafka 4.4, the bootstrap records;
+// Kafka 4.3 stores those in a bootstrap.checkpoint file in every directory.
 #pragma once
 
 #include <cstdint>
@@ -25,11 +25,11 @@ inline constexpr std::string_view meta_properties_file_name = "meta.properties";
 inline constexpr std::string_view bootstrap_file_name = "bootstrap.checkpoint";
 inline constexpr std::string_view metadata_partition_directory = "__cluster_metadata-0";
 
-// Whether the file has metadata, with the keys of users and the passwords of dynamic configurations.
+// Whether the file holds cluster metadata, which includes user credentials and passwords from dynamic configs.
 [[nodiscard]] bool may_hold_secrets(std::string_view path);
-// In that directory: the log is blank (see Elections).
+// Marker file in __cluster_metadata-0: the log is blank (see Elections).
 inline constexpr std::string_view blank_log_file_name = "moldau.blank";
-// In that directory: its node is to be the only voter (see Quorum::take_over).
+// Marker file in __cluster_metadata-0: this node must become the sole voter (see Quorum::take_over).
 inline constexpr std::string_view sole_voter_file_name = "moldau.sole-voter";
 
 struct MetaProperties {
@@ -43,7 +43,7 @@ struct MetaProperties {
 [[nodiscard]] std::string write_meta_properties(const MetaProperties& properties, std::string_view date);
 [[nodiscard]] result<MetaProperties, std::string> read_meta_properties(std::string_view text);
 
-// A file to write below a data directory. Write files in the given order, create parents, and sync each file.
+// A file to write under a data directory. Write files in the given order, create parents, and sync each file.
 struct FileToWrite {
   std::string directory;  // a data directory, as configured
   std::string path;       // relative to `directory`
@@ -57,15 +57,15 @@ struct FormatRequest {
   std::string metadata_directory;             // not in `directories` if already formatted
   std::map<std::string, Uuid> directory_ids;  // by directory
   bool is_controller = true;
-  int16_t kraft_version = 1;             // 0: controller.quorum.voters names the voters
-  std::vector<Voter> voters;             // of a new dynamic quorum (KIP-853); empty: others name them
-  bool is_one_voter_of_several = false;  // of a static quorum
+  int16_t kraft_version = 1;             // 0 for a static quorum (controller.quorum.voters)
+  std::vector<Voter> voters;             // initial voters of a dynamic quorum (KIP-853); may be empty
+  bool is_one_voter_of_several = false;  // this node is one of several static voters
   std::vector<Bytes> bootstrap_records;  // FeatureLevelRecords first
   bool has_bootstrap_file = false;       // for Kafka 4.3 and older
   int64_t now_ms = 0;
   std::string date;  // for meta.properties
 };
-// Returns meta.properties of the metadata directory last, so that an interrupted format leaves it unformatted.
+// The metadata directory's meta.properties comes last, so that an interrupted format leaves that directory unformatted.
 [[nodiscard]] std::vector<FileToWrite> files_of_format(const FormatRequest& request);
 
 // The contents of one data directory.
@@ -84,17 +84,17 @@ struct DirectoriesState {
   };
   Kind kind = Kind::unformatted;
   std::string cluster_id;
-  std::map<std::string, Uuid> directory_ids;  // of formatted directories
+  std::map<std::string, Uuid> directory_ids;  // formatted directories only
   std::vector<std::string> to_format;
 };
-// Fails if a directory belongs to another node or cluster, two directories have the same id, or a directory holds data
-// but no meta.properties; the error says what to do. `cluster_id` is the configured one, if any.
+// Fails if a directory belongs to another node or cluster, two directories have the same ID, or a directory holds data
+// but no meta.properties; the error includes advice for the operator. `cluster_id` is the configured ID, if any.
 [[nodiscard]] result<DirectoriesState, std::string> recognise_directories(const std::vector<DirectoryFound>& found,
                                                                           int32_t node_id,
                                                                           const std::optional<std::string>& cluster_id);
 
-// Refuses to format the metadata directory if another directory already holds data. The cluster's metadata is then in
-// another place or lost, and a new metadata log would not know any existing partition.
+// Refuses to format the metadata directory if another directory already holds data. In that case the cluster metadata
+// is elsewhere or lost, and a new metadata log would have no record of the existing partitions.
 [[nodiscard]] result<void, std::string> check_metadata_directory(const std::vector<DirectoryFound>& found,
                                                                  const DirectoriesState& state,
                                                                  const std::string& metadata_directory);

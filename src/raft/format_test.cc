@@ -7,7 +7,7 @@
 namespace moldau::raft {
 namespace {
 
-// Apart from the timestamps of the batches.
+// Compares the files with Kafka's, ignoring batch timestamps.
 void expect_like_kafkas(const std::vector<FileToWrite>& files, const std::string& directory) {
   for (const FileToWrite& file : files) {
     const std::string name = file.path.substr(file.path.rfind('/') + 1);
@@ -64,7 +64,7 @@ TEST(Format, writes_the_same_files_as_kafka_4_4) {
   ASSERT_EQ(files.size(), 2U);
   expect_like_kafkas(files, "4.4/");
 
-  request.voters.clear();  // controller.quorum.voters names them
+  request.voters.clear();  // a static quorum: controller.quorum.voters
   request.kraft_version = 0;
   files = files_of_format(request);
   ASSERT_EQ(files.size(), 2U);
@@ -91,7 +91,7 @@ DirectoryFound empty_directory(std::string directory) {
   return found;
 }
 
-TEST(Directories, recognises_empty_and_formatted_directories) {
+TEST(Directories, recognizes_empty_and_formatted_directories) {
   auto state = recognise_directories({empty_directory("/a"), empty_directory("/b")}, 1, std::nullopt);
   ASSERT_TRUE(state);
   EXPECT_EQ(state->kind, DirectoriesState::Kind::unformatted);
@@ -109,7 +109,7 @@ TEST(Directories, recognises_empty_and_formatted_directories) {
   EXPECT_EQ(state->to_format, (std::vector<std::string>{"/b"}));
 }
 
-TEST(Directories, refuses_foreign_directories_and_says_what_to_do) {
+TEST(Directories, rejects_foreign_directories_with_advice) {
   const auto error_of = [](const std::vector<DirectoryFound>& found, const std::optional<std::string>& cluster) {
     const auto state = recognise_directories(found, 1, cluster);
     return state ? std::string() : state.error();

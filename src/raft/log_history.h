@@ -1,8 +1,8 @@
-// LogHistory: what the metadata log says about itself: its end, its leader epochs, kraft.version and the voters, and
-// when it needs a snapshot.
+// LogHistory: an in-memory summary of the metadata log: its end offset, leader epochs, kraft.version and voter set, and
+// when the next snapshot is due.
 //
-// Leaders and followers feed it every batch of their log, in order. kraft.version and the voters take effect when they
-// are appended, and a truncation takes them back (KIP-853). Plain data, used by one thread.
+// Leaders and followers pass it every batch in their log, in order. kraft.version and voter changes take effect when
+// appended, and are reverted by truncation (KIP-853). Plain data; single-threaded.
 #pragma once
 
 #include <cstdint>
@@ -26,8 +26,7 @@ struct SnapshotPolicy {
 
 class LogHistory {
  public:
-  // The latest control records, and whether the log has them. If not, they come from the snapshot 0-0 that formatting
-  // wrote.
+  // The state from the latest control records. Values that are not in the log come from the bootstrap snapshot (0-0).
   struct Quorum {
     int16_t kraft_version = 0;
     std::vector<Voter> voters;
@@ -35,37 +34,37 @@ class LogHistory {
     bool are_voters_in_log = false;
   };
 
-  // `snapshot` is the newest one; null if there is none. Fails if its kraft.version is not supported.
+  // `snapshot` is the latest snapshot, or null. Fails if its kraft.version is unsupported.
   [[nodiscard]] static result<LogHistory, std::string> open(SnapshotPolicy policy, const Snapshot* snapshot,
                                                             SnapshotId id);
 
-  // Takes the next batch; ignores one that the snapshot contains. Fails on a gap in the offsets, a decreasing epoch or
-  // an unsupported kraft.version.
+  // Records the next batch, unless the snapshot already covers it. Fails on an offset gap, a decreasing epoch or an
+  // unsupported kraft.version.
   [[nodiscard]] result<void, std::string> append(const MetadataBatch& batch);
-  // Forgets everything from `end` on.
+  // Discards all state at or above offset `end`.
   void truncate(Offset end);
 
   [[nodiscard]] Offset end() const { return end_; }
-  // Of the last record; 0 in an empty log.
+  // The epoch of the last record; 0 if the log is empty.
   [[nodiscard]] LeaderEpoch last_epoch() const;
   [[nodiscard]] int64_t last_timestamp_ms() const { return last_timestamp_ms_; }
   [[nodiscard]] const Quorum& quorum() const { return changes_.back().quorum; }
-  // Whether the replica is a voter, or was one at `committed` or in a later record. After a restart nobody knows how
-  // much of the log is committed.
+  // Whether the replica is in the voter set as of `committed` or in any later voter set. There may be several, because
+  // the high watermark is unknown after a restart.
   [[nodiscard]] bool may_be_voter(const ReplicaKey& replica, Offset committed) const;
-  // Where the log has the record that made it so.
+  // The offset of the batch that last changed quorum().
   [[nodiscard]] Offset quorum_since() const { return changes_.back().at; }
 
   [[nodiscard]] SnapshotId latest_snapshot() const { return latest_snapshot_; }
-  // Without a snapshot, the time until the next one counts from here.
+  // Starts the snapshot interval timer, unless it is already running.
   void start_clock(int64_t now_ms) {
     if (!snapshot_time_ms_) snapshot_time_ms_ = now_ms;
   }
-  // Whether a snapshot of everything below `committed` is due, by the size of the log or the time since the last one.
+  // Whether a snapshot up to `committed` is due, based on the bytes appended or the time elapsed since the last one.
   [[nodiscard]] bool wants_snapshot(Offset committed, int64_t now_ms) const;
-  // The id of a snapshot of everything below `end`, which must be the end of a batch.
+  // The ID of a snapshot of all records below `end`, which must be a batch boundary.
   [[nodiscard]] SnapshotId snapshot_id(Offset end) const;
-  // The content of the snapshot's file. `records` are the encoded records of the image.
+  // Encodes a snapshot file. `records` are the image's encoded records.
   [[nodiscard]] Bytes snapshot_bytes(SnapshotId id, std::vector<Bytes> records, int64_t last_timestamp_ms,
                                      int64_t now_ms) const;
   // Call this once the snapshot is on disk under its final name.
@@ -78,7 +77,7 @@ class LogHistory {
   };
   struct Change {
     Offset at;
-    Quorum quorum;  // from this offset on
+    Quorum quorum;  // effective from this offset
   };
 
   explicit LogHistory(SnapshotPolicy policy) : policy_(policy) {}

@@ -22,7 +22,7 @@ ControlRecord voters_of_nodes(std::vector<int32_t> ids) {
   return voters_record(voters);
 }
 
-TEST(LogHistory, a_truncation_takes_back_epochs_and_voters) {
+TEST(LogHistory, truncation_reverts_epochs_and_voters) {
   LogHistory history = *LogHistory::open({}, nullptr, {});
   ASSERT_TRUE(history.append(batch_at(0, 1, 3, {voters_of_nodes({1, 2, 3})})));
   ASSERT_TRUE(history.append(batch_at(3, 1, 5)));
@@ -38,7 +38,7 @@ TEST(LogHistory, a_truncation_takes_back_epochs_and_voters) {
   EXPECT_EQ(history.snapshot_id(Offset(8)), (SnapshotId{Offset(8), LeaderEpoch(1)}));
 }
 
-TEST(LogHistory, a_snapshot_has_the_voters_of_its_offset) {
+TEST(LogHistory, snapshot_has_voter_set_as_of_its_offset) {
   LogHistory history = *LogHistory::open({}, nullptr, {});
   protocol::KRaftVersionRecord version;
   version.kraft_version = 1;
@@ -53,7 +53,7 @@ TEST(LogHistory, a_snapshot_has_the_voters_of_its_offset) {
   EXPECT_EQ(voters_in(7), 2U);
 }
 
-TEST(LogHistory, refuses_gaps_and_epochs_that_fall) {
+TEST(LogHistory, rejects_offset_gaps_and_decreasing_epochs) {
   LogHistory history = *LogHistory::open({}, nullptr, {});
   ASSERT_TRUE(history.append(batch_at(0, 2, 1)));
   EXPECT_FALSE(history.append(batch_at(2, 2, 1)));

@@ -96,7 +96,7 @@ result<void, std::string> read_control_record(ByteView key, ByteView value, std:
     if (message && version != Message::valid_versions.min) message = protocol::decode<Message>(value, version);
     if (!message)
       return fail(
-          fmt::format("a {} control record does not parse: {}", Message::message_name, message.error().to_string()));
+          fmt::format("cannot parse a {} control record: {}", Message::message_name, message.error().to_string()));
     out.push_back(std::move(*message));
     return {};
   };
@@ -125,7 +125,7 @@ result<MetadataBatch, std::string> read_batch(ByteView bytes) {
   if (const auto magic = load_be<int8_t>(at + magic_at); magic != 2)
     return fail(fmt::format("has magic {}, not 2", magic));
   if (load_be<uint32_t>(at + crc_at) != crc32c(bytes.subspan(attributes_at)))
-    return fail(std::string("has a wrong CRC"));
+    return fail(std::string("has an invalid CRC"));
   const auto attributes = load_be<int16_t>(at + attributes_at);
   if ((attributes & codec_mask) != 0) return fail(std::string("is compressed, but metadata batches never are"));
   batch.is_control = (attributes & control_attribute) != 0;

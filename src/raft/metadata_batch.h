@@ -26,7 +26,7 @@ using ControlRecord =
 struct MetadataBatch {
   Offset base_offset{0};
   LeaderEpoch epoch{0};
-  int64_t timestamp_ms = 0;            // of the newest record
+  int64_t timestamp_ms = 0;            // the batch's max timestamp
   std::vector<Bytes> data;             // record values of a data batch
   std::vector<ControlRecord> control;  // records of a control batch, without unknown types
   bool is_control = false;
@@ -45,7 +45,7 @@ struct BatchesRead {
   std::vector<MetadataBatch> batches;
   size_t valid_bytes = 0;  // size of all complete batches; less than the input if the last one is truncated
 };
-// Reads all complete batches in `bytes`. Fails if one is damaged (length, CRC, records), and names its position.
+// Reads all complete batches in `bytes`. If a batch is corrupt (length, CRC or records), the error gives its position.
 [[nodiscard]] result<BatchesRead, std::string> read_batches(ByteView bytes);
 
 }  // namespace moldau::raft

@@ -9,7 +9,7 @@
 namespace moldau::raft {
 namespace {
 
-TEST(MetadataBatch, kafkas_batches_round_trip_byte_for_byte) {
+TEST(MetadataBatch, kafka_batches_round_trip_byte_for_byte) {
   for (const std::string directory : {"clean", "killed", "restarted"}) {
     const std::string file = vector_file(directory + "/" + first_segment);
     const auto read = read_batches(as_bytes(file));
@@ -26,7 +26,7 @@ TEST(MetadataBatch, kafkas_batches_round_trip_byte_for_byte) {
   }
 }
 
-TEST(MetadataBatch, a_torn_tail_ends_the_log_and_damage_is_an_error) {
+TEST(MetadataBatch, torn_tail_ends_log_and_corruption_is_an_error) {
   const std::string file = vector_file(std::string("clean/") + first_segment);
   const auto torn = read_batches(as_bytes(file).first(file.size() - 5));
   ASSERT_TRUE(torn);
@@ -50,7 +50,7 @@ TEST(SnapshotFile, names_round_trip) {
     EXPECT_FALSE(parse_snapshot_file_name(other)) << other;
 }
 
-TEST(SnapshotFile, kafkas_snapshot_round_trips_except_for_timestamps) {
+TEST(SnapshotFile, kafka_snapshot_round_trips_except_for_timestamps) {
   const std::string name = "00000000000000000258-0000000001.checkpoint";
   const std::string file = vector_file("clean/" + name);
   const Snapshot snapshot = snapshot_of("clean/" + name);
@@ -120,7 +120,7 @@ TEST(MetaProperties, kafkas_file_round_trips_byte_for_byte) {
   EXPECT_EQ(write_meta_properties(*properties, "Sun Nov 22 14:26:15 UTC 2026"), file);
 }
 
-TEST(MetaProperties, an_unsupported_version_is_refused) {
+TEST(MetaProperties, unsupported_version_is_rejected) {
   EXPECT_FALSE(read_meta_properties("version=0\nbroker.id=1\ncluster.id=x\n"));
   EXPECT_FALSE(read_meta_properties("version=2\nnode.id=1\ncluster.id=x\n"));
   EXPECT_FALSE(read_meta_properties("version=1\nnode.id=1\n"));

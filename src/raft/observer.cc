@@ -75,12 +75,13 @@ std::optional<Server> Observer::bootstrap_server(int32_t id) const {
   return found == options_.bootstrap.end() ? std::nullopt : std::optional(*found);
 }
 
-// Every answer names the leader of the sender's epoch. An older epoch says nothing. Releases before 3.9 give no
-// endpoint; then the voters are static, and controller.quorum.voters has it.
+// Every response reports the leader of the sender's epoch; stale epochs are ignored. Kafka releases before 3.9 omit the
+// endpoint, but their voters are static, so it is in controller.quorum.voters.
 std::optional<Observer::Retry> Observer::take_leader(const NamedLeader& named, ErrorCode error) {
   if (named.epoch < epoch_.value()) {
     on_silence();
-    return Retry{.reason = fmt::format("it is in epoch {}, this node in {}", named.epoch, epoch_)};
+    return Retry{.reason =
+                     fmt::format("the controller is in stale epoch {}; this node is in epoch {}", named.epoch, epoch_)};
   }
   const bool is_known = leader_ && leader_->id == named.id && named.epoch == epoch_.value();
   const Server asked = server();
@@ -95,7 +96,7 @@ std::optional<Observer::Retry> Observer::take_leader(const NamedLeader& named, E
     if (!is_known && named.id >= 0 && leader_)
       return Retry{.is_urgent = true, .reason = fmt::format("the leader is node {}", named.id)};
     on_silence();
-    return Retry{.reason = "it knows no leader"};
+    return Retry{.reason = "the controller has no known quorum leader"};
   }
   on_silence();
   return Retry{.reason = std::string(protocol::error_message(error))};
@@ -158,12 +159,12 @@ std::variant<Observer::Piece, Observer::Retry> Observer::on_snapshot_piece(
   const bool is_next = partition.snapshot_id.end_offset == id.end_offset.value() &&
                        partition.snapshot_id.epoch == id.epoch.value() && partition.position == position &&
                        !partition.unaligned_records.bytes.empty();
-  if (!is_next) return Retry{.reason = "it sent another part of the snapshot than it was asked for"};
+  if (!is_next) return Retry{.reason = "the FetchSnapshot response does not contain the requested chunk"};
   return Piece{.bytes = partition.unaligned_records.bytes, .size_bytes = partition.size};
 }
 
 void Observer::on_silence() {
-  // Another one, even if this one had named a leader: what it knows may be out of date for good.
+  // Move to the next server even if this one reported a leader, because its view may be permanently stale.
   next_bootstrap_ = (next_bootstrap_ + 1) % options_.bootstrap.size();
   leader_.reset();
 }

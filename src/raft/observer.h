@@ -1,8 +1,9 @@
-// Observer: follows the leader of the metadata quorum without being a voter (KIP-595, KIP-630, KIP-853). No I/O.
+// Observer: the fetch state machine of a node that replicates the metadata log from the quorum leader (KIP-595,
+// KIP-630, KIP-853). Used by observers and follower voters. Performs no I/O.
 //
-// The owner asks server() whom to contact, sends fetch() or fetch_snapshot(), passes the answer on, and does what the
-// returned step says. An observer knows the leader from the answers alone. If nobody answers, it asks one bootstrap
-// server after the other. One thread.
+// The owner sends the request from fetch() or fetch_snapshot() to server(), passes in the response, and performs the
+// returned step. An observer discovers the leader from responses alone. If a server does not respond, it tries the
+// bootstrap servers round-robin. Single-threaded.
 #pragma once
 
 #include <cstdint>
@@ -24,15 +25,15 @@
 
 namespace moldau::raft {
 
-// A controller, as a node reaches it.
+// A controller's ID and address.
 struct Server {
-  int32_t id = -1;  // -1: unknown, because it is a bootstrap server
+  int32_t id = -1;  // -1 for a bootstrap server with an unknown ID
   std::string host;
   uint16_t port = 0;
   friend bool operator==(const Server&, const Server&) = default;
 };
 
-// Adds the voters that are not among the servers yet, but for the node itself.
+// Returns `servers` plus any voters not already listed, excluding `self`.
 [[nodiscard]] std::vector<Server> with_voters(std::vector<Server> servers, const std::vector<Voter>& voters,
                                               int32_t self, std::string_view listener_name);
 
@@ -40,36 +41,36 @@ struct ObserverOptions {
   int32_t node_id = -1;
   Uuid directory_id;
   std::optional<std::string> cluster_id;
-  std::vector<Server> bootstrap;  // at least one; with their ids if controller.quorum.voters names them
-  int32_t max_wait_ms = 500;      // of a fetch without new records
+  std::vector<Server> bootstrap;  // never empty; IDs are set if taken from controller.quorum.voters
+  int32_t max_wait_ms = 500;      // how long a fetch waits for new records
 };
 
 // The end of the observer's own log.
 struct LogEnd {
   Offset offset{0};
-  LeaderEpoch epoch{0};       // of the last record
-  Offset high_watermark{-1};  // -1: not known yet
+  LeaderEpoch epoch{0};       // the epoch of the last record
+  Offset high_watermark{-1};  // -1 if not yet known
 };
 
 class Observer {
  public:
-  // The leader has records, or nothing new: append them if there are any. Everything below `high_watermark` is
-  // committed; -1: the leader does not know yet.
+  // Append the records, if any. Everything below `high_watermark` is committed; it is -1 if the leader does not know it
+  // yet.
   struct Append {
     ByteView records;
     LeaderEpoch leader_epoch;
     Offset high_watermark;
   };
-  // The log differs from the leader's after the end of this epoch.
+  // Truncate: the log diverges from the leader's after the end of this epoch.
   struct Truncate {
     LeaderEpoch epoch;
     Offset end_offset;
   };
-  // The leader no longer has these records, but this snapshot.
+  // Download this snapshot, because the leader no longer has the requested records.
   struct Download {
     SnapshotId id;
   };
-  // Ask again, perhaps another server. `is_urgent`: at once, because the answer named the leader.
+  // Retry, possibly with another server. `is_immediate` skips the backoff, as when the response identified the leader.
   struct Retry {
     bool is_urgent = false;
     std::string reason;
@@ -78,34 +79,34 @@ class Observer {
   struct WrongCluster {};
   using Step = std::variant<Append, Truncate, Download, Retry, WrongCluster>;
 
-  // `epoch` is the highest that this node has seen.
+  // `epoch` is the highest epoch that this node has seen.
   Observer(ObserverOptions options, LeaderEpoch epoch);
 
   // Where to send the next request: the leader, or else the next bootstrap server.
   [[nodiscard]] const Server& server() const { return leader_ ? *leader_ : options_.bootstrap[next_bootstrap_]; }
-  // Null while it is unknown.
+  // Null while the leader is unknown.
   [[nodiscard]] const std::optional<Server>& leader() const { return leader_; }
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
-  // This node has heard of a newer epoch by other means, and perhaps of its leader.
+  // Reports an epoch, and optionally its leader, that this node learned outside of fetching.
   void enter(LeaderEpoch epoch, const std::optional<Server>& leader = {});
-  // Replaces the bootstrap servers; at least one.
+  // Replaces the bootstrap servers; `servers` must not be empty.
   void set_bootstrap(std::vector<Server> servers);
 
   [[nodiscard]] protocol::FetchRequest fetch(const LogEnd& log) const;
   // The records in the step are views into the response.
   [[nodiscard]] Step on_fetched(const protocol::FetchResponse& response);
 
-  // Downloads are in pieces: `position` is the number of bytes received.
+  // Snapshots are downloaded in chunks; `position` is the number of bytes received so far.
   [[nodiscard]] protocol::FetchSnapshotRequest fetch_snapshot(SnapshotId id, int64_t position) const;
   struct Piece {
     ByteView bytes;
-    int64_t size_bytes = 0;  // of the whole snapshot
+    int64_t size_bytes = 0;  // total snapshot size
   };
-  // Retry: go back to fetch().
+  // On Retry, abandon the download and return to fetch().
   [[nodiscard]] std::variant<Piece, Retry> on_snapshot_piece(const protocol::FetchSnapshotResponse& response,
                                                              SnapshotId id, int64_t position);
 
-  // The server did not answer, or not in time.
+  // Call when a request fails or times out.
   void on_silence();
 
  private:
@@ -114,7 +115,7 @@ class Observer {
     int32_t epoch = -1;
     std::optional<Server> endpoint;
   };
-  // Null: the answer is the leader's own and counts.
+  // Returns null if the response is a success from the current leader.
   [[nodiscard]] std::optional<Retry> take_leader(const NamedLeader& named, protocol::ErrorCode error);
   [[nodiscard]] std::optional<Server> bootstrap_server(int32_t id) const;
 

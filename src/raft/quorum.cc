@@ -36,10 +36,10 @@ std::vector<int32_t> ids_of(const std::vector<Voter>& voters) {
 
 }  // namespace
 
-// --- the voters ---
+// --- voter set ---
 
 result<Quorum, std::string> Quorum::open(QuorumOptions options, LogHistory& history, std::optional<QuorumState> state) {
-  // A directory whose quorum-state names its voters needs no configuration for them.
+  // If controller.quorum.voters is unset, fall back to the voters listed in quorum-state.
   if (options.static_voters.empty() && state && state->data_version == 0)
     for (const int32_t id : state->current_voters) options.static_voters.push_back({id, {}, {}});
   Quorum quorum(std::move(options), history, state);
@@ -53,14 +53,14 @@ result<void, std::string> Quorum::check_voters(const std::optional<QuorumState>&
     if (static_voters_.empty() && may_observe_) return {};
     if (static_voters_.empty())
       return fail(
-          fmt::format("the directory was formatted for a quorum of static voters: set controller.quorum.voters="
-                      "{}@HOST:PORT, or format an empty directory",
+          fmt::format("the directory was formatted for a static quorum: set controller.quorum.voters={}@HOST:PORT, or "
+                      "format an empty directory",
                       node_id()));
     const std::string configured = ids_of(ids_of(static_voters_));
     if (state && !state->current_voters.empty() && ids_of(state->current_voters) != configured)
       return fail(
-          fmt::format("controller.quorum.voters has the nodes {0}, but this node's metadata log belongs to a quorum of "
-                      "the nodes {1}: name those. To change the voters of a quorum, raise kraft.version to 1 first",
+          fmt::format("controller.quorum.voters lists nodes {0}, but this node's metadata log belongs to a quorum of "
+                      "nodes {1}: list those instead. To change the voter set, upgrade kraft.version to 1 first",
                       configured, ids_of(state->current_voters)));
     return {};
   }
@@ -71,14 +71,14 @@ result<void, std::string> Quorum::check_voters(const std::optional<QuorumState>&
                     "--standalone or --initial-controllers"));
   if (voters().size() > 1) return {};
   const Voter& voter = voters().front();
-  if (voter.id != node_id() && !voter.endpoints.empty()) return {};  // this one was removed, and follows it
+  if (voter.id != node_id() && !voter.endpoints.empty()) return {};  // this node was removed and is now an observer
   if (voter.id != node_id())
     return fail(fmt::format("the metadata quorum's voter is node {}, but node.id is {}", voter.id, node_id()));
   const Uuid& own = elections_.self().directory_id;
   if (!voter.directory_id.is_zero() && voter.directory_id != own)
     return fail(
-        fmt::format("the metadata quorum's voter has the directory {}, but metadata.log.dir has {}: name the "
-                    "directory that holds the quorum's log",
+        fmt::format("the metadata quorum's voter has directory ID {}, but metadata.log.dir has {}: set it to the "
+                    "directory that holds the metadata log",
                     voter.directory_id, own));
   return {};
 }
@@ -88,7 +88,7 @@ const std::vector<Voter>& Quorum::voters() const {
 }
 
 const std::vector<VoterEndpoint>& Quorum::endpoints() const {
-  // The log may name a listener that this node had before; it counts only if there is no other.
+  // The endpoints in the log may be stale, so use them only if none are configured.
   const auto self = std::ranges::find(history_.quorum().voters, node_id(), &Voter::id);
   return endpoints_.empty() && self != history_.quorum().voters.end() ? self->endpoints : endpoints_;
 }
@@ -104,8 +104,8 @@ void Quorum::voters_changed(int64_t now_ms) {
     elections_.set_voters(std::move(keys), now_ms);
 }
 
-// Other survivors may have records of this node's epoch that it lacks, and have seen a few later epochs. They must not
-// take this batch for one of those.
+// Other surviving voters may have records that this node lacks, from its current epoch or a few later ones. The epoch
+// jump keeps them from mistaking this batch for one of those records.
 Bytes Quorum::take_over(int64_t now_ms, int64_t wall_ms) {
   MOLDAU_ASSERT(kraft_version() >= 1);
   (void)elections_.learn(LeaderEpoch(epoch().value() + take_over_epochs), -1, now_ms);
@@ -113,12 +113,12 @@ Bytes Quorum::take_over(int64_t now_ms, int64_t wall_ms) {
   return appended(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
-// --- as leader ---
+// --- leader only ---
 
 Bytes Quorum::begin_epoch(int64_t wall_ms) {
   MOLDAU_ASSERT(elections_.role() == Elections::Role::leader);
   history_.start_clock(wall_ms);
-  followers_ = {};  // what they had in an earlier epoch, they may have truncated
+  followers_ = {};  // followers may have truncated since the previous epoch
   epoch_start_ = flushed_end_ = history_.end();
   high_watermark_ = Offset(-1);
 
@@ -143,12 +143,12 @@ Bytes Quorum::begin_epoch(int64_t wall_ms) {
   return appended(write_control_batch(history_.end(), epoch(), wall_ms, records));
 }
 
-// The history reads this node's own batches as it reads those of others.
+// Adds a locally built batch to the history through the same path as fetched batches.
 Bytes Quorum::appended(Bytes batch) {
   const auto read = read_batches(batch);
   MOLDAU_ASSERT_MSG(read && read->batches.size() == 1, "the quorum wrote a batch that it cannot read");
   const auto taken = history_.append(read->batches.front());
-  MOLDAU_ASSERT_MSG(taken.has_value(), "the quorum wrote a batch that does not continue its log");
+  MOLDAU_ASSERT_MSG(taken.has_value(), "the quorum wrote a batch that is not contiguous with its log");
   if (read->batches.front().is_control) voters_changed(0);
   return batch;
 }
@@ -168,9 +168,9 @@ std::optional<std::string> Quorum::obstacle_to_upgrade() const {
   for (const Voter& voter : static_voters_)
     if (voter.id != node_id() && followers_.directory_of(voter.id).is_zero())
       return fmt::format(
-          "Raising kraft.version needs every voter, and voter {0} has not reported its directory id. Start it (Apache "
-          "Kafka: 3.9 or later). If it is lost, start a controller with node.id={0} and an empty disk at its address "
-          "in controller.quorum.voters: that replaces it.",
+          "Upgrading kraft.version needs every voter, and voter {0} has not reported its directory id. Start it (with "
+          "Apache Kafka, use 3.9 or later). If it is permanently lost, replace it: start a controller with node.id={0} "
+          "and an empty disk at its address in controller.quorum.voters.",
           voter.id);
   return std::nullopt;
 }
@@ -192,22 +192,23 @@ result<Bytes, std::string> Quorum::upgrade(int64_t wall_ms) {
 
 std::optional<VoterRefusal> Quorum::obstacle_to_voter_change() const {
   if (elections_.role() != Elections::Role::leader)
-    return VoterRefusal{protocol::ErrorCode::not_leader_or_follower, "This node does not lead the metadata quorum."};
+    return VoterRefusal{protocol::ErrorCode::not_leader_or_follower, "This node is not the metadata quorum leader."};
   if (kraft_version() == 0)
     return VoterRefusal{protocol::ErrorCode::unsupported_version,
-                        "The voters are those of controller.quorum.voters, because kraft.version is 0. " +
+                        "The voter set is fixed by controller.quorum.voters, because kraft.version is 0. " +
                             obstacle_to_upgrade().value_or(
-                                "To change them, raise it first: moldau cluster features --set kraft.version=1")};
-  // Two changes at once could leave two majorities without a common voter.
+                                "To change it, upgrade first: moldau cluster features --set kraft.version=1")};
+  // Two concurrent changes could produce disjoint majorities (Raft dissertation, section 4.1). A new leader must also
+  // commit a record in its own epoch first, since a previous leader may have left an uncommitted change on other nodes.
   const bool is_settled = high_watermark_ > history_.quorum_since() || MOLDAU_MUTANT("two-voter-changes-at-once");
   if (high_watermark_ < Offset(0) || !is_settled)
     return VoterRefusal{protocol::ErrorCode::request_timed_out,
-                        "The last change of the voters is not committed yet: try again."};
+                        "The previous voter change is not committed yet: try again."};
   return std::nullopt;
 }
 
 bool Quorum::hears_majority_of(const std::vector<Voter>& voters, int64_t now_ms) const {
-  constexpr int64_t longest_silence_ms = 3000;  // a follower without news fetches twice a second
+  constexpr int64_t longest_silence_ms = 3000;  // an idle follower fetches twice per second
   return now_ms - longest_silence_ms <= followers_.majority_heard_ms(keys_of(voters), elections_.self(), now_ms);
 }
 
@@ -243,12 +244,14 @@ void Quorum::advance() {
   const Offset end = MOLDAU_MUTANT("metadata-committed-alone")
                          ? flushed_end_
                          : followers_.majority_end(voting, elections_.self(), flushed_end_);
+  // A record from an earlier epoch can still be overwritten even if a majority has it. It is safe only once a majority
+  // also has a record from this epoch (Raft paper, section 5.4.2 and figure 8).
   if (end <= epoch_start_ && !MOLDAU_MUTANT("older-epoch-committed")) return;
   high_watermark_ = std::max(high_watermark_, end);
   elections_.commit();
 }
 
-// --- for tools ---
+// --- DescribeQuorum and retention ---
 
 DescribeQuorumResponse Quorum::describe(const DescribeQuorumRequest& request, int64_t wall_ms) {
   DescribeQuorumResponse response;
@@ -300,7 +303,7 @@ Cleaning clean_metadata_log(std::vector<SnapshotFound> snapshots, int64_t log_si
   for (size_t i = 0; i + 1 < snapshots.size(); ++i) {
     const SnapshotFound& one = snapshots[i];
     const bool is_too_much = retention_bytes >= 0 && total_bytes > retention_bytes;
-    // Snapshot 0-0 holds only the first voters, so its timestamp does not tell the age of any record.
+    // The bootstrap snapshot (0-0) covers no log records, so its timestamp is not the age of any record.
     const bool is_too_old = retention_ms >= 0 && now_ms - one.last_contained_timestamp_ms > retention_ms;
     if (!is_too_much && !is_too_old) break;
     cleaning.snapshots_to_delete.push_back(one.id);

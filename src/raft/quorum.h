@@ -1,8 +1,8 @@
-// Quorum: one node's part in the metadata quorum (KIP-595, KIP-853), without I/O: the elections, what a leader writes,
-// and what is committed.
+// Quorum: one node's Raft state for the metadata quorum (KIP-595, KIP-853): elections, the leader's batches, and the
+// high watermark. Performs no I/O.
 //
-// The owner drives it on one thread, together with the LogHistory of the node's metadata log. Whatever a leader has
-// appended counts once it is on disk, and is committed once a majority of the voters has it.
+// The owner drives it on one thread, together with the LogHistory of the local metadata log. The leader's own copy of a
+// record counts once it is flushed, and the record is committed once a majority of voters has it.
 #pragma once
 
 #include <cstdint>
@@ -30,18 +30,19 @@ namespace moldau::raft {
 
 struct QuorumOptions {
   ElectionOptions elections;
-  std::vector<VoterEndpoint> endpoints;  // of this node's controller listeners; may be empty
+  std::vector<VoterEndpoint> endpoints;  // this node's controller listeners; may be empty
   std::vector<Voter> static_voters;      // controller.quorum.voters; empty for a dynamic quorum
-  bool may_observe = false;              // the node knows other controllers, so it need not be a voter
+  bool may_observe = false;              // other controllers are configured, so this node can be an observer
 };
 
-// By how much Quorum::take_over raises the epoch. That is how the others know that an operator has accepted a loss.
+// The epoch increment used by Quorum::take_over. The jump signals to other nodes that an operator has accepted data
+// loss.
 inline constexpr int32_t take_over_epochs = 1000;
 
 class Quorum {
  public:
-  // `history` is that of the whole log on disk, and `state` the content of quorum-state; null if there is none. The
-  // error says what to do.
+  // `history` must cover the whole log on disk. `state` is the contents of quorum-state, or null if there is none. The
+  // error includes advice for the operator.
   [[nodiscard]] static result<Quorum, std::string> open(QuorumOptions options, LogHistory& history,
                                                         std::optional<QuorumState> state);
 
@@ -55,47 +56,49 @@ class Quorum {
   [[nodiscard]] int16_t kraft_version() const { return history_.quorum().kraft_version; }
   [[nodiscard]] bool is_only_voter() const { return elections_.voters().size() == 1 && elections_.is_voter(); }
 
-  // The voters with their controller listeners: those of the newest record, or of controller.quorum.voters.
+  // The voters and their controller endpoints, from the latest VotersRecord or from controller.quorum.voters.
   [[nodiscard]] const std::vector<Voter>& voters() const;
-  // Of this node's controller listeners, as the other nodes learn them.
+  // This node's advertised controller endpoints.
   [[nodiscard]] const std::vector<VoterEndpoint>& endpoints() const;
-  // Where to reach a voter or this node, on the listener of this name if there is one; null: not known.
+  // The endpoint of a voter or of this node, preferring the given listener; null if unknown.
   [[nodiscard]] const VoterEndpoint* endpoint_of(int32_t node, std::string_view listener_name) const;
-  // To be called when the log has new voters, or has lost them by a truncation.
+  // Call when an append or truncation may have changed the voter set.
   void voters_changed(int64_t now_ms);
 
-  // An operator has decided that most voters are lost for good. Returns the batch that leaves this node as the only
-  // one, for its log as it is.
+  // For when an operator has declared a majority of voters permanently lost. Returns the batch that makes this node the
+  // sole voter, with its current log.
   [[nodiscard]] Bytes take_over(int64_t now_ms, int64_t wall_ms);
 
-  // --- as leader ---
+  // --- leader only ---
 
-  // The first batch of this node's epoch, with what the log lacks of kraft.version and the voters. Only once it is
-  // committed are the records before it (Raft paper, section 5.4.2).
+  // Returns the first batch of this leader's epoch: a LeaderChangeMessage, plus kraft.version and the voters if the log
+  // lacks them. Records from earlier epochs are committed only once this batch is (Raft paper, section 5.4.2).
   [[nodiscard]] Bytes begin_epoch(int64_t wall_ms);
   // Returns a batch with these values (at least one) to append to the log.
   [[nodiscard]] Bytes append(std::span<const Bytes> values, int64_t wall_ms);
-  // Why kraft.version cannot be raised now, and what to do: a voter has not fetched, so its directory is not known.
+  // Returns an error with advice if kraft.version cannot be upgraded now, because a voter has not fetched and its
+  // directory ID is unknown.
   [[nodiscard]] std::optional<std::string> obstacle_to_upgrade() const;
-  // Returns the batch that raises kraft.version from 0 to 1. From then on the log names the voters (KIP-853). Fails
-  // with obstacle_to_upgrade().
+  // Returns the batch that upgrades kraft.version from 0 to 1, after which the voter set is stored in the log
+  // (KIP-853). Fails with the error from upgrade_error().
   [[nodiscard]] result<Bytes, std::string> upgrade(int64_t wall_ms);
-  // Everything before `end` is on this node's disk.
+  // Records that the local log is flushed up to `end`.
   void flushed(Offset end);
-  // Call this when the last batch could not be written (disk full): the next batch gets its offsets.
+  // Call when the last batch could not be written (disk full). The next batch reuses its offsets.
   void forget_unflushed();
-  // Why the voters cannot be changed now (KIP-853); null: they can.
+  // The reason the voter set cannot be changed now (KIP-853); null if it can.
   [[nodiscard]] std::optional<VoterRefusal> obstacle_to_voter_change() const;
-  // Whether a majority of these voters has fetched lately, so that they could confirm a change.
+  // Whether a majority of `voters` has fetched recently, and so could commit a change.
   [[nodiscard]] bool hears_majority_of(const std::vector<Voter>& voters, int64_t now_ms) const;
-  // The voters that have not fetched for ten seconds of this leader's epoch.
+  // The voters that have not fetched for ten seconds during this leader's epoch.
   [[nodiscard]] std::vector<int32_t> missing_voters(int64_t leader_since_ms, int64_t now_ms) const;
-  // Returns the batch that names these voters. They count as soon as it is appended.
+  // Returns a batch with the new voter set, which takes effect as soon as it is appended (Raft dissertation, section
+  // 4.1).
   [[nodiscard]] Bytes change_voters(const std::vector<Voter>& voters, int64_t wall_ms);
-  // A follower has everything before `offset` on disk.
+  // Records that a follower has flushed all records below `offset`.
   void fetched(const ReplicaKey& replica, Offset offset, int64_t now_ms, int64_t wall_ms);
   [[nodiscard]] const Followers& followers() const { return followers_; }
-  // -1: this leader does not know it yet.
+  // -1 until this leader has committed a record in its own epoch.
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
 
   [[nodiscard]] protocol::DescribeQuorumResponse describe(const protocol::DescribeQuorumRequest& request,
@@ -123,8 +126,6 @@ class Quorum {
   Offset high_watermark_{-1};
 };
 
-// Selects old snapshots to delete, and the new start of the log, by metadata.max.retention.bytes and .ms. Always keeps
-// the newest snapshot.
 struct SnapshotFound {
   SnapshotId id;
   int64_t size_bytes = 0;
@@ -134,6 +135,8 @@ struct Cleaning {
   std::vector<SnapshotId> snapshots_to_delete;
   std::optional<Offset> new_log_start;  // end offset of the oldest remaining snapshot
 };
+// Selects the snapshots to delete and the new log start offset, according to metadata.max.retention.bytes and
+// metadata.max.retention.ms. Always retains the latest snapshot.
 [[nodiscard]] Cleaning clean_metadata_log(std::vector<SnapshotFound> snapshots, int64_t log_size_bytes,
                                           Offset log_start, int64_t now_ms, int64_t retention_bytes,
                                           int64_t retention_ms);

@@ -87,7 +87,7 @@ TEST(Quorum, a_restart_starts_the_next_epoch_without_repeating_the_voters) {
   EXPECT_EQ(member.end(), end + 3);
 }
 
-TEST(Quorum, a_batch_that_could_not_be_written_is_replaced) {
+TEST(Quorum, failed_batch_offsets_are_reused) {
   Member member = restarted();
   (void)member.lead();
   member.quorum->flushed(member.end());
@@ -124,7 +124,7 @@ QuorumOptions with_static_voters(std::vector<int32_t> ids) {
   return options;
 }
 
-TEST(Quorum, a_directory_of_other_voters_is_refused) {
+TEST(Quorum, rejects_directory_with_different_voters) {
   Snapshot first;
   first.kraft_version = 1;
   first.voters = {{{2, id(one), {}}}};
@@ -151,7 +151,7 @@ TEST(Quorum, static_voters_use_version_0_of_quorum_state) {
   EXPECT_EQ(state.current_voters, std::vector<int32_t>{1});
 }
 
-TEST(Quorum, commits_what_a_majority_has_once_its_own_epoch_has_begun_there) {
+TEST(Quorum, commit_requires_majority_to_have_record_from_current_epoch) {
   auto member = open(with_static_voters({1, 2, 3}), std::nullopt, nullptr);
   ASSERT_TRUE(member) << member.error();
   Quorum& quorum = *member->quorum;
@@ -173,12 +173,12 @@ TEST(Quorum, commits_what_a_majority_has_once_its_own_epoch_has_begun_there) {
   quorum.flushed(member->end());
   quorum.fetched({3, {}}, Offset(2), 1, 1);
   EXPECT_EQ(quorum.high_watermark(), Offset(-1))
-      << "the record of the older epoch is not committed by being everywhere";
+      << "a record from an older epoch is not committed by replication alone";
   quorum.fetched({3, {}}, Offset(3), 1, 1);
   EXPECT_EQ(quorum.high_watermark(), Offset(3));
 }
 
-TEST(Quorum, new_voters_count_at_once_and_change_one_at_a_time) {
+TEST(Quorum, voter_changes_apply_immediately_and_one_at_a_time) {
   const Snapshot first = snapshot_of(std::string("restarted/") + first_checkpoint);
   auto member = open(options_for("TW9sZGF1RGlyZWN0b3JAAA", 31100), std::nullopt, &first);
   ASSERT_TRUE(member) << member.error();
@@ -194,15 +194,15 @@ TEST(Quorum, new_voters_count_at_once_and_change_one_at_a_time) {
   (void)quorum.change_voters(*add_voter(quorum.voters(), second), 2);
   quorum.flushed(member->end());
   EXPECT_EQ(quorum.elections().voters().size(), 2U);
-  EXPECT_EQ(quorum.high_watermark(), before) << "the new voter has to have it too";
+  EXPECT_EQ(quorum.high_watermark(), before) << "the new voter must also replicate it";
   EXPECT_EQ(quorum.obstacle_to_voter_change()->error, protocol::ErrorCode::request_timed_out);
   quorum.fetched({2, id(one)}, member->end(), 3, 3);
-  EXPECT_EQ(quorum.high_watermark(), before) << "another disk";
+  EXPECT_EQ(quorum.high_watermark(), before) << "a different directory ID";
   quorum.fetched({2, id(two)}, member->end(), 3, 3);
   EXPECT_EQ(quorum.high_watermark(), member->end());
   EXPECT_FALSE(quorum.obstacle_to_voter_change());
 
-  // A batch that could not be written takes its voters back.
+  // If the batch cannot be written, the voter change is reverted.
   (void)quorum.change_voters(*remove_voter(quorum.voters(), {2, id(two)}), 4);
   EXPECT_EQ(quorum.elections().voters().size(), 1U);
   quorum.forget_unflushed();
@@ -235,7 +235,7 @@ TEST(Quorum, snapshots_are_due_by_size_or_age_and_have_the_epoch_of_their_last_r
   EXPECT_FALSE(wants_snapshot(5000)) << "no new records since the last snapshot";
 }
 
-TEST(Quorum, only_the_leader_describes_it) {
+TEST(Quorum, only_leader_serves_describe_quorum) {
   Member member = restarted();
   protocol::DescribeQuorumRequest request;
   request.topics.push_back({"__cluster_metadata", {{0, {}}}, {}});
@@ -254,7 +254,7 @@ TEST(Quorum, only_the_leader_describes_it) {
             protocol::ErrorCode::unknown_topic_or_partition);
 }
 
-TEST(Cleaning, keeps_the_newest_snapshot_and_truncates_the_log_at_the_oldest_one_left) {
+TEST(RetentionPlan, retains_latest_snapshot_and_advances_log_start_to_oldest_retained) {
   const SnapshotFound first{{}, 200, 0};
   const SnapshotFound second{{Offset(100), LeaderEpoch(1)}, 1000, 1000};
   const SnapshotFound third{{Offset(200), LeaderEpoch(1)}, 1000, 2000};

@@ -76,7 +76,7 @@ Bytes write_snapshot(const Snapshot& snapshot, SnapshotId id, int64_t now_ms) {
 result<Snapshot, std::string> read_snapshot(ByteView bytes) {
   MOLDAU_TRY(BatchesRead read, read_batches(bytes));
   if (read.valid_bytes != bytes.size())
-    return fail(fmt::format("the snapshot is cut off at position {} of {}", read.valid_bytes, bytes.size()));
+    return fail(fmt::format("the snapshot is truncated at position {} of {}", read.valid_bytes, bytes.size()));
   Snapshot snapshot;
   bool has_header = false;
   bool has_footer = false;

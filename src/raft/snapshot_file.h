@@ -1,7 +1,7 @@
-// Snapshots of the metadata log: file names, writing and reading (KIP-630).
+// Metadata snapshot files: naming, writing and reading (KIP-630).
 //
-// A snapshot consists of a header batch (including kraft.version and the voters from kraft.version 1 on), the records
-// of an image, and a footer batch. Offsets inside the file start at 0.
+// A snapshot consists of a header batch (which, since kraft.version 1, includes kraft.version and the voters), the
+// image's records, and a footer batch. Offsets within the file start at 0.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,7 @@ struct SnapshotId {
 struct Snapshot {
   int64_t last_contained_log_timestamp_ms = 0;
   int16_t kraft_version = 0;
-  std::optional<std::vector<Voter>> voters;  // from kraft.version 1 on
+  std::optional<std::vector<Voter>> voters;  // since kraft.version 1
   std::vector<Bytes> records;                // encoded metadata records
 };
 

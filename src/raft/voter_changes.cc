@@ -13,7 +13,7 @@ static VoterRefusal not_found(const std::vector<Voter>& voters, const ReplicaKey
   for (const Voter& voter : voters)
     names += fmt::format("{}{} (directory {})", names.empty() ? "" : ", ", voter.id, voter.directory_id);
   return {ErrorCode::voter_not_found,
-          fmt::format("Node {} with directory {} is no voter. The voters are {}.", key.id, key.directory_id, names)};
+          fmt::format("Node {} with directory {} is not a voter. The voters are {}.", key.id, key.directory_id, names)};
 }
 
 ChangedVoters add_voter(std::vector<Voter> voters, const Voter& added) {

@@ -1,5 +1,4 @@
-// Changes of the metadata quorum's voters, one at a time (KIP-853): the voters after a change, or why there is none.
-// Plain functions.
+// Single-voter changes to the metadata quorum (KIP-853). Pure functions that return the new voter set or an error.
 #pragma once
 
 #include <string>
@@ -13,13 +12,13 @@ namespace moldau::raft {
 
 struct VoterRefusal {
   protocol::ErrorCode error = protocol::ErrorCode::none;
-  std::string message;  // says what to do
+  std::string message;  // includes advice for the operator
 };
 using ChangedVoters = result<std::vector<Voter>, VoterRefusal>;
 
 [[nodiscard]] ChangedVoters add_voter(std::vector<Voter> voters, const Voter& added);
 [[nodiscard]] ChangedVoters remove_voter(std::vector<Voter> voters, const ReplicaKey& removed);
-// The voter listens elsewhere now.
+// Updates a voter's endpoints.
 [[nodiscard]] ChangedVoters update_voter(std::vector<Voter> voters, const Voter& updated);
 
 }  // namespace moldau::raft

@@ -13,7 +13,7 @@ Voter voter(int32_t id, int64_t disk = 0, uint16_t port = 9093) {
   return {id, disk_of(disk == 0 ? id : disk), {{"CONTROLLER", "c", port}}};
 }
 
-TEST(VoterChanges, a_voter_is_a_node_with_its_disk) {
+TEST(VoterChanges, voter_key_includes_directory_id) {
   const std::vector<Voter> two{voter(1), voter(2)};
   EXPECT_EQ(*add_voter(two, voter(3)), (std::vector<Voter>{voter(1), voter(2), voter(3)}));
   EXPECT_EQ(add_voter(two, voter(2)).error().error, ErrorCode::duplicate_voter);

@@ -1,6 +1,6 @@
-// The file `.moldau_voter`: a controller's own record of how far its metadata log reached, and a second copy of
-// quorum-state, with a checksum. It lies beside the log's directory, so that it shows the loss of that too. Apache
-// Kafka ignores it. Pure text here. docs/internals/damage.md.
+// The `.moldau_voter` file: a checksummed record of a controller's flushed and committed metadata offsets, plus a
+// second copy of quorum-state. It is stored next to the log directory, so that the loss of the whole directory is also
+// detected. Apache Kafka ignores it. Encoding and decoding only; see docs/internals/damage.md.
 #pragma once
 
 #include <cstdint>
@@ -16,19 +16,20 @@ namespace moldau::raft {
 inline constexpr std::string_view voter_seal_file_name = ".moldau_voter";
 
 struct VoterSeal {
-  int64_t created_ns = 0;   // of the file itself, which a copy does not share; 0: not known
-  Offset flushed_end{0};    // the voter may have acknowledged everything before it
-  Offset committed_end{0};  // at least everything before it is committed
+  int64_t created_ns = 0;   // the file's creation time, which differs in a copy; 0 if unknown
+  Offset flushed_end{0};    // the voter may have acknowledged all records below this
+  Offset committed_end{0};  // a lower bound on the high watermark
   std::optional<QuorumState> state;
   friend bool operator==(const VoterSeal&, const VoterSeal&) = default;
 };
 
 // Always one sector, so that it can be overwritten in place.
 [[nodiscard]] std::string write_voter_seal(const VoterSeal& seal);
-// Null if it is damaged.
+// Returns null if the file is corrupt.
 [[nodiscard]] std::optional<VoterSeal> read_voter_seal(std::string_view file);
 
-// The state to go on with. The sealed one is written first, so the file can be newer only after Apache Kafka has run.
+// Selects the state to resume from. The seal is written first, so quorum-state can be newer only if Apache Kafka has
+// run on the directory.
 [[nodiscard]] std::optional<QuorumState> newer_state(const std::optional<QuorumState>& sealed,
                                                      const std::optional<QuorumState>& in_file);
 

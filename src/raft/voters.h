@@ -1,4 +1,4 @@
-// The voters of the metadata quorum, and their control record (KIP-853). Plain data.
+// The metadata quorum's voter set and its control record (KIP-853). Plain data.
 #pragma once
 
 #include <cstdint>
@@ -12,19 +12,19 @@
 
 namespace moldau::raft {
 
-// The levels of kraft.version that this release supports.
+// The range of kraft.version that this release supports.
 inline constexpr int16_t lowest_kraft_version = 0;
 inline constexpr int16_t highest_kraft_version = 1;
 
 struct VoterEndpoint {
-  std::string name;  // the controller's listener
+  std::string name;  // controller listener name
   std::string host;
   uint16_t port = 0;
   friend bool operator==(const VoterEndpoint&, const VoterEndpoint&) = default;
 };
 
-// The endpoint of this name, or else the first one: a leader must not be named without its address. Null if there is
-// none.
+// The endpoint with this listener name, falling back to the first, because a response that reports a leader must
+// include its address. Null if `endpoints` is empty.
 [[nodiscard]] const VoterEndpoint* find_endpoint(const std::vector<VoterEndpoint>& endpoints, std::string_view name);
 
 struct Voter {
@@ -34,12 +34,12 @@ struct Voter {
   friend bool operator==(const Voter&, const Voter&) = default;
 };
 
-// A node with its metadata directory. An emptied disk gets a new directory id, and so is another replica (KIP-853).
+// A node ID and metadata directory ID. A wiped disk gets a new directory ID, and so is a different replica (KIP-853).
 struct ReplicaKey {
   int32_t id = -1;
-  Uuid directory_id;  // zero if unknown, as in a quorum of static voters
+  Uuid directory_id;  // zero if unknown, as in a static quorum
   friend bool operator==(const ReplicaKey&, const ReplicaKey&) = default;
-  // Whether both may mean the same replica: a directory that one side does not know says nothing.
+  // Whether both keys may identify the same replica. An unknown directory ID matches any.
   [[nodiscard]] bool matches(const ReplicaKey& other) const {
     return id == other.id &&
            (directory_id.is_zero() || other.directory_id.is_zero() || directory_id == other.directory_id);
