@@ -63,15 +63,15 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
     const storage::Error& error = opened_log.error();
     const bool is_worth_a_try = error.may_pass();
     log_error("{}-{} is offline{}: cannot open its log: {}", topic.name, described.index,
-              is_worth_a_try ? " and will be tried again" : "", error.message);
+              is_worth_a_try ? " and will be retried" : "", error.message);
     shard.unopened[key] = is_worth_a_try;
     co_return;  // clients get KAFKA_STORAGE_ERROR for this partition
   }
   shard.unopened.erase(key);
   std::shared_ptr<storage::Log> shared = std::move(*opened_log);
-  // With flush.messages or moldau.durable.acks, the high watermark covers flushed records only. After a kill we cannot
-  // tell which records were flushed. Flush all of them before the partition opens, or the high watermark would move
-  // back for a while and hide records that clients have already seen.
+  // With flush.messages or moldau.durable.acks, the high watermark covers flushed records only. After a crash we cannot
+  // tell which records were flushed. Flush all of them before the partition opens, or the high watermark would
+  // temporarily move backward and hide records that clients have already seen.
   const int64_t unflushed = shared->log_end_offset() - shared->recovery_point();
   if (unflushed >= shared->config().flush_messages || (config.durable_acks && unflushed > 0)) {
     if (const auto flushed = co_await shared->flush(); !flushed) log_error("{}", flushed.error().message);
@@ -87,7 +87,7 @@ task<void> open_partition(ReplicaShard& shard, const metadata::Topic& topic, con
   co_await take_state(shard, opened, described);
 }
 
-// Returns the log, whose files are still there; null if this shard has no such partition.
+// Returns the log without deleting its files, or null if this shard has no such partition.
 task<std::shared_ptr<storage::Log>> drop_partition(ReplicaShard& shard, PartitionKey key) {
   shard.unopened.erase(key);
   const auto found = shard.partitions.find(key);
@@ -103,7 +103,7 @@ task<void> drop_partitions(ReplicaShard& shard, const std::vector<PartitionKey>&
   std::vector<std::shared_ptr<storage::Log>> logs;
   for (const PartitionKey& key : keys) {
     if (auto log = co_await drop_partition(shard, key)) logs.push_back(std::move(log));
-    co_await runtime::yield();  // clients do not wait for thousands of partitions
+    co_await runtime::yield();  // do not block clients while dropping thousands of partitions
   }
   if (!logs.empty()) co_await shard.replicas.directories->delete_logs(shard, std::move(logs));
 }
@@ -122,8 +122,8 @@ task<void> open_next(ReplicaShard& shard, const std::vector<ToOpen>& wanted, siz
   }
 }
 
-// Creates new logs one at a time, because each goes to the directory with the fewest. Opens existing logs in parallel,
-// because a disk serves several reads nearly as fast as one.
+// Creates new logs one at a time, because each goes to the directory with the fewest partitions. Opens existing logs in
+// parallel, because a disk serves several reads nearly as fast as one.
 task<void> open_partitions(ReplicaShard& shard, const std::vector<ToOpen>& wanted) {
   constexpr int opened_at_once = 8;
   const bool makes_new = std::ranges::any_of(wanted, &ToOpen::is_new);
@@ -161,12 +161,12 @@ task<void> apply_topics(ReplicaShard& shard, const MetadataImage& image, const M
         continue;
       }
       if (!config) config = std::make_shared<metadata::TopicConfig>(topic_config(shard, image, topic->name));
-      // A partition that existed before may have its log in a directory that is offline now: do not create another.
+      // An existing partition may have its log in a directory that is now offline, so do not create a second log.
       const bool is_new = !at_start && !shard.unopened.contains({id, described.index});
       wanted.push_back({topic, &described, config, is_new});
     }
   }
-  // Roles change first, because clients and other brokers wait for them. Disks may be slow.
+  // Role changes come before the potentially slow disk I/O, because clients and other brokers are waiting for them.
   co_await drop_partitions(shard, removed);
   if (!wanted.empty()) co_await open_partitions(shard, wanted);
 }
@@ -182,9 +182,9 @@ task<void> apply_config(ReplicaShard& shard, Partition& partition, const metadat
     for (Subscriber* subscriber : subscribers_of(shard)) co_await subscriber->became_follower(shard, partition);
 }
 
-// After a change of a broker setting, which may be the default of every topic.
+// Called after a broker config change, which may affect the defaults of every topic.
 task<void> apply_all_configs(ReplicaShard& shard, const MetadataImage& image) {
-  std::vector<std::shared_ptr<Partition>> partitions;  // others may be opened meanwhile
+  std::vector<std::shared_ptr<Partition>> partitions;  // copied, because partitions may be opened concurrently
   for (const auto& [key, partition] : shard.partitions) partitions.push_back(partition);
   for (const std::shared_ptr<Partition>& partition : partitions)
     co_await apply_config(shard, *partition, topic_config(shard, image, partition->topic()));
@@ -238,7 +238,7 @@ task<void> apply_on(ReplicaShard& shard, const metadata::PublishedMetadata& publ
     co_await apply_all_configs(shard, image);
   else
     co_await apply_changed_configs(shard, image, changes);
-  if (!changes.brokers.empty())  // one may join an ISR now, or hold the high watermark back no longer
+  if (!changes.brokers.empty())  // a broker may now be ISR-eligible, or no longer hold back the high watermark
     for (const auto& [key, partition] : shard.partitions) partition->check_isr();
   if (changes.deleted_topics.empty()) co_return;
   for (Subscriber* subscriber : shard.replicas.subscribers()) subscriber->topics_deleted(shard, changes.deleted_topics);
@@ -259,7 +259,7 @@ task<void> retry_unopened(ReplicaShard& shard) {
     if (described == nullptr) continue;
     co_await open_partition(shard, *topic, *described, topic_config(shard, *image, topic->name), false);
     if (shard.find(key.topic_id, key.partition) != nullptr)
-      log_info("{}-{} is online: the disk has room for its log again", topic->name, key.partition);
+      log_info("{}-{} is online: disk space is available for its log again", topic->name, key.partition);
   }
 }
 
@@ -270,8 +270,8 @@ task<void> show_metadata(Replicas& replicas, std::shared_ptr<const metadata::Pub
 }
 
 task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published) {
-  // A topic may be created again at once, with its partitions on other shards than before. Their logs have the same
-  // names, so all shards set the old ones aside before any of them opens a new one.
+  // A deleted topic may be recreated immediately, with its partitions on different shards. The old and new logs have
+  // the same directory names, so all shards must rename the old logs before any shard opens a new one.
   if (!published->changes.deleted_topics.empty())
     co_await replicas.shards.on_all(
         [&published](ReplicaShard& shard) { return drop_deleted(shard, published->changes); });

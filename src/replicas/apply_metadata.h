@@ -1,5 +1,5 @@
-// Applies new metadata to this node's partitions. Every shard takes the image, creates or opens the logs of partitions
-// that live on it, drops deleted partitions, passes changed settings to the logs, and notifies the subscribers
+// Applies new metadata to this node's partitions. Every shard installs the image, creates or opens the logs of the
+// partitions it owns, drops deleted partitions, passes config changes to the logs, and notifies the subscribers
 // (replicas/subscriber.h).
 #pragma once
 
@@ -10,13 +10,13 @@
 
 namespace moldau::replicas {
 
-// Has every shard answer clients from this image, unless it is the first one.
+// Makes the image visible to clients on every shard before it is applied. Does nothing for the first image.
 runtime::task<void> show_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
 
-// Returns once every shard has applied the image. Do not call it again before that.
+// Returns once every shard has applied the image. Calls must not overlap.
 runtime::task<void> apply_metadata(Replicas& replicas, std::shared_ptr<const metadata::PublishedMetadata> published);
 
-// Retries logs that could not be opened because a disk was full. Maintenance calls this regularly, on the shard.
+// Retries logs that could not be opened because a disk was full. Maintenance calls this periodically on each shard.
 runtime::task<void> retry_unopened(ReplicaShard& shard);
 
 }  // namespace moldau::replicas

@@ -51,7 +51,7 @@ void Cleaner::start_missing_workers() {
   while (running_workers_ < settings_.workers) workers_.spawn(work(running_workers_++));
 }
 
-// After log.cleaner.threads is lowered, the workers with the highest indexes end.
+// After log.cleaner.threads is lowered, the workers with the highest indexes exit.
 task<void> Cleaner::work(int64_t index) {
   while (!stopping_ && index < settings_.workers) {
     if (co_await clean_filthiest()) continue;
@@ -97,8 +97,9 @@ task<bool> Cleaner::clean_filthiest() {
 }
 
 task<void> Cleaner::write_checkpoints() {
-  // Write the log starts first. Records below the log start are not compacted with the rest. If a crash moved the log
-  // start back below the cleaner's checkpoint, these records would count as clean and outlive their tombstones.
+  // Checkpoint the log start offsets first. Records below the log start offset are not compacted with the rest. If a
+  // crash moved the log start offset back below the cleaner checkpoint, these records would count as clean and outlive
+  // their tombstones.
   co_await replicas_.directories->checkpoint_recovery_points(replicas_);
   const auto turn = co_await replicas_.directories->hold_checkpoints();
   std::vector<std::vector<ShardCleaner::Checkpoint>> of_shards =
@@ -134,22 +135,22 @@ task<std::vector<MetricFamily>> Cleaner::describe() {
   const auto labels = [](const ShardCleaner::Measured& log) {
     return MetricLabels{{"topic", log.topic}, {"partition", std::to_string(log.partition)}};
   };
-  one("moldau_cleaner_seconds_since_last_run", "Seconds since the cleaner last looked for a log to compact.",
+  one("moldau_cleaner_seconds_since_last_run", "Seconds since the log cleaner last checked for a log to compact.",
       static_cast<double>(std::max<int64_t>(replicas_.wall_clock_ms() - last_survey_ms_, 0)) / 1000);
-  one("moldau_cleaner_max_dirty_ratio", "Dirty ratio of the dirtiest log when the cleaner last looked.",
+  one("moldau_cleaner_max_dirty_ratio", "Dirty ratio of the dirtiest log at the log cleaner's last check.",
       max_dirty_ratio_);
   one("moldau_cleaner_max_compaction_delay_seconds", "How far the most overdue log exceeds its max.compaction.lag.ms.",
       static_cast<double>(max_delay_ms_) / 1000);
   MetricFamily ratios{.name = "moldau_log_dirty_ratio",
-                      .help = "Share of a compacted log that waits for compaction.",
+                      .help = "Fraction of a compacted log that is awaiting compaction.",
                       .kind = MetricKind::gauge,
                       .samples = {}};
   MetricFamily bytes{.name = "moldau_log_cleanable_bytes",
-                     .help = "Bytes of a compacted log that wait for compaction.",
+                     .help = "Bytes in a compacted log that are awaiting compaction.",
                      .kind = MetricKind::gauge,
                      .samples = {}};
   MetricFamily aside{.name = "moldau_log_uncleanable",
-                     .help = "1 for a log that cannot be compacted, and is skipped until the next start.",
+                     .help = "1 if a log is uncleanable and is skipped until the node restarts.",
                      .kind = MetricKind::gauge,
                      .samples = {}};
   double uncleanable = 0;
@@ -168,7 +169,7 @@ task<std::vector<MetricFamily>> Cleaner::describe() {
   all.push_back(std::move(bytes));
   all.push_back(std::move(aside));
   one("moldau_cleaner_uncleanable_partitions",
-      "Partitions that cannot be compacted, and are skipped until the next start.", uncleanable);
+      "Number of uncleanable partitions, which are skipped until the node restarts.", uncleanable);
   co_return all;
 }
 

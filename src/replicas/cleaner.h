@@ -1,10 +1,10 @@
-// Cleaner: compacts the node's logs in the background. Each worker asks all shards for their dirtiest log, has that
-// log's home shard clean it, writes the checkpoints, and starts again. If no log is due, it waits for
+// Cleaner: compacts the node's logs in the background. Each worker queries all shards for their dirtiest log, cleans
+// that log on its owning shard, writes the checkpoints, and repeats. If no log needs cleaning, it waits for
 // log.cleaner.backoff.ms.
 //
 // The node creates the cleaner before it loads its logs, starts it once they are open, and stops it before they are
-// closed. Workers run on shard 0 and only coordinate. Cleaning runs on the log's home shard, which processes the bytes
-// on other threads (storage/compaction/log_cleaning.h). Kafka: LogCleaner.
+// closed. Workers run on shard 0 and only coordinate. Cleaning runs on the log's owning shard, which offloads record
+// processing to other threads (storage/compaction/log_cleaning.h). Kafka: LogCleaner.
 #pragma once
 
 #include <memory>

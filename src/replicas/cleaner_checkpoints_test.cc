@@ -1,4 +1,4 @@
-// The checkpoints that compaction depends on stay consistent, whichever of them a power cut reverts.
+// The checkpoints that compaction depends on stay consistent, whichever of them a power loss rolls back.
 #include "replicas/log_directories_for_test.h"
 
 namespace moldau::replicas {
@@ -14,7 +14,7 @@ task<void> put(TestBroker& broker, std::string key, std::optional<std::string> v
   EXPECT_EQ(co_await produce_batch(broker, "t", 0, batch_of_one(as_bytes(key), bytes)), ErrorCode::none);
 }
 
-// Runs two rounds with new records to clean for each: only the second may remove a tombstone that the first has seen.
+// Runs two cleaning rounds, each with new dirty records. A tombstone survives the first round that sees it.
 task<void> clean_twice(TestBroker& broker) {
   for (int i = 0; i < 2; ++i) {
     co_await put(broker, "other", "value");
@@ -23,9 +23,9 @@ task<void> clean_twice(TestBroker& broker) {
   }
 }
 
-// Writes a record at offset 0 and its tombstone at 1, moves the log start behind both, and compacts. The second round
-// removes the tombstone. The record may stay in the file, because rounds ignore keys below the log start. If the log
-// start then moved back, the record would be visible for good.
+// Writes a record at offset 0 and its tombstone at 1, advances the log start offset past both, and compacts. The second
+// round removes the tombstone. The record may stay in the file, because the cleaner ignores keys below the log start
+// offset. If that offset then moved backward, the record would reappear permanently.
 task<void> clean_above_the_log_start(TestBroker& broker, bool& is_begun) {
   co_await create(broker, "t", 1,
                   {{"cleanup.policy", "compact,delete"},
@@ -54,8 +54,8 @@ task<void> check_victim(TestBroker& broker) {
       << "the record outlived its tombstone; the log starts at " << log.log_start_offset().value();
 }
 
-// Cuts the power after `checkpoints` checkpoint files have been replaced since the tombstone was written. False: the
-// test ended before that.
+// Simulates a power loss once `checkpoints` checkpoint files have been replaced since the tombstone was written.
+// Returns false if the scenario finished first.
 bool crash_after(uint64_t seed, int checkpoints) {
   Machine machine(seed, 1);
   bool is_begun = false;
@@ -83,7 +83,7 @@ bool crash_after(uint64_t seed, int checkpoints) {
   return !is_over;
 }
 
-TEST(CleanerCheckpoints, a_record_never_outlives_its_tombstone_after_a_power_cut) {
+TEST(CleanerCheckpoints, record_never_outlives_its_tombstone_after_power_loss) {
   for (uint64_t seed = 0; seed < 2 && !testing::Test::HasFailure(); ++seed) {
     int checkpoints = 1;
     for (bool goes_on = true; goes_on && !testing::Test::HasFailure(); ++checkpoints) {

@@ -11,7 +11,7 @@ storage::OffsetMapLimits CleanerSettings::map_limits() const {
 
 uint32_t CleanerSettings::block_bytes() const {
   constexpr uint64_t min_bytes = 64U << 10;
-  constexpr uint64_t max_bytes = 4U << 20;  // a worker processes a block without a pause
+  constexpr uint64_t max_bytes = 4U << 20;  // a worker processes a block without yielding
   return static_cast<uint32_t>(std::clamp(io_buffer_bytes / static_cast<uint64_t>(workers) / 2, min_bytes, max_bytes));
 }
 

@@ -1,4 +1,4 @@
-// The log.cleaner.* keys. All except log.cleaner.enable may change while the node runs.
+// The log.cleaner.* configs. All except log.cleaner.enable are dynamic.
 #pragma once
 
 #include "metadata/config/effective_config.h"
@@ -17,7 +17,7 @@ struct CleanerSettings {
   // One worker's share.
   [[nodiscard]] storage::OffsetMapLimits map_limits() const;
   [[nodiscard]] uint32_t block_bytes() const;
-  // Bytes that a worker reads before it waits for the I/O limit.
+  // Bytes that a worker reads between two checks of the I/O throttle.
   [[nodiscard]] uint64_t turn_bytes() const;
 };
 

@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::string_view clock_file = ".moldau_clock";
 constexpr int64_t write_interval_ms = 3'600'000;
-constexpr int looks_until_put_back = 24;              // one each hour
+constexpr int looks_until_put_back = 24;              // one check per hour
 constexpr int64_t believed_downtime_ms = 86'400'000;  // after a reboot
 
 std::string_view value_of(std::string_view text, std::string_view key) {
@@ -40,14 +40,14 @@ ClockWatch::ClockWatch(runtime::Environment& environment, runtime::TrustedClock&
 
 task<void> ClockWatch::start() {
   const auto text = co_await runtime::read_file(environment_.files(), path_, 4096);
-  // What the wall clock said while the file was read is not what is judged now.
+  // The wall clock may have changed while the file was being read, so start from a fresh reading.
   clock_.trust(environment_.wall_clock_ms(), environment_.uptime_ms());
   if (text)
     take(without_checksum(as_text(*text)).value_or(""));
   else if (text.error().error_number != ENOENT)
     log_warning("{}", text.error().message());
-  written_at_ms_ = environment_.uptime_ms() - write_interval_ms;  // with the first look
-  // Where there is none, a clock that jumps before the first look would be the next process's truth.
+  written_at_ms_ = environment_.uptime_ms() - write_interval_ms;  // so that the first check writes the file
+  // Create a missing file now, or the next process would trust a clock that jumped before the first check.
   const bool accepted = accept_if_synchronized();
   if (accepted || (!text && text.error().error_number == ENOENT)) co_await write();
   tell();
@@ -56,16 +56,16 @@ task<void> ClockWatch::start() {
 void ClockWatch::take(std::string_view written) {
   const auto wall_ms = number_in(value_of(written, "wall.ms="));
   const auto uptime_ms = number_in(value_of(written, "uptime.ms="));
-  if (!wall_ms || !uptime_ms) return log_warning("{} cannot be read; the clock is taken as it is", path_);
+  if (!wall_ms || !uptime_ms) return log_warning("{} cannot be read; trusting the current wall clock", path_);
   const std::string_view boot_id = value_of(written, "boot.id=");
   if (!boot_id.empty() && boot_id == environment_.boot_id()) return clock_.trust(*wall_ms, *uptime_ms);
-  // Since then at least the time has passed which the machine is up.
+  // The machine has rebooted, so at least its current uptime has elapsed since the file was written.
   const int64_t since_ms = clock_.steady_ms() - (*wall_ms + environment_.uptime_ms());
   if (since_ms < 0 || since_ms > believed_downtime_ms) clock_.trust(*wall_ms, 0);
 }
 
-// The time that the host of a virtual machine slept is missing from the uptime, and so is that of a machine that was
-// off.
+// Uptime excludes the time during which the machine was off or a VM's host was suspended, so that time looks like a
+// jump.
 bool ClockWatch::accept_if_synchronized() {
   const int64_t ahead_ms = clock_.ahead_ms();
   if (ahead_ms == 0 || !environment_.is_clock_synchronized()) return false;
@@ -81,9 +81,9 @@ void ClockWatch::tell() {
   is_ahead_ = ahead_ms > 0;
   if (!is_ahead_) return log_info("clock accepted; time-based retention resumes");
   log_warning(
-      "the clock is {} s ahead of the time that has passed. Until the system reports it as synchronized, nothing is "
-      "deleted because of that time. If the clock is wrong, correct it; if it is right, confirm it: "
-      "moldau cluster config --set moldau.retention.clock.jump.max.ms={}",
+      "the clock is {} s ahead of the measured elapsed time. Time-based retention ignores this jump until the system "
+      "reports the clock as synchronized. If the clock is wrong, correct it; if it is right, confirm it: moldau "
+      "cluster config --set moldau.retention.clock.jump.max.ms={}",
       ahead_ms / 1000, ahead_ms + believed_downtime_ms);
 }
 
@@ -92,7 +92,7 @@ task<void> ClockWatch::look() {
   const bool accepted = accept_if_synchronized();
   tell();
   if (!accepted && was_ahead == is_ahead_ && environment_.uptime_ms() - written_at_ms_ < write_interval_ms) co_return;
-  // One that was put back may come back as far, as on a machine that asks the network for the time only after a while.
+  // A clock that was set back may jump forward again, e.g. on a machine that syncs with NTP only some time after boot.
   const bool is_behind = clock_.steady_ms() - environment_.wall_clock_ms() > std::max<int64_t>(clock_.bound_ms(), 0);
   looks_behind_ = is_behind ? looks_behind_ + 1 : 0;
   if (!is_behind || looks_behind_ >= looks_until_put_back) clock_.follow();

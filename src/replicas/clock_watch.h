@@ -1,9 +1,9 @@
-// ClockWatch: keeps Broker::clock, the time by which things grow old, through restarts, accepts a jump of the wall
-// clock once the system reports the clock as synchronized, and logs a jump that nobody has confirmed.
+// ClockMonitor: persists Replicas::clock, the clock used for retention and expiration, across restarts. It accepts a
+// wall clock jump once the system reports the clock as synchronized, and logs a warning about an unconfirmed jump.
 //
-// Owned by the node, on shard 0. It writes what the clocks say to `.moldau_clock` in the metadata directory now and
-// then and at a stop. Within one boot of the machine that tells a jump from time that has passed; after a reboot up to
-// a day without the machine is accepted. docs/internals/clocks.md.
+// Owned by the node, on shard 0. It writes the wall clock and uptime to `.moldau_clock` in the metadata directory
+// periodically and at shutdown. Within one boot, this distinguishes a clock jump from elapsed time; after a reboot, up
+// to a day of downtime is accepted. See docs/internals/clocks.md.
 #pragma once
 
 #include <string>
@@ -17,15 +17,15 @@ class ClockWatch {
  public:
   ClockWatch(runtime::Environment& environment, runtime::TrustedClock& clock, std::string directory);
 
-  // Before a log is opened.
+  // Call before any log is opened.
   [[nodiscard]] runtime::task<void> start();
-  // Every few seconds.
+  // Call every few seconds.
   [[nodiscard]] runtime::task<void> look();
   [[nodiscard]] runtime::task<void> write();
 
  private:
   void take(std::string_view written);
-  // Whether it took over a wall clock that had jumped ahead.
+  // Returns whether a forward jump of the wall clock was accepted.
   bool accept_if_synchronized();
   void tell();
 

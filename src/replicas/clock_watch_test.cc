@@ -17,12 +17,12 @@ using runtime::simulated::World;
 constexpr int64_t hour_ms = 3'600'000;
 constexpr int64_t day_ms = 24 * hour_ms;
 
-// A machine on which a node runs, is killed and starts again, and whose clock is set as one likes.
+// A simulated machine with an adjustable clock, on which a node can run, crash and restart.
 struct ClockedMachine {
   World world{1};
   Node& node = world.add_node("node");
 
-  // Starts, looks at the clock (and so writes it down), and ends. How far ahead it is held to be.
+  // Starts, checks the clock (which persists it), and exits. Returns the detected forward jump in ms.
   int64_t run() {
     int64_t ahead_ms = -1;
     world.boot(node, [&ahead_ms](Environment& environment) -> task<void> {
@@ -44,13 +44,13 @@ struct ClockedMachine {
   void jump(int64_t by_ms) { node.clock_offset_ms += by_ms; }
 };
 
-TEST(ClockWatch, believes_the_clock_of_a_first_start) {
+TEST(ClockMonitor, trusts_the_clock_on_first_startup) {
   ClockedMachine machine;
   machine.jump(1000 * day_ms);
   EXPECT_EQ(machine.run(), 0);
 }
 
-TEST(ClockWatch, knows_a_jump_after_a_first_run_that_was_shorter_than_until_its_first_look) {
+TEST(ClockMonitor, detects_jump_when_first_run_exits_before_its_first_check) {
   ClockedMachine machine;
   machine.world.boot(machine.node, [](Environment& environment) -> task<void> {
     EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
@@ -63,17 +63,17 @@ TEST(ClockWatch, knows_a_jump_after_a_first_run_that_was_shorter_than_until_its_
   EXPECT_NEAR(static_cast<double>(machine.run()), 2 * hour_ms, 1000);
 }
 
-TEST(ClockWatch, knows_a_jump_between_two_runs_of_one_boot) {
+TEST(ClockMonitor, detects_jump_between_restarts_without_reboot) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
   machine.jump(2 * hour_ms);
   EXPECT_NEAR(static_cast<double>(machine.run()), 2 * hour_ms, 1000);
-  EXPECT_NEAR(static_cast<double>(machine.run()), 2 * hour_ms, 1000) << "a restart confirms nothing";
+  EXPECT_NEAR(static_cast<double>(machine.run()), 2 * hour_ms, 1000) << "a restart does not confirm the jump";
   machine.jump(-2 * hour_ms);
   EXPECT_EQ(machine.run(), 0);
 }
 
-TEST(ClockWatch, believes_some_time_without_the_machine) {
+TEST(ClockMonitor, accepts_limited_downtime_after_reboot) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
   machine.jump(12 * hour_ms);
@@ -84,8 +84,8 @@ TEST(ClockWatch, believes_some_time_without_the_machine) {
   EXPECT_NEAR(static_cast<double>(machine.run()), 10 * day_ms, 10'000);
 }
 
-// A virtual machine whose host slept: its uptime stood still, and a time service set its clock afterwards.
-TEST(ClockWatch, accepts_a_jump_once_the_system_reports_the_clock_as_synchronized) {
+// A VM whose host was suspended: its uptime did not advance, and a time service corrected its clock afterward.
+TEST(ClockMonitor, accepts_a_jump_once_the_system_reports_the_clock_as_synchronized) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
   machine.jump(9 * hour_ms);
@@ -96,7 +96,7 @@ TEST(ClockWatch, accepts_a_jump_once_the_system_reports_the_clock_as_synchronize
   EXPECT_EQ(machine.run(), 0) << "the accepted time is remembered";
 }
 
-TEST(ClockWatch, accepts_a_jump_while_the_node_runs) {
+TEST(ClockMonitor, accepts_a_jump_while_the_node_runs) {
   ClockedMachine machine;
   int64_t before_ms = -1;
   int64_t after_ms = -1;
@@ -119,7 +119,7 @@ TEST(ClockWatch, accepts_a_jump_while_the_node_runs) {
   EXPECT_EQ(after_ms, 0);
 }
 
-TEST(ClockWatch, judges_the_clock_once_where_it_is_set_right_during_the_start) {
+TEST(ClockMonitor, uses_one_clock_reading_when_clock_is_corrected_during_startup) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
   machine.jump(30 * hour_ms);
@@ -137,7 +137,7 @@ TEST(ClockWatch, judges_the_clock_once_where_it_is_set_right_during_the_start) {
   EXPECT_NEAR(static_cast<double>(ahead_ms), 30 * hour_ms, 1000);
 }
 
-TEST(ClockWatch, a_machine_that_begins_in_the_past_does_not_jump_when_it_finds_the_present) {
+TEST(ClockMonitor, correcting_a_clock_that_booted_in_the_past_is_not_a_jump) {
   ClockedMachine machine;
   EXPECT_EQ(machine.run(), 0);
   machine.jump(-10'000 * day_ms);

@@ -13,14 +13,14 @@ using runtime::task;
 static task<void> flush_all(ReplicaShard& shard) {
   for (auto& [directory, commits] : shard.commits) co_await commits.stop();
   for (const auto& [key, partition] : shard.partitions) {
-    MOLDAU_ASSERT_MSG(!shard.opening.is_locked(), "the metadata changes while the logs are closed");
+    MOLDAU_ASSERT_MSG(!shard.opening.is_locked(), "metadata must not change while logs are being closed");
     storage::Log& log = partition->log();
     if (log.is_offline()) {
       co_await log.abandon();
     } else if (const auto flushed = co_await log.flush(); !flushed) {
       log_error("{}", flushed.error().message);
     } else if (!MOLDAU_MUTANT("final-snapshot-unsealed")) {
-      (void)co_await log.take_producer_snapshot();  // for the final seal; closing tries again, and reports a failure
+      (void)co_await log.take_producer_snapshot();  // for the final seal; close() retries and reports any failure
     }
   }
   for (const auto& [key, future] : shard.futures) {

@@ -1,11 +1,11 @@
-// Closes the logs of this node in a clean shutdown.
+// Closes this node's logs at shutdown.
 #pragma once
 
 #include "replicas/replicas.h"
 
 namespace moldau::replicas {
 
-// Flushes every log, writes the last checkpoints and closes the logs. Nothing may use a partition during or after the
+// Flushes every log, writes the final checkpoints and closes the logs. No partition may be used during or after the
 // call.
 [[nodiscard]] runtime::task<void> close_logs(Replicas& replicas, bool is_clean);
 

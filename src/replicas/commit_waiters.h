@@ -1,5 +1,5 @@
-// CommitWaiters: requests that wait for the high watermark, in the order of the offsets that they wait for. An advance
-// wakes only those that it completes.
+// CommitWaiters: requests waiting for the high watermark, ordered by their required offset. When the high watermark
+// advances, only the requests that it satisfies are woken.
 //
 // Owned by a partition, on its shard.
 #pragma once
@@ -15,10 +15,10 @@ namespace moldau::replicas {
 
 class CommitWaiters {
  public:
-  // Returns none once the high watermark has reached `end`, the error of end_all(), or request_timed_out.
+  // Returns NONE once the high watermark has reached `end`, the error passed to fail_all(), or REQUEST_TIMED_OUT.
   [[nodiscard]] runtime::task<protocol::ErrorCode> wait(Offset end, int64_t deadline_us);
   void reached(Offset high_watermark);
-  // Ends all waits, because the high watermark will not get there under this leader.
+  // Fails all waiters. Used when the high watermark can no longer reach their offsets under this leader.
   void end_all(protocol::ErrorCode error);
 
  private:

@@ -12,7 +12,7 @@ task<void> CordonedDirectories::broker_settings_changed(const metadata::Metadata
   const metadata::ConfigMap config = replicas_.effective_config(image);
   std::vector<std::string> named;
   if (image.metadata_version().has_cordoned_log_dirs()) named = metadata::cordoned_log_dirs(config);
-  // The setting spells them as log.dirs does, where they may be relative.
+  // The config uses the same spelling as log.dirs, where paths may be relative.
   const std::vector<std::string> spelled = metadata::named_log_dirs(config);
   const std::vector<std::string>& paths = replicas_.config.logs.log_dirs;
   for (size_t i = 0; i < std::min(spelled.size(), paths.size()); ++i) std::ranges::replace(named, spelled[i], paths[i]);
@@ -27,7 +27,7 @@ task<void> CordonedDirectories::broker_settings_changed(const metadata::Metadata
     log_info("log directory {} is {}", directory->path(),
              is_cordoned ? "cordoned: it accepts no new partitions" : "no longer cordoned");
   }
-  // Report in the background: the controller answers only after this call has returned and the image is applied.
+  // Report in the background: the controller responds only after this call has returned and the image is applied.
   if (reports_ && has_changed) reporting_.spawn(report());
   return runtime::ready();
 }

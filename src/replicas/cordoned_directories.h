@@ -2,7 +2,7 @@
 // reports them to the controller. If all directories of a broker are cordoned, the controller creates no partitions
 // there. Existing partitions are still served.
 //
-// Owned by the node, on shard 0. The key may change while the node runs.
+// Owned by the node, on shard 0. The config is dynamic.
 #pragma once
 
 #include "replicas/lifecycle.h"
@@ -14,7 +14,7 @@ class CordonedDirectories final : public Subscriber {
  public:
   CordonedDirectories(Replicas& replicas, Lifecycle& lifecycle) : replicas_(replicas), lifecycle_(lifecycle) {}
 
-  // Applies the current value of the key. Below metadata.version 4.3-IV0 no directory is cordoned.
+  // Applies the current value of the config. Below metadata.version 4.3-IV0 no directory is cordoned.
   runtime::task<void> broker_settings_changed(const metadata::MetadataImage& image) override;
   // Reports every change from now on. Until then the heartbeat that unfences the broker reports the state.
   void start() { reports_ = true; }

@@ -1,4 +1,4 @@
-// cordoned.log.dirs: where new partitions go, and which requests are refused.
+// cordoned.log.dirs: where new partitions are placed, and which requests are rejected.
 #include "replicas/log_directories_for_test.h"
 
 namespace moldau::replicas {
@@ -12,7 +12,7 @@ struct Changed {
   std::string message;
 };
 
-// Sets cordoned.log.dirs, or deletes it if `value` is null. The change is in force with the response.
+// Sets cordoned.log.dirs, or deletes it if `value` is null. The change has taken effect when the response arrives.
 task<Changed> cordon(TestBroker& broker, std::optional<std::string> value, std::string node = "1") {
   protocol::IncrementalAlterConfigsRequest request;
   auto& resource = request.resources.emplace_back();
@@ -44,7 +44,7 @@ task<std::string> cordoned(TestBroker& broker, int16_t version = 5) {
   co_return paths;
 }
 
-TEST(CordonedDirectories, accept_no_new_partitions_and_keep_their_old_ones) {
+TEST(CordonedDirectories, accept_no_new_partitions_but_keep_existing_ones) {
   Machine machine;
   const Story checks = [](TestBroker& broker) -> task<void> {
     EXPECT_EQ(co_await cordoned(broker), "/b");
@@ -71,7 +71,7 @@ TEST(CordonedDirectories, accept_no_new_partitions_and_keep_their_old_ones) {
   });
 }
 
-TEST(CordonedDirectories, refuse_new_topics_if_all_are_cordoned) {
+TEST(CordonedDirectories, reject_new_topics_if_all_are_cordoned) {
   Machine machine;
   std::vector<std::string> overrides = two_directories;
   overrides.push_back("cordoned.log.dirs=*");
@@ -98,7 +98,7 @@ TEST(CordonedDirectories, must_be_listed_in_log_dirs) {
       EXPECT_EQ(changed.error, ErrorCode::invalid_request) << value;
       EXPECT_NE(changed.message.find("cordoned.log.dirs"), std::string::npos) << changed.message;
     }
-    EXPECT_EQ((co_await cordon(broker, "/a", "")).error, ErrorCode::invalid_request) << "for all brokers";
+    EXPECT_EQ((co_await cordon(broker, "/a", "")).error, ErrorCode::invalid_request) << "as a cluster-wide default";
     EXPECT_EQ(co_await cordoned(broker), "");
   });
 }

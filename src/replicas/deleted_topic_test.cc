@@ -1,4 +1,4 @@
-// Deletes a topic with many partitions: clients do not wait for its files, and the log directories are synced once.
+// Deleting a topic with many partitions: clients do not wait for the file operations, and directory syncs are batched.
 #include "replicas/log_directories_for_test.h"
 
 namespace moldau::replicas {
@@ -6,7 +6,7 @@ namespace {
 
 constexpr int32_t partitions = 100;
 
-// How often something was done to the log directories.
+// Counts of operations on the log directories.
 struct Done {
   int renames = 0;  // of deleted partitions
   int syncs = 0;
@@ -19,7 +19,7 @@ void count_in(Machine& machine, Done& done) {
   });
 }
 
-TEST(DeletedTopic, is_gone_before_its_files_are_set_aside) {
+TEST(DeletedTopic, disappears_before_its_directories_are_renamed) {
   Machine machine;
   Done done;
   count_in(machine, done);
@@ -28,7 +28,7 @@ TEST(DeletedTopic, is_gone_before_its_files_are_set_aside) {
     co_await delete_topic(broker, "t");
     EXPECT_LT(done.renames, partitions);
     EXPECT_EQ(co_await produce(broker, "t", 0, "value"), ErrorCode::unknown_topic_or_partition);
-    // A topic that takes its name has to wait for them.
+    // A new topic with the same name must wait for the renames.
     co_await create(broker, "t", partitions);
     EXPECT_EQ(done.renames, partitions);
     for (int32_t i = 0; i < partitions; ++i) EXPECT_NE(find(broker, "t", i), nullptr);
@@ -36,7 +36,7 @@ TEST(DeletedTopic, is_gone_before_its_files_are_set_aside) {
   machine.world.set_trace_sink(nullptr);
 }
 
-TEST(DeletedTopic, costs_few_syncs) {
+TEST(DeletedTopic, batches_directory_syncs) {
   Machine machine;
   Done done;
   count_in(machine, done);

@@ -10,7 +10,7 @@ namespace moldau::replicas {
 using protocol::ErrorCode;
 using runtime::task;
 
-static constexpr size_t max_assignments = 2250;  // in one request, as in Kafka
+static constexpr size_t max_assignments = 2250;  // per request, as in Kafka
 static constexpr int64_t retry_ms = 1000;
 
 task<void> DirectoryAssignments::opened(ReplicaShard&, Partition& partition, const metadata::Partition& described) {
@@ -77,8 +77,8 @@ task<bool> DirectoryAssignments::send() {
   }
   const auto response = co_await controller_.ask(security::Authorized::as_node(), std::move(request), 0);
   if (response.error_code != ErrorCode::none) co_return false;
-  // Ignore errors of single partitions: their topic was deleted, or this node no longer has the replica. Keep an entry
-  // if the partition moved again during the request.
+  // Ignore partition-level errors: the topic was deleted, or this node no longer hosts the replica. Keep an entry if
+  // the partition moved again while the request was in flight.
   for (const auto& [key, directory] : sent)
     if (const auto found = waiting_.find(key); found != waiting_.end() && found->second == directory)
       waiting_.erase(found);

@@ -1,8 +1,8 @@
-// DirectoryAssignments: reports the log directory of a replica to the controller if the metadata names another one or
-// none (KIP-858).
+// DirectoryAssignments: reports a replica's log directory to the controller if the assignment in the metadata is
+// different or missing (KIP-858).
 //
-// Owned by the node, on shard 0. Noted assignments are sent in the background, batched into one request, and sent again
-// if the request fails. Kafka: AssignmentsManager.
+// Owned by the node, on shard 0. Queued assignments are sent in the background, batched into one AssignReplicasToDirs
+// request, and retried if the request fails. Kafka: AssignmentsManager.
 #pragma once
 
 #include <unordered_map>
@@ -21,10 +21,10 @@ class DirectoryAssignments final : public Subscriber {
 
   // Queues a report that the replica's log is in the directory with this id.
   void note(PartitionKey key, Uuid directory);
-  // Sends the queued assignments. False: the controller did not accept them, and they stay queued.
+  // Sends the queued assignments. Returns false if the request failed, in which case they stay queued.
   [[nodiscard]] runtime::task<bool> send();
   [[nodiscard]] bool has_queued() const { return !waiting_.empty(); }
-  // Ends the background task. send() still works.
+  // Stops the background task. send() still works.
   [[nodiscard]] runtime::task<void> stop();
 
  private:

@@ -33,8 +33,7 @@ void collect(const storage::Log& log, SealsByDirectory& into) {
       {.topic = log.topic(), .partition = log.partition(), .topic_id = *log.topic_id(), .log = log.seal()});
 }
 
-// Includes copies that are being moved to another directory. Their checkpoint entries have the partition's own name, as
-// in Kafka.
+// Includes future logs. As in Kafka, their checkpoint entries use the plain topic and partition.
 SealsByDirectory collect_all_of(const ReplicaShard& shard) {
   SealsByDirectory all;
   for (const auto& [key, partition] : shard.partitions) {
@@ -45,8 +44,8 @@ SealsByDirectory collect_all_of(const ReplicaShard& shard) {
   return all;
 }
 
-// Keeps the checkpoint entries of logs that could not be opened. Without its log start, such a log would show deleted
-// records again once it can be opened.
+// Keeps the checkpoint entries of logs that could not be opened. Without its log start offset, such a log would expose
+// deleted records again once it can be opened.
 void keep_unopened(const LogDir& directory, Checkpointed& entries) {
   if (std::ranges::all_of(directory.found, [](const auto& one) { return one.second == LogDir::Found::opened; })) return;
   for (const storage::FoundPartition& found : directory.files->found()) {
@@ -70,7 +69,7 @@ void keep_unopened(const LogDir& directory, Checkpointed& entries) {
   std::ranges::sort(entries.seals, {}, name_of);
 }
 
-// Sorts once for all files, and only pointers: this runs every few seconds, also for idle partitions.
+// Sorts once for all checkpoint files, and sorts only pointers: this runs every few seconds, even for idle partitions.
 Checkpointed merge_seals(std::vector<SealsByDirectory>& of_shards, const std::string& path) {
   std::vector<storage::SealEntry*> sorted;
   for (SealsByDirectory& of_shard : of_shards)
@@ -130,7 +129,7 @@ task<void> write_seals(Replicas& replicas, ByDirectory& all, bool is_final) {
   }
 }
 
-// The entry of a partition in a checkpoint that is sorted by name; at most one.
+// Finds a partition's entry in a checkpoint sorted by name. The range has at most one element.
 std::ranges::subrange<Offsets::const_iterator> entry_of(const Offsets& offsets, const WantedLog& wanted) {
   return std::ranges::equal_range(offsets, std::tie(wanted.topic, wanted.partition), {}, name_of);
 }
@@ -141,7 +140,7 @@ bool is_in_a_checkpoint(const LogDir& directory, const WantedLog& wanted) {
                              [&](const Offsets* written) { return !entry_of(*written, wanted).empty(); });
 }
 
-// Takes one partition out of a checkpoint on disk. `written` is what stands there.
+// Removes one partition from a checkpoint file. `written` is the file's current content.
 template <class Write>
 task<storage::log_result<>> rewrite_without(storage::LogDirectory& directory, Offsets& written, const WantedLog& wanted,
                                             Write write) {
@@ -159,8 +158,8 @@ task<storage::log_result<>> rewrite_without(storage::LogDirectory& directory, Of
 task<storage::log_result<LogDir*>> DirectorySet::place(Replicas& replicas, const WantedLog& wanted) {
   LogDir* home = place_new(wanted);
   if (home == nullptr) co_return home;
-  // Thousands of partitions may be created again together. The first one makes the checkpoints forget all that are
-  // gone, or each would rewrite them.
+  // Thousands of partitions may be recreated together. The first one purges all deleted partitions from the
+  // checkpoints; otherwise each would rewrite the files.
   if (wanted.is_new && is_in_a_checkpoint(*home, wanted)) co_await forget_deleted_partitions(replicas);
   const auto forgotten = co_await forget_checkpoints(*home, wanted);
   if (forgotten) co_return home;
@@ -187,7 +186,7 @@ task<storage::log_result<>> DirectorySet::forget_checkpoints(LogDir& directory, 
   const auto forget = [&](Offsets& written, auto write) {
     return rewrite_without(*directory.files, written, wanted, write);
   };
-  // During a start, the entry is the evidence that a log is missing.
+  // Keep the seal entry during startup, when it is the evidence that a log is missing.
   if (const auto* sealed = directory.written_seal.find(wanted.topic, wanted.partition);
       sealed != nullptr && sealed->topic_id == wanted.topic_id && !loading_) {
     storage::DirectorySeal seal = directory.written_seal;

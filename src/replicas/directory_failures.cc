@@ -16,7 +16,7 @@ void DirectoryFailures::attach() {
   // The callback runs on the shard whose write has failed.
   replicas_.directories->on_failure([this](LogDir& directory) {
     replicas_.first_shard().shard.post([this, alive = std::weak_ptr(alive_), &directory] {
-      if (!alive.expired()) failed(directory);  // expired: the node has stopped meanwhile
+      if (!alive.expired()) failed(directory);  // expired if the node has shut down since
     });
   });
 }

@@ -1,8 +1,9 @@
-// DirectoryFailures: reacts when a log directory fails while the node runs. It fails the requests that wait for the
-// directory's partitions, ends moves from and to it, and reports it to the controller, which elects other leaders.
+// DirectoryFailures: handles log directory failures at runtime. It fails the requests waiting on the directory's
+// partitions, aborts replica moves from and to it, and reports it to the controller, which elects new leaders
+// (KIP-858).
 //
-// As in Kafka, the node ends if the failed directory holds the metadata or is the last one, or if the report does not
-// reach the controller within log.dir.failure.timeout.ms.
+// As in Kafka, the node shuts down if the failed directory holds the metadata log or was the last one online, or if the
+// report does not reach the controller within log.dir.failure.timeout.ms.
 //
 // Owned by the node, on shard 0.
 #pragma once
@@ -20,7 +21,7 @@ struct LogDir;
 
 class DirectoryFailures {
  public:
-  // `end_node` is called with the reason, a sentence, if the node cannot continue.
+  // `shut_down_node` is called with a human-readable reason if the node cannot continue.
   DirectoryFailures(Replicas& replicas, ReplicaMover& mover, DirectoryAssignments& assignments, Lifecycle& lifecycle,
                     std::function<void(const std::string&)> end_node)
       : replicas_(replicas),

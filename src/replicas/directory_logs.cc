@@ -1,5 +1,5 @@
-// Finds or creates the log of a replica: searches the log directories, resolves duplicates and copies that an
-// interrupted move has left, and chooses the directory of a new log.
+// Finds or creates a replica's log: searches the log directories, resolves duplicates and future logs left by an
+// interrupted move, and chooses the directory for a new log.
 #include "base/log.h"
 #include "base/mutant.h"
 #include "metadata/image.h"
@@ -15,8 +15,8 @@ using storage::log_result;
 using storage::PartitionDirectoryKind;
 using LogPtr = std::unique_ptr<Log>;
 
-// The directories that contain a log with the partition's own name. There are two if the node stopped while it swapped
-// in a moved log.
+// The directories that contain a current (not future) log of the partition. There are two if the node stopped while
+// promoting a future log.
 task<std::vector<LogDir*>> DirectorySet::holders_of(const std::string& name) {
   std::vector<LogDir*> holders;
   const bool loading = loading_.load(std::memory_order_acquire);
@@ -64,18 +64,20 @@ task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const Wanted
   auto log = co_await Log::open(std::move(options), &report);
   if (!log && log.error().code != ErrorCode::inconsistent_topic_id && log.error().io_error_number == 0 &&
       wanted.has_leader && !directory.is_offline()) {
-    log_error("{}: the log cannot be opened, so it is replicated again from the leader: {}", name, log.error().message);
+    log_error("{}: the log cannot be opened and will be replicated again from the leader: {}", name,
+              log.error().message);
     log.error().code = ErrorCode::inconsistent_topic_id;
   }
   if (!log && log.error().code == ErrorCode::inconsistent_topic_id) {
-    // Else the log belongs to an earlier topic with this name, which was deleted while the directory was offline.
+    // The log is unreadable (see above), or belongs to an earlier topic with this name that was deleted while the
+    // directory was offline.
     mark(LogDir::Found::opened);
     --directory.partitions;
     co_await set_aside(directory, name, wanted.topic, wanted.partition);
     co_return log;
   }
   if (!log) {
-    // This log was not recovered, so the next clean stop must not mark the directory as clean.
+    // This log was not recovered, so the next clean shutdown must not mark the directory as clean.
     directory.files->health()->need_recovery();
     co_return log;
   }
@@ -86,7 +88,7 @@ task<log_result<LogPtr>> DirectorySet::open_in(ReplicaShard& shard, const Wanted
   co_return log;
 }
 
-// Chooses between two logs with the partition's own name, and deletes the other or renames it to "-stray".
+// Chooses between two current logs of the same partition, and deletes the other or renames it to "-stray".
 task<LogPtr> DirectorySet::one_of_two(ReplicaShard& shard, const WantedLog& wanted, LogPtr one, LogPtr other) {
   const LogDir* assigned = find(wanted.directory);
   const storage::ChoiceOfTwo choice =
@@ -102,7 +104,7 @@ task<LogPtr> DirectorySet::one_of_two(ReplicaShard& shard, const WantedLog& want
     co_await delete_log(shard, std::move(left));
     co_return one;
   }
-  log_error("{} has records that {} lacks: it is renamed, not deleted", left->directory(), one->directory());
+  log_error("{} has records that {} lacks: renaming it instead of deleting it", left->directory(), one->directory());
   const std::string name = left->directory().substr(left->directory().rfind('/') + 1);
   LogDir* directory = find(left->log_dir());
   co_await left->abandon();
@@ -111,7 +113,7 @@ task<LogPtr> DirectorySet::one_of_two(ReplicaShard& shard, const WantedLog& want
   co_return one;
 }
 
-// Null: no online directory has a log of this partition.
+// Returns null if no online directory has a log for this partition.
 task<log_result<LogPtr>> DirectorySet::open_found(ReplicaShard& shard, const WantedLog& wanted,
                                                   const std::string& name) {
   LogPtr taken;
@@ -128,7 +130,7 @@ task<log_result<LogPtr>> DirectorySet::open_found(ReplicaShard& shard, const Wan
   co_return taken;
 }
 
-// Opens the copy that an interrupted move has left; null if there is none.
+// Opens the future log left by an interrupted move. Returns null if there is none.
 task<LogPtr> DirectorySet::open_future(ReplicaShard& shard, const WantedLog& wanted, const std::string& name) {
   if (!loading_.load(std::memory_order_acquire)) co_return nullptr;
   LogPtr taken;
@@ -140,12 +142,12 @@ task<LogPtr> DirectorySet::open_future(ReplicaShard& shard, const WantedLog& wan
     auto log = co_await open_in(shard, copy, *directory, found->second);
     if (!log) {
       if (log.error().code != ErrorCode::inconsistent_topic_id)
-        log_error("cannot continue an interrupted move: cannot open the copy {}/{}: {}", directory->path(),
+        log_error("cannot resume an interrupted replica move: cannot open future log {}/{}: {}", directory->path(),
                   found->second, log.error().message);
       continue;
     }
-    // With two copies Apache Kafka refuses to start. We cannot tell which is newer, but a move can continue from
-    // either.
+    // Apache Kafka fails to start if it finds two future logs. We cannot tell which is newer, but the move can resume
+    // from either.
     if (taken) co_await delete_log(shard, std::shared_ptr<Log>(std::move(taken)));
     taken = std::move(*log);
   }
@@ -161,8 +163,8 @@ task<log_result<LogPtr>> DirectorySet::make_log(ReplicaShard& shard, const Wante
     if (!wanted.directory.is_reserved_directory() && find(wanted.directory) == nullptr)
       co_return refused(
           fmt::format("it is in the log directory with id {}, which is offline or missing from log.dirs. Restore that "
-                      "directory and restart the node. If it is lost, start the brokers of the other replicas; if "
-                      "there are none, accept the loss with moldau cluster elect --unclean",
+                      "directory and restart the node. If it is lost, start the brokers that host the other replicas; "
+                      "if there are none, accept the data loss with moldau cluster elect --unclean",
                       wanted.directory));
     const LogDir* assigned = find(wanted.directory);
     if (assigned != nullptr ? assigned->is_offline() : any_offline())
@@ -201,8 +203,8 @@ task<log_result<LogPtr>> DirectorySet::open_log(ReplicaShard& shard, WantedLog w
       co_await future->abandon();  // the original may be in the offline directory
     } else {
       log_error(
-          "the log of {} is missing: using {} instead, the copy of an unfinished move. Records from offset {} on, if "
-          "there were any, are lost",
+          "the log of {} is missing: using future log {} from an unfinished replica move instead. Any records from "
+          "offset {} onward are lost",
           name, future->directory(), future->log_end_offset());
       MOLDAU_CO_CHECK(co_await future->rename_directory(name));
       MOLDAU_CO_CHECK(co_await future->sync_name());

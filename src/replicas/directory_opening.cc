@@ -1,4 +1,5 @@
-// Opening a node's directories: which can be used, whether they are this node's, and formatting those that are new.
+// Opens a node's log directories: determines which are usable, verifies that they belong to this node, and formats new
+// ones.
 #include <cerrno>
 #include <ranges>
 #include <utility>
@@ -13,13 +14,13 @@ namespace moldau::replicas {
 using runtime::task;
 using Outcome = result<void, std::string>;
 
-// Paths of directories are held without a slash at the end.
+// Directory paths are stored without a trailing slash.
 static std::string trimmed(std::string path) {
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
   return path;
 }
 
-// A disk that cannot be read or written costs its own partitions; another process in a directory is a mistake.
+// A disk I/O error takes only that directory offline. A directory locked by another process is a configuration error.
 task<storage::log_result<std::unique_ptr<LogDir>>> DirectorySet::open_one(const std::string& path,
                                                                           bool may_be_offline) {
   auto directory = std::make_unique<LogDir>();
@@ -46,19 +47,19 @@ task<storage::log_result<std::unique_ptr<LogDir>>> DirectorySet::open_one(const 
 
 namespace {
 
-// Two spellings of one directory would be two directories to everything that follows.
+// Rejects two paths to the same directory, which the rest of the code would treat as separate directories.
 task<Outcome> refuse_repeats(runtime::FileSystem& files, const std::vector<std::string>& paths,
                              const std::string& metadata_path) {
-  std::map<std::string, std::string> spelled;  // by what it is
+  std::map<std::string, std::string> spelled;  // file identity -> configured path
   for (const std::string& given : paths) {
     const std::string path = trimmed(given);
     const auto identity = co_await files.identity(path);
-    if (!identity) continue;  // opening it will tell
+    if (!identity) continue;  // opening it will report the error
     const auto [first, is_new] = spelled.emplace(*identity, path);
     if (!is_new && first->second == path)
-      co_return fail(fmt::format("log.dirs names {} twice: name every directory once", path));
+      co_return fail(fmt::format("log.dirs lists {} twice: remove the duplicate", path));
     if (!is_new)
-      co_return fail(fmt::format("log.dirs names one directory twice, as {} and as {}: name every directory once",
+      co_return fail(fmt::format("log.dirs lists the same directory twice, as {} and as {}: remove the duplicate",
                                  first->second, path));
   }
   const auto identity = co_await files.identity(metadata_path);
@@ -66,7 +67,7 @@ task<Outcome> refuse_repeats(runtime::FileSystem& files, const std::vector<std::
   const auto same = spelled.find(*identity);
   if (same != spelled.end() && same->second != metadata_path)
     co_return fail(
-        fmt::format("metadata.log.dir: {} is the directory that log.dirs names as {}: set metadata.log.dir={}",
+        fmt::format("metadata.log.dir: {} is the directory that log.dirs lists as {}: set metadata.log.dir={}",
                     metadata_path, same->second, same->second));
   co_return Outcome{};
 }
@@ -75,20 +76,20 @@ std::string_view remedy(int error_number) {
   switch (error_number) {
     case ENOSPC:
     case EDQUOT:
-      return ": make room on that disk";
+      return ": free up space on that disk";
     case EMFILE:
     case ENFILE:
-      return ": allow more open files (`ulimit -n`)";
+      return ": raise the open file limit (`ulimit -n`)";
     case EROFS:
-      return ": mount that disk so that it can be written, or take the directory out";
+      return ": remount that disk read-write, or remove the directory from the configuration";
     case EACCES:
     case EPERM:
-      return ": let this user write there";
+      return ": give this user write permission";
     case ENOTDIR:
     case EEXIST:
-      return ": name a directory, not a file";
+      return ": specify a directory, not a file";
     case EIO:
-      return ": mend that disk, or take the directory out";
+      return ": repair that disk, or remove the directory from the configuration";
     default:
       return "";
   }
@@ -106,8 +107,8 @@ task<Outcome> DirectorySet::open_all() {
   MOLDAU_CO_CHECK(co_await refuse_repeats(environment_.files(), paths, metadata_path));
   MOLDAU_CO_CHECK(co_await look_first());
   directories_.resize(paths.size());
-  // Those that are there come first, the metadata's before the others: where it cannot be had, or another process has
-  // one of them, none is made.
+  // Open existing directories first, starting with the metadata directory. That way no directory is created if the
+  // metadata directory is unusable or another process holds a lock.
   if (co_await environment_.files().status(metadata_path)) MOLDAU_CO_CHECK(co_await open_metadata_directory());
   for (const bool are_there : {true, false}) {
     for (size_t i = 0; i < paths.size(); ++i) {
@@ -119,13 +120,14 @@ task<Outcome> DirectorySet::open_all() {
     }
   }
   if (all_offline())
-    co_return fail(fmt::format("log.dirs: none of them can be used, the last one is {}", directories_.back()->path()));
+    co_return fail(
+        fmt::format("log.dirs: no log directory is usable; the last one is {}", directories_.back()->path()));
   if (metadata_directory_ == nullptr) metadata_directory_ = find(metadata_path);
   if (metadata_directory_ == nullptr) MOLDAU_CO_CHECK(co_await open_metadata_directory());
   co_return Outcome{};
 }
 
-// In its place in log.dirs, or apart.
+// Opens it as an entry of log.dirs if it is listed there, and separately otherwise.
 task<Outcome> DirectorySet::open_metadata_directory() {
   const std::string path = trimmed(config_.logs.metadata_log_dir);
   const std::vector<std::string>& paths = config_.logs.log_dirs;
@@ -192,7 +194,7 @@ raft::FormatRequest format_request(runtime::Environment& environment, const meta
     request.voters = {only_voter(environment, config)};
   const auto self = std::ranges::find(request.voters, request.node_id, &raft::Voter::id);
   for (const std::string& path : request.directories) {
-    // The other voters know this one by the id of its metadata directory.
+    // The other voters identify this voter by its metadata directory id (KIP-853).
     const bool is_known = path == request.metadata_directory && self != request.voters.end();
     request.directory_ids[path] = is_known ? self->directory_id : runtime::random_uuid(environment);
   }
@@ -210,7 +212,7 @@ raft::FormatRequest format_request(runtime::Environment& environment, const meta
   return request;
 }
 
-// Kafka before 3.7 gave a directory no id; Kafka 3.7 and later add one at the next start, as this does.
+// Before Kafka 3.7, directories had no id. Like later Kafka versions, add one at the next startup (KIP-858).
 void add_missing_ids(runtime::Environment& environment, const metadata::NodeConfig& config,
                      const std::vector<raft::DirectoryFound>& found, raft::DirectoriesState& state,
                      std::vector<raft::FileToWrite>& to_write) {
@@ -226,7 +228,7 @@ void add_missing_ids(runtime::Environment& environment, const metadata::NodeConf
 
 }  // namespace
 
-// What would stop the start stops it before a directory is made or locked.
+// Detects fatal startup errors before any directory is created or locked.
 task<Outcome> DirectorySet::look_first() {
   runtime::FileSystem& files = environment_.files();
   const std::string metadata_path = trimmed(config_.logs.metadata_log_dir);
@@ -291,7 +293,7 @@ task<Outcome> DirectorySet::format() {
   co_return Outcome{};
 }
 
-// --- a start that is refused leaves nothing behind ---
+// --- rolling back a failed startup ---
 
 task<void> DirectorySet::note_missing(std::string path) {
   std::vector<std::string> missing;
@@ -303,13 +305,13 @@ task<void> DirectorySet::note_missing(std::string path) {
   made_.insert(made_.end(), missing.rbegin(), missing.rend());
 }
 
-// In the reverse order, so that directories are empty by then. One that others have put something into stays.
+// Removes paths in reverse order, so that directories are emptied first. A directory containing other files is kept.
 task<void> DirectorySet::take_back() {
   for (const std::string& path : std::exchange(made_, {}) | std::views::reverse) {
     const auto removed = co_await environment_.files().remove(path);
     const int why = removed ? 0 : removed.error().error_number;
     if (why != 0 && why != ENOENT && why != ENOTEMPTY && why != EEXIST)
-      log_warning("the refused start leaves {}: {}", path, removed.error().message());
+      log_warning("cannot remove {} after the failed startup: {}", path, removed.error().message());
   }
 }
 
@@ -321,7 +323,7 @@ task<result<std::unique_ptr<DirectorySet>, std::string>> DirectorySet::open(runt
   if (opened) opened = co_await set->recognise();
   if (opened && set->all_offline())
     opened =
-        fail(fmt::format("log.dirs: none of them can be used, the last one is {}", set->directories_.back()->path()));
+        fail(fmt::format("log.dirs: no log directory is usable; the last one is {}", set->directories_.back()->path()));
   if (!opened) {
     co_await set->take_back();
     co_return fail(std::move(opened.error()));

@@ -8,7 +8,7 @@ namespace moldau::replicas {
 using runtime::task;
 using storage::PartitionDirectoryKind;
 
-static constexpr size_t max_preferences = 100'000;  // for partitions that are not there
+static constexpr size_t max_preferences = 100'000;  // preferred directories of partitions that do not exist yet
 
 DirectorySet::~DirectorySet() = default;
 
@@ -60,15 +60,15 @@ int64_t DirectorySet::previous_broker_epoch() const {
 
 bool DirectorySet::was_only_killed(int64_t broker_epoch) const {
   return std::ranges::all_of(
-      directories_, [&](const auto& one) { return one->is_offline() || one->files->was_only_killed(broker_epoch); });
+      directories_, [&](const auto& dir) { return dir->is_offline() || dir->files->was_only_killed(broker_epoch); });
 }
 
 bool DirectorySet::was_sealed() const {
   return std::ranges::all_of(directories_,
-                             [](const auto& one) { return one->is_offline() || one->files->was_sealed(); });
+                             [](const auto& dir) { return dir->is_offline() || dir->files->was_sealed(); });
 }
 
-// --- where new ones go ---
+// --- placement ---
 
 void DirectorySet::prefer(const std::string& topic, int32_t partition, const LogDir& directory) {
   if (preferred_.size() < max_preferences) preferred_[{topic, partition}] = &directory;
@@ -79,8 +79,8 @@ LogDir* DirectorySet::place_new(const WantedLog& wanted) {
   LogDir* best = preferred.empty() ? find(wanted.directory) : find(preferred.mapped()->path());
   if (best == nullptr || best->is_offline()) {
     best = nullptr;
-    const auto comes_before = [](const LogDir& one, const LogDir& other) {
-      return std::pair(one.is_cordoned.load(), one.partitions.load()) <
+    const auto comes_before = [](const LogDir& candidate, const LogDir& other) {
+      return std::pair(candidate.is_cordoned.load(), candidate.partitions.load()) <
              std::pair(other.is_cordoned.load(), other.partitions.load());
     };
     for (const auto& directory : directories_)
@@ -90,7 +90,7 @@ LogDir* DirectorySet::place_new(const WantedLog& wanted) {
   return best;
 }
 
-// --- what goes ---
+// --- deletion ---
 
 task<std::optional<DirectorySet::Deleted>> DirectorySet::set_deleted_aside(storage::Log& log) {
   LogDir* home = find(log.log_dir());
@@ -100,9 +100,10 @@ task<std::optional<DirectorySet::Deleted>> DirectorySet::set_deleted_aside(stora
                   .name = home->files->deletion_name(log.topic(), log.partition(), PartitionDirectoryKind::deleted)};
   --home->partitions;
   bool is_renamed = false;
-  if (!home->is_offline()) {  // else its files are left as they are; the next start sees that they belong to nothing
+  if (!home->is_offline()) {  // otherwise leave the files; the next startup treats them as strays
     const auto renamed = co_await log.rename_directory(deleted.name);
-    if (!renamed) log_error("cannot set {}-{} aside: {}", log.topic(), log.partition(), renamed.error().message);
+    if (!renamed)
+      log_error("cannot rename {}-{} for deletion: {}", log.topic(), log.partition(), renamed.error().message);
     is_renamed = renamed.has_value();
   }
   co_await log.abandon();
@@ -149,13 +150,13 @@ task<void> DirectorySet::set_aside(LogDir& directory, std::string name, const st
   const auto renamed =
       co_await environment_.files().rename(directory.path() + "/" + name, directory.path() + "/" + stray);
   if (renamed)
-    log_warning("{}/{} belongs to no topic of this cluster, or cannot be read: renamed to {}", directory.path(), name,
-                stray);
+    log_warning("stray log {}/{} belongs to no topic of this cluster, or cannot be read: renamed to {}",
+                directory.path(), name, stray);
   else
     log_error("{}", renamed.error().message());
 }
 
-// What the metadata does not know is renamed to NAME.ID-stray and kept, as Kafka does; what was being deleted goes.
+// As in Kafka, logs unknown to the metadata are renamed to NAME.ID-stray and kept. Pending deletions are completed.
 task<void> DirectorySet::finish_loading() {
   loading_.store(false, std::memory_order_release);
   for (const auto& directory : directories_) {
@@ -168,13 +169,14 @@ task<void> DirectorySet::finish_loading() {
       if (directory->found.at(found.name).load() != LogDir::Found::unclaimed) continue;
       --directory->partitions;
       co_await set_aside(*directory, found.name, topic, partition);
-      directory->found.at(found.name).store(LogDir::Found::opened);  // a topic that is made with this name begins at 0
+      directory->found.at(found.name).store(LogDir::Found::opened);  // a recreated topic starts at offset 0
     }
   }
   for (LogDir* directory : online_directories()) {
     const auto noted = co_await directory->files->note_running();
     if (!noted)
-      log_warning("{}: a start after a kill will read everything: {}", directory->path(), noted.error().message);
+      log_warning("{}: startup after a crash will need full log recovery: {}", directory->path(),
+                  noted.error().message);
   }
   co_await remove_deleted_partitions();
 }
@@ -199,14 +201,14 @@ task<storage::log_result<>> DirectorySet::begin_run(int64_t found, int64_t own, 
   co_return storage::log_result<>{};
 }
 
-// --- by the clock, and at the end ---
+// --- periodic work and shutdown ---
 
 task<void> DirectorySet::measure_room() {
   std::vector<LogDir*> all;
   for (const auto& directory : directories_) all.push_back(directory.get());
   if (metadata_only_) all.push_back(metadata_only_.get());
   for (LogDir* directory : all) {
-    // A failed write may have had the system forget others: the next start is to put them on the disk anew.
+    // After a write error the kernel may have dropped other dirty pages, so the next startup must rewrite them.
     const storage::DirectoryHealthPtr& health = directory->files->health();
     if (health->is_offline())
       co_await storage::record_failed_flush(environment_.files(), health, "the directory went offline");
@@ -216,7 +218,7 @@ task<void> DirectorySet::measure_room() {
 }
 
 static void report_unmarked(const storage::log_result<>& written) {
-  if (!written) log_error("{}: the next start will check the logs", written.error().message);
+  if (!written) log_error("{}: the next startup will run log recovery", written.error().message);
 }
 
 task<void> DirectorySet::renew_clean_shutdown(int64_t broker_epoch) {

@@ -1,10 +1,10 @@
-// DirectorySet: the node's log.dirs, and metadata.log.dir where that is another one. Which partition lies where, who
-// may write there, and the checkpoints beside them.
+// DirectorySet: the node's log.dirs, plus metadata.log.dir if it is separate. It manages partition placement, directory
+// locks and checkpoint files.
 //
-// Opened by the node before anything else; afterwards what takes a ReplicaShard is called on the shard of the
-// partition, the rest on shard 0. A directory that fails goes offline (storage::DirectoryHealth); the others go on.
-// What follows from a failure is directory_failures.h, moving partitions replica_mover.h. docs/internals/directories.md
-// has the whole story.
+// The node opens it before anything else. Methods that take a ReplicaShard run on the partition's shard, the rest on
+// shard 0. A failed directory goes offline (storage::DirectoryHealth) while the others keep serving. See
+// directory_failures.h for failure handling, replica_mover.h for replica moves, and docs/internals/directories.md for
+// the design.
 #pragma once
 
 #include <atomic>
@@ -23,19 +23,20 @@
 
 namespace moldau::replicas {
 
-// One of log.dirs.
+// One entry of log.dirs.
 struct LogDir {
   std::unique_ptr<storage::LogDirectory> files;
-  Uuid id;                             // nil of one that could not be opened
-  std::atomic<int64_t> partitions{0};  // here or on their way; new ones go where there are fewest
+  Uuid id;                             // nil if the directory could not be opened
+  std::atomic<int64_t> partitions{0};  // includes future logs; new partitions go to the lowest count
   std::atomic<bool> is_cordoned{
-      false};  // nothing new is placed here while there is another one (cordoned_directories.h)
-  // What was found at the start, by name: whether a topic of the metadata has it, and whether its log was opened.
+      false};  // gets no new partitions if another directory is available (cordoned_directories.h)
+  // The partition directories found at startup, by name: whether a topic in the metadata has claimed each, and whether
+  // its log was opened.
   enum class Found : uint8_t { unclaimed, claimed, opened };
   std::unordered_map<std::string, std::atomic<Found>> found;
-  std::unordered_map<std::string, std::string> found_futures;  // by the partition's own name, their names
+  std::unordered_map<std::string, std::string> found_futures;  // partition directory name -> future log's name
 
-  // As they stand on disk.
+  // The current on-disk contents of the checkpoints and the seal.
   std::vector<storage::PartitionOffset> written_recovery_points;
   std::vector<storage::PartitionOffset> written_log_starts;
   std::vector<storage::PartitionOffset> written_high_watermarks;
@@ -46,103 +47,104 @@ struct LogDir {
   [[nodiscard]] bool is_offline() const { return files->is_offline(); }
 };
 
-// The replica that this node is to hold.
+// Describes the log of a replica assigned to this node.
 struct WantedLog {
   std::string topic;
   Uuid topic_id;
   int32_t partition = 0;
-  Uuid directory;           // where the metadata has it; perhaps a reserved id
-  bool is_new = false;      // the topic has just been made: there cannot be a log yet
-  bool has_leader = false;  // another broker leads, so a lost log can be copied again
+  Uuid directory;           // as assigned in the metadata; may be a reserved id
+  bool is_new = false;      // the topic was just created, so no log can exist yet
+  bool has_leader = false;  // another broker is the leader, so a lost log can be replicated again
   LeaderEpoch leader_epoch{INT32_MAX};
   storage::LogConfig config;
 };
 
-// How new directories are formatted. By default, the node becomes a cluster of its own.
+// How new directories are formatted. By default, the node forms a single-node cluster.
 struct StorageFormat {
-  std::optional<std::string> cluster_id;  // null: that of the formatted directories, or a new one
-  std::string new_cluster_id;             // empty: a random one
-  metadata::MetadataRecords bootstrap = controller::bootstrap_records();  // what an empty metadata log begins with
-  std::optional<std::vector<raft::Voter>> voters;  // of a new dynamic quorum (KIP-853); null: this node alone
-  int16_t kraft_version = 1;                       // 0: controller.quorum.voters names the voters
+  std::optional<std::string> cluster_id;  // if null, taken from the formatted directories, or newly created
+  std::string new_cluster_id;             // random if empty
+  metadata::MetadataRecords bootstrap = controller::bootstrap_records();  // initial metadata log records
+  std::optional<std::vector<raft::Voter>> voters;  // initial voters (KIP-853); if null, only this node
+  int16_t kraft_version = 1;                       // 0 means a static quorum (controller.quorum.voters)
 };
 
 class DirectorySet {
  public:
-  // Locks every directory, making it if it is missing, and checks that it is this node's. Writes nothing else. A
-  // directory that cannot be read or written is offline, unless it is the metadata's or the last one. The error is a
-  // sentence that says what to do; everything is as it was then.
+  // Locks every directory, creating it if it is missing, and checks that it belongs to this node. Writes nothing else.
+  // A directory that cannot be read or written is marked offline, unless it is the metadata directory or the last
+  // usable one. On failure, rolls back all changes and returns an actionable error message.
   [[nodiscard]] static runtime::task<result<std::unique_ptr<DirectorySet>, std::string>> open(
       runtime::Environment& environment, const metadata::NodeConfig& config, StorageFormat format = {});
   ~DirectorySet();
 
-  // Whether format() will make the metadata directory. If not, it holds a cluster's metadata, which may still refuse
-  // the start.
+  // Whether format() will format the metadata directory. If not, it holds existing cluster metadata, which may still
+  // fail startup validation.
   [[nodiscard]] bool is_metadata_new() const { return is_metadata_new_; }
   // The directories that format() will format; empty afterwards.
   [[nodiscard]] const std::vector<std::string>& new_directories() const { return new_directories_; }
-  // Formats the directories that are new, after everything that could refuse the start. On an error everything is as it
-  // was.
+  // Formats the new directories. Call it after all startup validation. Rolls back on error.
   [[nodiscard]] runtime::task<result<void, std::string>> format();
-  // The start is refused before anything but format() has written: removes what this start has made.
+  // Removes the files and directories that this startup created. Call it if startup fails before anything other than
+  // format() has written to disk.
   [[nodiscard]] runtime::task<void> take_back();
 
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
-  // Of the last run, if it stopped in order in every directory; else -1 (KIP-966).
+  // The previous run's broker epoch if every online directory was shut down cleanly, otherwise -1 (KIP-966).
   [[nodiscard]] int64_t previous_broker_epoch() const;
-  // Whether the last run, which had this epoch, was only killed: every directory holds all that it wrote.
+  // Whether the previous run, which had this epoch, ended in a process crash without a reboot, so that no directory
+  // lost any writes.
   [[nodiscard]] bool was_only_killed(int64_t broker_epoch) const;
-  // Whether it stopped in order and sealed where each log ends. Valid after begin_run().
+  // Whether the previous run shut down cleanly and sealed every log end offset. Valid after begin_run().
   [[nodiscard]] bool was_sealed() const;
 
   [[nodiscard]] LogDir& metadata_directory() const { return *metadata_directory_; }
   [[nodiscard]] const std::vector<std::unique_ptr<LogDir>>& directories() const { return directories_; }
-  // Null: there is none.
+  // Both return null if there is no such directory.
   [[nodiscard]] LogDir* find(const std::string& path) const;
   [[nodiscard]] LogDir* find(const Uuid& id) const;
   [[nodiscard]] bool any_offline() const;
   [[nodiscard]] bool all_offline() const;
-  // Has `tell` called on whatever shard when a directory fails from now on.
+  // Registers a callback for future directory failures. It may run on any shard.
   void on_failure(const std::function<void(LogDir&)>& tell);
 
-  // The path of a partition that was found at the start; empty where there is none.
+  // The path of any partition found at startup, or empty if there is none.
   [[nodiscard]] std::string any_partition_found() const;
 
-  // Opens the log of a partition where it lies, or makes it where it belongs (directory_logs.cc). The copy that an
-  // interrupted move has left goes to the futures of the shard.
+  // Opens a partition's existing log, or creates one (directory_logs.cc). A future log left by an interrupted move is
+  // added to ReplicaShard::futures.
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> open_log(ReplicaShard& shard,
                                                                                            WantedLog wanted);
-  // An empty log for the copy of a partition in another directory.
+  // Creates an empty future log for the partition in `target`.
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> make_future(
       ReplicaShard& shard, const storage::Log& current, LogDir& target);
-  // The partitions are gone from their directories: theirs are renamed now and removed after file.delete.delay.ms.
+  // Renames the partition directories now, and deletes them after file.delete.delay.ms.
   [[nodiscard]] runtime::task<void> delete_logs(ReplicaShard& shard, std::vector<std::shared_ptr<storage::Log>> logs);
   [[nodiscard]] runtime::task<void> delete_log(ReplicaShard& shard, std::shared_ptr<storage::Log> log);
-  // A partition that is made later shall lie in this directory (AlterReplicaLogDirs). On shard 0.
+  // Sets the preferred directory for a partition that does not exist yet (AlterReplicaLogDirs). On shard 0.
   void prefer(const std::string& topic, int32_t partition, const LogDir& directory);
 
-  // As soon as the start is decided, before anything is flushed (LogDirectory::forget_older_boot).
+  // Call as soon as startup validation has passed, before any flush (LogDirectory::forget_older_boot).
   [[nodiscard]] runtime::task<void> forget_older_boots();
-  // Before any partition is opened: the broker epoch that the metadata had (-1: none), and that of this run.
-  // `manifests_count`: even where the seal does not (incarnation.h).
+  // Call before any partition is opened. `previous_epoch` is the broker epoch found in the metadata (-1 if none), and
+  // `current_epoch` is this run's. With `trust_manifests`, manifests are valid even if the seal is not (incarnation.h).
   [[nodiscard]] runtime::task<storage::log_result<>> begin_run(int64_t found, int64_t own, bool manifests_count);
 
-  // Everything that the metadata knows has been opened: what nobody claimed is stray and is set aside, as Kafka does.
+  // Call once every partition in the metadata has been opened. As in Kafka, unclaimed logs are renamed as strays.
   [[nodiscard]] runtime::task<void> finish_loading();
 
-  // How much clients may still write; without it they may fill the disk to its end.
+  // Updates how much clients may still write. Without it they could fill the disk completely.
   [[nodiscard]] runtime::task<void> measure_room();
-  // Held by whoever gathers offsets for a checkpoint and writes it.
+  // Hold this lock while collecting offsets for a checkpoint and writing it.
   [[nodiscard]] runtime::task<runtime::Mutex::Held> hold_checkpoints() { return checkpointing_.lock(); }
   // directory_checkpoints.cc
   [[nodiscard]] runtime::task<void> checkpoint_high_watermarks(Replicas& replicas);
   [[nodiscard]] runtime::task<void> checkpoint_recovery_points(Replicas& replicas);
-  // Those two write the seals as well. `is_final`: the logs will not change any more.
+  // Writes the seals, which the two methods above also do. `is_final` means that the logs will no longer change.
   [[nodiscard]] runtime::task<void> seal(Replicas& replicas, bool is_final = false);
   [[nodiscard]] runtime::task<void> remove_deleted_partitions();
-  // After every log was closed: the last checkpoints were written, so the next start need not recover.
+  // Call after all logs are closed and the final checkpoints are written, so that the next startup can skip recovery.
   [[nodiscard]] runtime::task<void> mark_clean_shutdown(int64_t broker_epoch);
-  // After a start that registered the broker but opened no log: marks those directories again that were clean before.
+  // Restores the clean shutdown markers after a startup that registered the broker but opened no log.
   [[nodiscard]] runtime::task<void> renew_clean_shutdown(int64_t broker_epoch);
 
  private:
@@ -178,16 +180,16 @@ class DirectorySet {
   [[nodiscard]] runtime::task<storage::log_result<std::unique_ptr<storage::Log>>> make_log(ReplicaShard& shard,
                                                                                            const WantedLog& wanted,
                                                                                            const std::string& name);
-  // Of a log that was created at the start: whether a seal says that there was one with records.
+  // Marks a log created at startup as incomplete if a seal shows that this replica previously had records.
   void note_if_lost(storage::Log& created) const;
   [[nodiscard]] runtime::task<void> set_aside(LogDir& directory, std::string name, const std::string& topic,
                                               int32_t partition);
 
-  // On shard 0.
-  // Chooses the directory of a new log, and removes what its checkpoints say of an earlier one with the same name:
-  // after a crash the new log would begin where that one did. Null: every directory is offline.
+  // On shard 0. Chooses the directory for a new log, and removes the checkpoint entries of any earlier log with the
+  // same name; otherwise the new log would inherit the old log start offset after a crash. Returns null if every
+  // directory is offline.
   [[nodiscard]] runtime::task<storage::log_result<LogDir*>> place(Replicas& replicas, const WantedLog& wanted);
-  // Leaves only the partitions that this node has in the checkpoints.
+  // Removes the partitions that this node no longer hosts from the checkpoints.
   [[nodiscard]] runtime::task<void> forget_deleted_partitions(Replicas& replicas);
   [[nodiscard]] runtime::task<storage::log_result<>> forget_checkpoints(LogDir& directory, const WantedLog& wanted);
   [[nodiscard]] LogDir* place_new(const WantedLog& wanted);
@@ -197,7 +199,7 @@ class DirectorySet {
     LogDir* directory = nullptr;
     std::string name;
   };
-  // Null: its directory could not be renamed.
+  // Returns null if the log's directory could not be renamed.
   [[nodiscard]] runtime::task<std::optional<Deleted>> set_deleted_aside(storage::Log& log);
 
   runtime::Environment& environment_;
@@ -205,12 +207,12 @@ class DirectorySet {
   StorageFormat format_;
   std::string cluster_id_;
   std::vector<std::unique_ptr<LogDir>> directories_;
-  std::unique_ptr<LogDir> metadata_only_;  // metadata.log.dir where it is none of log.dirs
+  std::unique_ptr<LogDir> metadata_only_;  // metadata.log.dir, if it is not in log.dirs
   LogDir* metadata_directory_ = nullptr;
   bool is_metadata_new_ = false;
   std::vector<std::string> new_directories_;
-  std::vector<raft::FileToWrite> to_write_;  // by format()
-  std::vector<std::string> made_;            // files and directories that this start has made, parents first
+  std::vector<raft::FileToWrite> to_write_;  // written by format()
+  std::vector<std::string> made_;            // files and directories created by this startup, parents first
   std::atomic<bool> loading_{true};
   // On shard 0.
   std::vector<Deleted> deleted_;

@@ -1,5 +1,5 @@
-// Watches: whoever waits for a change of a partition leaves one with it (Partition::add_watch). The partition fires it
-// at the next change, and then drops it.
+// Partition watches: a task that waits for a partition to change registers a watch with it (Partition::add_watch). The
+// partition fires the watch on the next change and then drops it.
 #pragma once
 
 #include <atomic>
@@ -15,7 +15,7 @@ class PartitionWatch {
 
   // Called on the partition's shard. Must not use the partition.
   virtual void fire() = 0;
-  // Its owner no longer waits, so partitions may drop the watch.
+  // Signals that the owner is no longer waiting, so partitions may drop the watch.
   void abandon() { over_.store(true, std::memory_order_release); }
   [[nodiscard]] bool is_over() const { return over_.load(std::memory_order_acquire); }
 
@@ -28,14 +28,14 @@ class FetchWatch final : public PartitionWatch, public std::enable_shared_from_t
  public:
   explicit FetchWatch(runtime::Shard& home) : home_(home) {}
 
-  // Wakes the fetch. Further calls do nothing. From any shard.
+  // Wakes the fetch. Further calls do nothing. May be called from any shard.
   void fire() override {
     if (over_.exchange(true, std::memory_order_acq_rel)) return;
     if (runtime::Shard::current_or_null() == &home_) return wake();
     home_.post([self = shared_from_this()] { self->wake(); });
   }
 
-  // Returns when the watch has fired or the deadline has passed. On its home shard.
+  // Returns when the watch has fired or the deadline has passed. Call it on the owning shard.
   [[nodiscard]] runtime::task<void> wait_until(int64_t deadline_us) {
     if (!woken_) (void)co_await changed_.wait_until(deadline_us);
   }

@@ -36,9 +36,9 @@ FollowedPartitions::FollowedPartitions(ReplicaShard& shard, int32_t leader, bool
       is_durable_(is_durable),
       request_exchange_(std::move(request_exchange)),
       bytes_in_(shard.metrics.shared_counter("moldau_replica_received_bytes_total",
-                                             "Bytes replicated from the leaders of partitions.", {})) {}
+                                             "Bytes replicated from partition leaders.", {})) {}
 
-// --- which partitions ---
+// --- adding and removing partitions ---
 
 void FollowedPartitions::add(Partition& partition) {
   const PartitionKey key{partition.topic_id(), partition.index()};
@@ -122,8 +122,10 @@ task<void> FollowedPartitions::exchange(FetchExchange& exchange) {
   expects_exchange_ = false;
 }
 
+// The next fetch offset acknowledges every earlier record to the leader, so with moldau.durable.acks the records must
+// be flushed first.
 task<void> FollowedPartitions::make_durable(const FetchExchange& exchange) {
-  runtime::Scope commits;  // one round of flushes serves all
+  runtime::Scope commits;  // one group commit covers all partitions
   for (const auto& [key, response] : exchange.responses) {
     Partition* partition = shard_.find(key.topic_id, key.partition);
     if (partition != nullptr && response->records.size() > 0) commits.spawn(partition->make_durable());
@@ -131,7 +133,7 @@ task<void> FollowedPartitions::make_durable(const FetchExchange& exchange) {
   co_await commits.join();
 }
 
-// A deposed leader's last write may still be in progress. Replication begins after it.
+// A write from the previous leader epoch may still be in progress. Wait for it before choosing the fetch offset.
 task<void> FollowedPartitions::enter_added() {
   for (const auto& [key, epoch] : std::exchange(added_, {})) {
     const runtime::Mutex::Held working = co_await working_.lock();
@@ -158,7 +160,7 @@ void FollowedPartitions::list_changes(FetchExchange& exchange) {
     }
     forgotten_.clear();
   }
-  const size_t count = changed_.size();  // list_change() may add some for the next exchange
+  const size_t count = changed_.size();  // collect_change() may append entries for the next exchange
   for (size_t i = 0; i < count; ++i)
     if (const auto found = followers_.find(changed_[i]); found != followers_.end())
       list_change(found->second, exchange);
@@ -172,17 +174,17 @@ void FollowedPartitions::list_changes(FetchExchange& exchange) {
   exchange.has_more = !changed_.empty();
 }
 
-// A partition that is paused leaves the session; otherwise the leader would send the same records again and again.
+// A partition that is backing off leaves the fetch session; otherwise the leader would keep resending the same records.
 void FollowedPartitions::list_change(Follower& follower, FetchExchange& exchange) {
   follower.is_changed = false;
   if (!std::exchange(follower.watch->is_armed, true)) follower.partition->add_watch(follower.watch, true);
   const bool is_throttled = follower.partition->is_throttled_as_follower() && !follower.is_caught_up;
   const bool must_wait = (is_throttled && shard_.replicas.follower_throttle.is_exceeded(Shard::current().now_us())) ||
-                         follower.partition->log().damage().needs_truncation();  // which the ShardRepairer does
+                         follower.partition->log().damage().needs_truncation();  // done by the ShardRepairer
   if (must_wait && follower.pause == runtime::no_timer)
     pause_until(follower, Shard::current().now_ms() + throttle_pause_ms);
   if (follower.awaits_metadata || follower.pause != runtime::no_timer) return leave_session(follower);
-  if (is_throttled) note_change(follower);  // the records of other partitions may exceed the throttle
+  if (is_throttled) note_change(follower);  // check again: other partitions may use up the quota
   const replication::FetchPosition position = follower.replica.next_fetch(view_of(follower.partition->log()));
   if (follower.in_session == position) return;
   if (!std::exchange(follower.in_session, position)) ++in_session_count_;
@@ -196,7 +198,7 @@ task<void> FollowedPartitions::take_partition(PartitionKey key, const FetchRespo
   auto found = followers_.find(key);
   if (found == followers_.end()) co_return;
   const std::shared_ptr<Partition> partition = found->second.partition;
-  const runtime::Mutex::Held same_log = co_await partition->hold_appends();  // a move does not swap it meanwhile
+  const runtime::Mutex::Held same_log = co_await partition->hold_appends();  // keeps a move from swapping the log
   found = followers_.find(key);
   if (found == followers_.end() || found->second.partition != partition || !found->second.in_session) co_return;
   Follower& follower = found->second;
@@ -228,8 +230,9 @@ task<void> FollowedPartitions::take_partition(PartitionKey key, const FetchRespo
   if (std::holds_alternative<replication::Append>(step)) co_await note_caught_up(key, partition, epoch);
 }
 
-// A tombstone or a marker that this log lacks was written after it last was caught up, and stays for
-// delete.retention.ms.
+// Any tombstone or transaction marker missing from this log was written after the replica was last caught up, and the
+// leader retains it for delete.retention.ms. After that it may be gone, and this replica would keep a deleted record or
+// an open transaction forever.
 bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView records) const {
   storage::Log& log = follower.partition->log();
   if (!log.config().is_compacted || MOLDAU_MUTANT("missed-tombstones-ignored")) return false;
@@ -237,7 +240,7 @@ bool FollowedPartitions::has_missed_compaction(Follower& follower, ByteView reco
     log.note_caught_up();
     follower.is_from_start = true;
   }
-  // A log that takes longer than that to replicate from its start must get to the end all the same.
+  // A replica that started empty is exempt: it must be able to catch up even if that exceeds delete.retention.ms.
   return !log.was_recently_caught_up() && !follower.is_from_start && has_gaps(records, log.log_end_offset());
 }
 
@@ -248,7 +251,7 @@ task<void> FollowedPartitions::note_caught_up(PartitionKey key, std::shared_ptr<
   follower->is_from_start = false;
   partition->log().note_caught_up();
   if (!partition->log().damage().is_incomplete) co_return;
-  // The high watermark of a new leader may be out of date. Its log holds all that is committed.
+  // A new leader's high watermark may be stale. Its log contains all committed records, so use its log end offset.
   if (!follower->complete_at) {
     const std::optional<Offset> end = co_await leader_offset(*partition, storage::latest_timestamp);
     if (follower = find(key, epoch); follower == nullptr) co_return;
@@ -258,7 +261,7 @@ task<void> FollowedPartitions::note_caught_up(PartitionKey key, std::shared_ptr<
   if (partition->log().log_end_offset() < *follower->complete_at) co_return;
   follower->complete_at.reset();
   partition->log().note_complete();
-  log_info("{}-{}: has caught up with node {} after damage", partition->topic(), partition->index(), leader_);
+  log_info("{}-{}: caught up with node {} after log corruption", partition->topic(), partition->index(), leader_);
 }
 
 task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
@@ -269,7 +272,7 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
   } else if (const auto* truncate_step = std::get_if<replication::Truncate>(&step)) {
     done = co_await truncate(*partition, epoch, *truncate_step);
   } else if (const auto* full = std::get_if<replication::TruncateFully>(&step)) {
-    log_warning("{}-{}: the log of the leader, node {}, starts at offset {}; truncating fully and fetching from there",
+    log_warning("{}-{}: the log on the leader, node {}, starts at offset {}; truncating fully and fetching from there",
                 partition->topic(), partition->index(), leader_, full->at);
     const runtime::Mutex::Held truncating = co_await partition->begin_truncation();
     done = co_await partition->shared_log()->truncate_fully_and_start_at(full->at, epoch);
@@ -277,8 +280,8 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
     co_await ask_for_offsets(key, partition, epoch);
   } else if (const auto* pause_step = std::get_if<replication::BackOff>(&step)) {
     if (Follower* follower = find(key, epoch)) pause_until(*follower, pause_step->until_ms);
-    partition->note_stall(fmt::format("it responds \"{}\" for offset {}", protocol::error_message(pause_step->reason),
-                                      partition->log().log_end_offset()),
+    partition->note_stall(fmt::format("the leader returned \"{}\" for offset {}",
+                                      protocol::error_message(pause_step->reason), partition->log().log_end_offset()),
                           Shard::current().now_ms());
     if (pause_step->reason == ErrorCode::offset_moved_to_tiered_storage)
       log_error("cannot replicate {}-{}: its leader has moved records to tiered storage, which is not supported",
@@ -286,7 +289,7 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
   } else if (std::holds_alternative<replication::AwaitMetadata>(step)) {
     if (Follower* follower = find(key, epoch)) follower->awaits_metadata = true;
   }
-  // The log refuses a leader that was replaced meanwhile; then there is another follower, or none.
+  // The log rejects writes from a stale leader epoch. In that case this Follower has been replaced or removed.
   if (done && std::holds_alternative<replication::Append>(step)) partition->end_stall();
   if (done || done.error().code == ErrorCode::not_leader_or_follower) co_return;
   partition->note_stall(done.error().message, Shard::current().now_ms());
@@ -294,7 +297,7 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
   const bool is_known = !partition->log().health()->has_room();  // a full directory is reported once, not per partition
   if (follower != nullptr && !is_known &&
       std::exchange(follower->last_problem, done.error().message) != done.error().message)
-    log_error("cannot replicate {}-{} from node {}; trying again: {}", partition->topic(), partition->index(), leader_,
+    log_error("cannot replicate {}-{} from node {}; retrying: {}", partition->topic(), partition->index(), leader_,
               done.error().message);
   pause(key, epoch, done.error().code);
 }
@@ -302,13 +305,13 @@ task<void> FollowedPartitions::do_step(PartitionKey key, std::shared_ptr<Partiti
 task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch epoch, const replication::Append& step,
                                               ByteView records) {
   const std::shared_ptr<storage::Log> log = partition.shared_log();
-  MOLDAU_ASSERT_MSG(!log->damage().needs_truncation(), "a damaged log confirms nothing to its leader");
+  MOLDAU_ASSERT_MSG(!log->damage().needs_truncation(), "a corrupt log must not acknowledge records to its leader");
   if (step.truncate_fully_at) {
     const runtime::Mutex::Held truncating = co_await partition.begin_truncation();
     MOLDAU_CO_CHECK(co_await log->truncate_fully_and_start_at(*step.truncate_fully_at, epoch));
   }
   if (!records.empty()) {
-    // The last room is for the node itself: its metadata, and the state of groups and transactions.
+    // The last free disk space is reserved for the metadata log and for group and transaction state.
     if (!protocol::is_internal_topic(partition.topic()) &&
         !log->health()->take_room(static_cast<int64_t>(records.size())))
       co_return fail(log->health()->full_error());
@@ -321,8 +324,8 @@ task<log_result<>> FollowedPartitions::append(Partition& partition, LeaderEpoch 
   co_return log_result<>{};
 }
 
-// Whether the record was committed and no unclean election has given it up since. Without eligible leader replicas, a
-// broker that has lost records may be elected without a word.
+// Whether the record was committed and no unclean leader election has discarded it since. Without eligible leader
+// replicas (KIP-966) this is unknown, because a broker that has lost records may be elected silently.
 bool FollowedPartitions::is_known_committed(const Partition& partition, Offset offset) const {
   const storage::Log& log = *partition.shared_log();
   const metadata::Topic* topic = shard_.image->find_topic(partition.topic_id());
@@ -348,27 +351,25 @@ task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoc
                  : "This replica cannot be elected: save its records with moldau log dump, and produce them again";
     co_return fail(
         storage::Error(ErrorCode::invalid_record,
-                       fmt::format("the leader lacks committed offsets {} to {}, although no election was unclean; "
-                                   "refusing to truncate. {}. To give them up, stop this node and remove {}",
+                       fmt::format("the leader lacks committed offsets {} to {}, although there was no unclean leader "
+                                   "election; refusing to truncate. {}. To discard them, stop this node and remove {}",
                                    step.to, log->high_watermark() - 1, advice, log->directory())));
   }
   MOLDAU_ASSERT_MSG((step.to < log->high_watermark()) == (step.committed_lost > 0),
-                    "no committed record goes unreported");
+                    "every truncation of committed records must be reported");
   if (step.committed_lost > 0)
     log_error(
-        "{}-{}: offsets {} to {} are lost, among them {} records that were committed: an unclean election has made "
-        "node "
-        "{} the leader without them",
+        "{}-{}: offsets {} to {} are lost, including {} committed records: node {} became leader without them in an "
+        "unclean leader election",
         partition.topic(), partition.index(), step.to, log->log_end_offset() - 1, step.committed_lost, leader_);
   else if (lost > 0)
     log_warning(
-        "{}-{}: removing offsets {} to {}, which the new leader, node {}, does not have. Unless its election was "
-        "unclean, no producer with acks=all has had them acknowledged",
+        "{}-{}: truncating offsets {} to {}, which the new leader, node {}, does not have. Unless the leader election "
+        "was unclean, they were never acknowledged to a producer with acks=all",
         partition.topic(), partition.index(), step.to, log->log_end_offset() - 1, leader_);
   if (lost > 0)
     shard_.metrics
-        .shared_counter("moldau_truncated_records_total",
-                        "Records that a new leader did not have, and that were removed.",
+        .shared_counter("moldau_truncated_records_total", "Records truncated because a new leader did not have them.",
                         {{"topic", partition.topic()}})
         ->add(static_cast<uint64_t>(lost));
   const runtime::Mutex::Held truncating = co_await partition.begin_truncation();
@@ -377,7 +378,7 @@ task<log_result<>> FollowedPartitions::truncate(Partition& partition, LeaderEpoc
   co_return log_result<>{};
 }
 
-// --- when the logs do not overlap ---
+// --- OFFSET_OUT_OF_RANGE handling ---
 
 task<std::optional<Offset>> FollowedPartitions::leader_offset(const Partition& partition, int64_t timestamp) {
   protocol::ListOffsetsRequest request;

@@ -1,8 +1,8 @@
-// FollowedPartitions: the follower replicas on one shard that one other broker leads.
+// FollowedPartitions: the follower replicas on one shard that have the same leader.
 //
-// A ReplicaFetcher, perhaps on another shard, calls exchange() between two fetches: that applies the leader's response
-// to the logs, and tells what to change in the fetch session. It visits only partitions that have changed. What a
-// response means is decided by replication/follower_replica.h.
+// A ReplicaFetcher, possibly on another shard, calls exchange() between fetches. This applies the leader's response to
+// the logs and returns the fetch session updates. It visits only partitions that have changed. The logic that
+// interprets a response is in replication/follower_replica.h.
 //
 // Owned by ReplicaFetchers, and used on the partitions' shard.
 #pragma once
@@ -22,13 +22,14 @@
 
 namespace moldau::replicas {
 
-// What a fetcher and the partitions of one shard tell each other between two fetches.
+// The data exchanged between a fetcher and one shard's partitions after each fetch.
 struct FetchExchange {
   // From the fetcher:
   std::vector<std::pair<PartitionKey, const protocol::FetchResponse::PartitionData*>> responses;
-  bool is_full = false;  // the next request starts a session, and must name every partition
-  std::string failure;   // why there is no connection; empty if there is one
-  // Sends a request for one partition to the leader. Null: it has failed. Only while there are responses.
+  bool is_full = false;  // the next request is a full fetch, which must list every partition
+  std::string failure;   // the connection error; empty while connected
+  // Sends a single-partition ListOffsets request to the leader, and returns null on failure. Only valid while
+  // `responses` is non-empty.
   std::function<runtime::task<std::optional<Offset>>(protocol::ListOffsetsRequest)> list_offset;
 
   // From the partitions. The next request must contain both lists, unless the next exchange is full.
@@ -36,29 +37,29 @@ struct FetchExchange {
   std::vector<PartitionKey> forgotten;
   size_t followed_count = 0;
   size_t in_session_count = 0;
-  bool has_removed = false;  // a partition, since the last exchange
-  bool has_more = false;     // there must be an exchange after the next response, whatever that contains
+  bool has_removed = false;  // a partition was removed since the last exchange
+  bool has_more = false;     // an exchange must follow the next response, even an empty one
 };
 
 class FollowedPartitions {
  public:
   // Calls `request_exchange`, at most once between two exchanges, when the fetch session may have to change. With
-  // `is_durable`, an exchange ends only when the records are on stable storage.
+  // `is_durable`, an exchange completes only when the records are on stable storage.
   FollowedPartitions(ReplicaShard& shard, int32_t leader, bool is_durable,
                      std::function<void(FollowedPartitions&)> request_exchange);
 
-  // Replicates the partition from now on, in its present leader epoch.
+  // Starts replicating the partition in its current leader epoch.
   void add(Partition& partition);
   void remove(const PartitionKey& key);
-  // Returns once no step of a removed partition is in progress.
+  // Returns once no operation on a removed partition is in progress.
   [[nodiscard]] runtime::task<void> settle();
   // Removes all partitions, and requests no further exchange.
   void stop();
-  // One at a time.
+  // Calls must not overlap.
   [[nodiscard]] runtime::task<void> exchange(FetchExchange& exchange);
 
  private:
-  // Tells of what others do to a log, such as retention and repair.
+  // Reports log changes made outside of replication, such as retention and repair.
   struct Watch final : PartitionWatch {
     Watch(FollowedPartitions& of, PartitionKey partition) : owner(of), key(partition) {}
     void fire() override;
@@ -70,14 +71,14 @@ class FollowedPartitions {
     std::shared_ptr<Partition> partition;
     replication::FollowerReplica replica;
     std::shared_ptr<Watch> watch;
-    runtime::TimerId pause = runtime::no_timer;  // set while it is paused
-    bool is_changed = false;                     // it is in `changed_`
+    runtime::TimerId pause = runtime::no_timer;  // set while backing off
+    bool is_changed = false;                     // listed in `changed_`
     bool awaits_metadata = false;
-    bool is_caught_up = false;                             // with the leader's high watermark, at the last response
-    std::optional<Offset> complete_at;                     // the leader's log end, which an incomplete log has to reach
-    bool is_from_start = false;                            // the log was empty, and has not caught up since
-    std::string last_problem;                              // of this node's log; logged once
-    std::optional<replication::FetchPosition> in_session;  // as the leader's session has it; null: it has none
+    bool is_caught_up = false;          // had reached the leader's high watermark at the last response
+    std::optional<Offset> complete_at;  // the leader's log end offset, which an incomplete log must reach
+    bool is_from_start = false;         // the log was empty, and has not caught up since
+    std::string last_problem;           // last local log error; logged only once
+    std::optional<replication::FetchPosition> in_session;  // position in the fetch session; null if not in it
   };
 
   [[nodiscard]] Follower* find(const PartitionKey& key, LeaderEpoch epoch);
@@ -108,12 +109,12 @@ class FollowedPartitions {
   bool is_durable_;
   std::function<void(FollowedPartitions&)> request_exchange_;  // null once stopped
   std::unordered_map<PartitionKey, Follower, PartitionKeyHash> followers_;
-  std::vector<std::pair<PartitionKey, LeaderEpoch>> added_;  // and not entered yet
+  std::vector<std::pair<PartitionKey, LeaderEpoch>> added_;  // added but not yet activated
   std::vector<PartitionKey> changed_;                        // since the last exchange
-  std::vector<PartitionKey> forgotten_;                      // have left the session since the last exchange
+  std::vector<PartitionKey> forgotten_;                      // removed from the session since the last exchange
   size_t in_session_count_ = 0;
   bool has_removed_ = false;
-  bool expects_exchange_ = false;            // one is requested or in progress
+  bool expects_exchange_ = false;            // an exchange is requested or in progress
   const FetchExchange* exchange_ = nullptr;  // in progress
   std::shared_ptr<Counter> bytes_in_;
   runtime::Mutex working_;  // held while a partition's log is used

@@ -1,6 +1,7 @@
-// The mark in a broker's incarnation id. It says that the manifests of the broker's logs counted when it registered, so
-// that no other program, such as Apache Kafka, had written to them. The metadata keeps it, which makes it outlive a
-// start that is killed before it has renewed its seals, and the loss of a seal. docs/internals/damage.md.
+// The marker in a broker's incarnation id. It records that the broker's log manifests were valid at registration,
+// meaning that no other program, such as Apache Kafka, had written to the logs. Because it is stored in the metadata,
+// it survives both the loss of a seal and a crash during startup before the seals are rewritten. See
+// docs/internals/damage.md.
 #pragma once
 
 #include "base/uuid.h"
@@ -11,7 +12,7 @@ namespace moldau::replicas {
 
 // `last`: this broker's registration in the metadata; null if there is none.
 [[nodiscard]] bool is_marked(const metadata::Broker* last);
-// Returns the random `incarnation_id`, with the mark if it is due. Call it before DirectorySet::begin_run().
+// Returns the random `incarnation_id`, marked if the manifests are valid. Call it before DirectorySet::begin_run().
 [[nodiscard]] Uuid mark_if_due(Uuid incarnation_id, const metadata::Broker* last, const DirectorySet& directories);
 
 }  // namespace moldau::replicas

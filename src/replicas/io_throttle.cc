@@ -11,7 +11,7 @@ void IoThrottle::set_bytes_per_second(double rate) {
 static bool is_limit(double rate) { return rate > 0 && rate <= 1e15; }
 
 static int64_t cost_us(uint64_t bytes, double rate) {
-  constexpr double max_cost_us = 60e6;  // of one call, so that a very low rate cannot block a task forever
+  constexpr double max_cost_us = 60e6;  // per call, so that a very low rate cannot block a task forever
   return static_cast<int64_t>(std::min(static_cast<double>(bytes) * 1e6 / rate, max_cost_us));
 }
 
@@ -23,7 +23,7 @@ int64_t IoThrottle::take(uint64_t bytes, int64_t now_us) {
   int64_t before_us = taken_until_us_;
   int64_t until_us = 0;
   do {
-    const double rate = bytes_per_second_;  // read again, because a change of the rate also fails the exchange
+    const double rate = bytes_per_second_;  // reload, because a rate change also fails the compare-exchange
     if (!is_limit(rate)) return now_us;
     until_us = std::max(before_us, now_us) + cost_us(bytes, rate);
   } while (!taken_until_us_.compare_exchange_weak(before_us, until_us));

@@ -1,6 +1,6 @@
 // IoThrottle: a byte rate that several shards share, such as log.cleaner.io.max.bytes.per.second.
 //
-// Before or after an I/O, take() its bytes and wait until the time that it returns, or until the rate changes. Unused
+// Before or after an I/O, acquire() its bytes and wait until the returned time, or until the rate changes. Unused
 // capacity does not accumulate. Thread-safe; the caller provides the time.
 #pragma once
 
@@ -11,17 +11,17 @@ namespace moldau::replicas {
 
 class IoThrottle {
  public:
-  // A rate of 0 or less, or above 1e15, means no limit. Another rate cancels the pauses that the old one has imposed;
-  // the caller wakes those who wait.
+  // A rate of 0 or less, or above 1e15, means no limit. Changing the rate cancels pending delays; the caller must wake
+  // the waiters.
   void set_bytes_per_second(double rate);
   [[nodiscard]] double bytes_per_second() const { return bytes_per_second_.load(std::memory_order_relaxed); }
 
-  // Returns the time at which the bytes, and all that were taken before, fit the rate; now_us without a limit.
+  // Returns the time at which these and all previously acquired bytes fit the rate, or `now_us` if there is no limit.
   [[nodiscard]] int64_t take(uint64_t bytes, int64_t now_us);
-  // Undoes take() for bytes that were not transferred after all.
+  // Undoes acquire() for bytes that were not actually transferred.
   void refund(uint64_t bytes);
 
-  // A pause that an I/O has earned.
+  // The throttle delay incurred by an I/O.
   struct Pause {
     double bytes_per_second = 0;
     int64_t until_us = 0;

@@ -13,7 +13,7 @@ TEST(IoThrottle, spreads_bytes_over_time) {
   EXPECT_EQ(throttle.take(100, 9'000'000), 9'100'000);  // idle time does not accumulate
 }
 
-TEST(IoThrottle, has_no_limit_by_default_or_at_absurd_rates) {
+TEST(IoThrottle, is_unlimited_by_default_and_at_out_of_range_rates) {
   IoThrottle throttle;
   EXPECT_EQ(throttle.take(1'000'000, 7), 7);
   for (const double rate : {0.0, -1.0, 1.7976931348623157E308}) {
@@ -22,12 +22,12 @@ TEST(IoThrottle, has_no_limit_by_default_or_at_absurd_rates) {
   }
 }
 
-TEST(IoThrottle, another_rate_cancels_the_pauses_of_the_old_one) {
+TEST(IoThrottle, rate_change_cancels_pending_delays) {
   IoThrottle throttle;
   throttle.set_bytes_per_second(1);
   const IoThrottle::Pause pause = throttle.pause_for(30, 0);
   throttle.set_bytes_per_second(1);
-  EXPECT_FALSE(throttle.is_over(pause, 0)) << "another setting has changed";
+  EXPECT_FALSE(throttle.is_over(pause, 0)) << "setting the same rate again must keep the delay";
   EXPECT_EQ(throttle.take(0, 0), 30'000'000);
   throttle.set_bytes_per_second(1000);
   EXPECT_TRUE(throttle.is_over(pause, 0));

@@ -61,7 +61,7 @@ task<void> IsrUpdates::send_all() {
   is_sending_ = false;
 }
 
-// False: the whole request failed, or the controller was not reached.
+// Returns false on a top-level error or if the controller was unreachable.
 task<bool> IsrUpdates::send(const Proposals& proposals) {
   AlterPartitionRequest request;
   request.broker_id = replicas_.config.node_id.value();
@@ -74,6 +74,8 @@ task<bool> IsrUpdates::send(const Proposals& proposals) {
     partition.partition_epoch = proposed.proposal.partition_epoch;
     for (const auto& member : proposed.proposal.isr) {
       partition.new_isr.push_back(member.broker);
+      // KIP-903: the broker epoch lets the controller reject a replica that has restarted, possibly with an empty disk,
+      // since it caught up.
       const int64_t epoch = member.broker == request.broker_id ? request.broker_epoch : member.broker_epoch;
       auto& with_epoch = partition.new_isr_with_epochs.emplace_back();
       with_epoch.broker_id = member.broker;
@@ -87,7 +89,7 @@ task<bool> IsrUpdates::send(const Proposals& proposals) {
   const AlterPartitionResponse response = co_await controller_.ask(security::Authorized::as_node(), std::move(request),
                                                                    AlterPartitionRequest::valid_versions.max);
   if (response.error_code != ErrorCode::none)
-    log_warning("the controller did not change any ISR: {}", protocol::error_message(response.error_code));
+    log_warning("AlterPartition request to update the ISR failed: {}", protocol::error_message(response.error_code));
   std::unordered_map<PartitionKey, const AlterPartitionResponse::PartitionData*, PartitionKeyHash> results;
   for (const auto& topic : response.topics)
     for (const auto& partition : topic.partitions) results[{topic.topic_id, partition.partition_index}] = &partition;

@@ -1,8 +1,8 @@
-// IsrUpdates: takes the changes that this broker's leaders want in their ISRs to the controller (KIP-497), and the
-// answers back.
+// IsrUpdates: sends the ISR changes proposed by this broker's leader replicas to the controller in AlterPartition
+// requests (KIP-497), and routes the results back.
 //
-// Owned by the node, on shard 0. Sends one request at a time, because the controller must get a partition's proposals
-// in order; what arrives meanwhile goes into the next. Kafka: AlterPartitionManager.
+// Owned by the node, on shard 0. Only one request is in flight, because the controller must receive a partition's
+// proposals in order; new proposals are batched into the next request. Kafka: AlterPartitionManager.
 #pragma once
 
 #include <unordered_map>
@@ -19,7 +19,7 @@ class IsrUpdates {
   IsrUpdates(Replicas& replicas, quorum::ControllerChannel& controller);
   ~IsrUpdates();
 
-  // Begins to look regularly for followers that lag behind.
+  // Starts the periodic check for lagging followers (replica.lag.time.max.ms).
   [[nodiscard]] runtime::task<void> start();
   // Later proposals are dropped.
   [[nodiscard]] runtime::task<void> stop();

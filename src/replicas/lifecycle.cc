@@ -19,8 +19,8 @@ static constexpr int64_t registration_retry_ms = 200;
 static constexpr int64_t unfencing_interval_ms = 10;
 static constexpr int64_t leaving_interval_ms = 50;
 static constexpr int64_t unfencing_timeout_ms = 60'000;
-static constexpr int64_t leaving_timeout_ms = 60'000;  // while controllers answer
-static constexpr int64_t silence_ms = 15'000;          // of controllers, until the broker leaves without them
+static constexpr int64_t leaving_timeout_ms = 60'000;  // if the controller responds
+static constexpr int64_t silence_ms = 15'000;          // shut down anyway if no controller responds
 
 static int64_t deadline_in(int64_t ms) { return runtime::Shard::current().now_us() + ms * 1000; }
 static bool is_over(int64_t deadline_us) { return runtime::Shard::current().now_us() >= deadline_us; }
@@ -59,7 +59,7 @@ BrokerHeartbeatRequest Lifecycle::heartbeat() const {
   std::vector<Uuid> cordoned;
   for (const auto& directory : replicas_.directories->directories())
     if (directory->is_cordoned && !directory->id.is_reserved_directory()) cordoned.push_back(directory->id);
-  // Producers could not write to the partitions that it leads, and would wait for it where it follows.
+  // With a full disk, produce requests would fail where this broker is the leader and stall where it is a follower.
   request.want_fence |= can_give_way();
   const metadata::Broker* self = replicas_.self();
   if (self != nullptr && image->metadata_version().has_cordoned_log_dirs() &&
@@ -79,13 +79,13 @@ task<void> Lifecycle::beat() {
   if (std::exchange(last_error_, response.error_code) == response.error_code) co_return;
   if (response.error_code == ErrorCode::stale_broker_epoch)
     log_error(
-        "the controller has replaced the registration of node {}: another process uses this node.id, or the broker was "
-        "unregistered. Restart the one that is to stay",
+        "the controller has replaced the registration of node {} (STALE_BROKER_EPOCH): another process is using this "
+        "node.id, or the broker was unregistered. Restart the process that should keep the id",
         replicas_.config.node_id);
   else if (response.error_code != ErrorCode::none)
-    log_warning("the controller does not take heartbeats: {}", protocol::error_message(response.error_code));
+    log_warning("broker heartbeat to the controller failed: {}", protocol::error_message(response.error_code));
   else
-    log_info("the controller takes heartbeats again");
+    log_info("broker heartbeats to the controller are succeeding again");
 }
 
 // --- registration ---
@@ -97,24 +97,28 @@ Done Lifecycle::explain_refusal(ErrorCode error) const {
       return {};
     case ErrorCode::duplicate_broker_registration:
       return fail(
-          fmt::format("node.id={} is in use by another running broker: give each node a node.id of its own", id));
+          fmt::format("node.id={} is in use by another running broker (DUPLICATE_BROKER_REGISTRATION): give each node "
+                      "a unique node.id",
+                      id));
     case ErrorCode::inconsistent_cluster_id:
       return fail(
-          std::string("the controllers belong to another cluster than this node's log directories: check "
-                      "controller.quorum.bootstrap.servers and log.dirs"));
+          std::string("the controllers and this node's log directories belong to different clusters "
+                      "(INCONSISTENT_CLUSTER_ID): check controller.quorum.bootstrap.servers and log.dirs"));
     case ErrorCode::invalid_registration:
       return fail(
-          fmt::format("the controller refused to register node {}: one of its log directories is in use by another "
-                      "broker, perhaps because it is a copy. Format an empty directory instead",
+          fmt::format("the controller rejected the registration of node {}: one of its log directories is in use by "
+                      "another broker, possibly because it was copied. Format an empty directory instead",
                       id));
     case ErrorCode::unsupported_version:
-      return fail(std::string(
-          "the controller refused to register this broker: the cluster uses features that it does not support"));
+      return fail(
+          std::string("the controller rejected the broker registration: the cluster uses features that this broker "
+                      "does not support"));
     case ErrorCode::request_timed_out:
-      return fail(std::string(
-          "no controller answers: check that they run, and that controller.quorum.bootstrap.servers names them"));
+      return fail(
+          std::string("no controller is responding: check that the controllers are running and are listed in "
+                      "controller.quorum.bootstrap.servers"));
     default:
-      return fail(fmt::format("the controller refused to register this broker: {}", protocol::error_message(error)));
+      return fail(fmt::format("the controller rejected the broker registration: {}", protocol::error_message(error)));
   }
 }
 
@@ -134,9 +138,8 @@ task<Done> Lifecycle::register_broker(BrokerRegistrationRequest request) {
     }
     if (error == ErrorCode::duplicate_broker_registration && !std::exchange(was_told, true))
       log_warning(
-          "node.id={} is in use: the controller has heard of that broker lately. If it was this node's previous "
-          "process, "
-          "its session ends soon; otherwise give each node a node.id of its own",
+          "node.id={} is in use: the controller still has an active session for that broker. If it was this node's "
+          "previous process, the session will expire soon; otherwise give each node a unique node.id",
           replicas_.config.node_id);
     co_await runtime::sleep_ms(registration_retry_ms);
   }
@@ -154,9 +157,9 @@ task<Done> Lifecycle::unfence() {
     if (response.error_code == ErrorCode::none && !response.is_fenced) co_return Done{};
     const bool may_pass = response.error_code == ErrorCode::none || response.error_code == ErrorCode::request_timed_out;
     if (!may_pass || is_over(deadline_us) || replicas_.is_stopping)
-      co_return fail(fmt::format("the controller does not unfence this broker: {}",
+      co_return fail(fmt::format("the controller did not unfence this broker: {}",
                                  response.error_code == ErrorCode::none
-                                     ? "it waits for the broker to apply the metadata"
+                                     ? "the broker has not caught up with the metadata log"
                                      : protocol::error_message(response.error_code)));
     co_await runtime::sleep_ms(unfencing_interval_ms);
   }
@@ -169,14 +172,14 @@ task<Done> Lifecycle::report_directories() {
       request.offline_log_dirs.push_back(directory->id);
   const BrokerHeartbeatResponse response = co_await send(std::move(request));
   if (response.error_code == ErrorCode::none) co_return Done{};
-  co_return fail(fmt::format("the controller refused the state of this broker's log directories: {}",
+  co_return fail(fmt::format("the controller rejected this broker's log directory report: {}",
                              protocol::error_message(response.error_code)));
 }
 
 task<void> Lifecycle::leave() {
   if (replicas_.broker_epoch < 0) co_return;
   if (controller_.is_remote())
-    log_info("asking the controller to move this broker's leaderships; without an answer, it stops after {} s",
+    log_info("requesting controlled shutdown; shutting down anyway if the controller does not respond within {} s",
              silence_ms / 1000);
   controller_.limit_wait(silence_ms);
   co_await heartbeats_.stop();
@@ -190,7 +193,7 @@ task<void> Lifecycle::leave() {
     if (response.error_code != ErrorCode::none || response.should_shut_down) co_return;
     co_await runtime::sleep_ms(leaving_interval_ms);
   }
-  log_warning("stopping, although this broker still leads partitions: the controller found no other leader in time");
+  log_warning("controlled shutdown timed out: stopping while this broker is still the leader of some partitions");
 }
 
 }  // namespace moldau::replicas

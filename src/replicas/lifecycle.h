@@ -1,5 +1,5 @@
-// Lifecycle: registers this broker with the controller, sends heartbeats, has the broker unfenced and fenced, and
-// announces its shutdown (KIP-631). The only sender of heartbeats.
+// Lifecycle: registers this broker with the controller, sends heartbeats, requests fencing and unfencing, and performs
+// controlled shutdown (KIP-631). No other class sends heartbeats. Kafka: BrokerLifecycleManager.
 //
 // Owned by the node, on shard 0.
 #pragma once
@@ -17,29 +17,28 @@ class Lifecycle {
  public:
   Lifecycle(Replicas& replicas, quorum::ControllerChannel& controller) : replicas_(replicas), controller_(controller) {}
 
-  // Registers the broker, fenced, and begins to send heartbeats. A session of this node's previous process, and
-  // controllers that cannot be reached, are waited for up to initial.broker.registration.timeout.ms. The error is a
-  // sentence that says what to do.
+  // Registers the broker as fenced and starts sending heartbeats. Retries for up to
+  // initial.broker.registration.timeout.ms while the previous process's session is still active or the controllers are
+  // unreachable. Returns an actionable error message on failure.
   [[nodiscard]] runtime::task<result<void, std::string>> register_broker(protocol::BrokerRegistrationRequest request);
   // Returns once the controller has unfenced this broker, so that it may lead partitions. Call it when all logs are
   // open.
   [[nodiscard]] runtime::task<result<void, std::string>> unfence();
-  // Tells the controller which log directories are offline or cordoned. Call DirectoryAssignments::send() first: the
-  // controller elects new leaders only for partitions that its metadata places in a failed directory. The error is a
-  // sentence.
+  // Reports offline and cordoned log directories to the controller. Call DirectoryAssignments::send() first: the
+  // controller elects new leaders only for partitions that its metadata assigns to a failed directory. Returns an error
+  // message on failure.
   [[nodiscard]] runtime::task<result<void, std::string>> report_directories();
-  // Controlled shutdown: returns once the controller has taken away this broker's leaderships, so that clients look for
-  // new leaders. Gives up if no controller answers.
+  // Returns once the controller has moved all leadership off this broker, so that clients switch to the new leaders.
+  // Gives up if no controller responds.
   [[nodiscard]] runtime::task<void> leave();
-  // Ends the heartbeats, after a start that failed.
+  // Stops sending heartbeats after a failed startup.
   [[nodiscard]] runtime::task<void> stop() { return heartbeats_.stop(); }
 
-  // The heartbeat to send now. While a log directory is full, it has the broker fenced, so that other brokers take
-  // over.
+  // Builds the next heartbeat. While a log directory is full, it requests fencing so that other brokers take over.
   [[nodiscard]] protocol::BrokerHeartbeatRequest heartbeat() const;
-  // For the next heartbeats.
+  // Reported in subsequent heartbeats.
   void set_unreachable_brokers(std::vector<int32_t> brokers) { unreachable_brokers_ = std::move(brokers); }
-  // The controller keeps this broker fenced because its links with these brokers are broken.
+  // The controller keeps this broker fenced because of a network partition between it and these brokers.
   [[nodiscard]] const std::vector<int32_t>& cut_off_from() const { return cut_off_from_; }
 
  private:
@@ -53,7 +52,7 @@ class Lifecycle {
   Replicas& replicas_;
   quorum::ControllerChannel& controller_;
   bool wants_fence_ = true;                                     // until the logs are open
-  protocol::ErrorCode last_error_ = protocol::ErrorCode::none;  // of a heartbeat
+  protocol::ErrorCode last_error_ = protocol::ErrorCode::none;  // from the last heartbeat
   std::vector<int32_t> unreachable_brokers_;
   std::vector<int32_t> cut_off_from_;
   runtime::PeriodicWork heartbeats_;

@@ -5,15 +5,15 @@
 namespace moldau::replicas {
 namespace {
 
-// A leader stops once the others have passed the offset at which its leaderships went to them. If they told what has
-// arrived, it would stop before they lead.
-TEST(Lifecycle, tells_the_controller_what_every_shard_has_applied) {
+// Controlled shutdown completes once the other brokers have passed the metadata offset of the leadership changes. If
+// they reported the received offset instead of the applied one, the old leader would stop before they took over.
+TEST(Lifecycle, heartbeat_reports_the_offset_applied_by_all_shards) {
   Machine machine;
   machine.run([](TestBroker& broker) -> task<void> {
     Replicas& replicas = broker.broker().replicas;
     const Lifecycle lifecycle(replicas, broker.broker().controller);
     co_await create(broker, "t", 100);
-    co_await delete_topic(broker, "t");  // returns before the files are set aside
+    co_await delete_topic(broker, "t");  // returns before the directories are renamed
     const int64_t arrived = replicas.first_shard().image->offset.value();
     EXPECT_LT(lifecycle.heartbeat().current_metadata_offset, arrived);
     co_await runtime::sleep_ms(3000);

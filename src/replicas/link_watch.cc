@@ -27,15 +27,15 @@ task<void> LinkWatch::check() {
       co_await fetchers_.unreachable_leaders(timeout_ms + config.replication.fetch_wait_max_ms);
   lifecycle_.set_unreachable_brokers(unreachable);
 
-  // The cluster knows of those that are fenced.
+  // Do not warn about brokers that are already fenced.
   std::erase_if(unreachable, [this](int32_t id) { return !replicas_.first_shard().image->is_active(id); });
   if (!lifecycle_.cut_off_from().empty())
     set_problem(
-        fmt::format("this broker is fenced until the network between it and broker {} works again: check listener {} "
-                    "in both directions",
+        fmt::format("this broker is fenced until network connectivity with broker {} is restored: check listener {} in "
+                    "both directions",
                     fmt::join(lifecycle_.cut_off_from(), ", "), config.network.inter_broker_listener_name));
   else if (!unreachable.empty())
-    set_problem(fmt::format("this broker cannot reach broker {}: check the network, and listener {} there",
+    set_problem(fmt::format("this broker cannot reach broker {}: check the network and that broker's listener {}",
                             fmt::join(unreachable, ", "), config.network.inter_broker_listener_name));
   else
     set_problem({});
@@ -44,7 +44,7 @@ task<void> LinkWatch::check() {
 void LinkWatch::set_problem(std::string text) {
   if (text == problem()) return;
   if (text.empty())
-    log_info("no link to an active broker is broken any more");
+    log_info("all active brokers are reachable again");
   else
     log_warning("{}", text);
   problem_ = std::make_shared<const std::string>(std::move(text));

@@ -1,7 +1,7 @@
-// LinkWatch: finds the brokers that this broker's replica fetchers cannot reach, and has the heartbeats report them.
+// LinkMonitor: detects brokers that this broker's replica fetchers cannot reach, and reports them in broker heartbeats.
 // The controller then fences one end of each broken link (controller/cut_off_brokers.cc).
 //
-// Owned by the node, on shard 0. It asks the other shards in the background, because a heartbeat must not wait for
+// Owned by the node, on shard 0. It polls the other shards in the background, because a heartbeat must not wait for
 // them.
 #pragma once
 
@@ -24,7 +24,7 @@ class LinkWatch {
   void start();
   [[nodiscard]] runtime::task<void> stop() { return work_.stop(); }
 
-  // A sentence for the operator; empty while all links work. From any thread.
+  // A message for the operator, or empty if all links are healthy. Thread-safe.
   [[nodiscard]] std::string problem() const { return *problem_.load(); }
 
  private:

@@ -1,4 +1,4 @@
-// For tests: a machine that keeps its log directories over several runs of its node, and helpers to use the node.
+// Test support: a simulated machine that keeps its log directories across node restarts, and request helpers.
 #pragma once
 
 #include "protocol/batch_builder.h"
@@ -31,7 +31,7 @@ using runtime::task;
 
 inline const std::vector<std::string> two_directories = {"log.dirs=/a,/b", "metadata.log.dir=/m"};
 
-// One machine over several runs of the node.
+// A simulated machine on which the node can be run repeatedly.
 struct Machine {
   explicit Machine(uint64_t seed = 1, int shards = 2) : world(seed), node(world.add_node("10.0.0.1", shards)) {}
 
@@ -40,9 +40,9 @@ struct Machine {
     world.boot(node, [&](runtime::Environment& environment) {
       return server::tell(environment, story, server::test_config(overrides), done);
     });
-    EXPECT_TRUE(world.run_until([&] { return done; }, 600'000'000)) << "the story does not end";
+    EXPECT_TRUE(world.run_until([&] { return done; }, 600'000'000)) << "the scenario did not finish";
   }
-  // Cuts the power when `now` becomes true.
+  // Simulates a power loss when `should_crash` becomes true.
   void run_and_crash(const Story& story, const bool& now, std::vector<std::string> overrides = two_directories) {
     auto* const done = new bool(false);
     auto* const kept = new Story(story);
@@ -85,7 +85,7 @@ inline std::string directory_of(TestBroker& broker, const std::string& topic, in
   return found == nullptr ? "" : found->log().log_dir();
 }
 
-// The directory that the metadata names.
+// The directory assigned in the metadata.
 inline std::string assigned_directory_of(TestBroker& broker, const std::string& topic, int32_t partition) {
   const metadata::Topic* found = broker.broker().replicas.first_shard().image->find_topic(topic);
   const replicas::LogDir* directory =
@@ -117,7 +117,7 @@ inline task<ErrorCode> produce(TestBroker& broker, std::string topic, int32_t pa
   co_return co_await produce_batch(broker, topic, partition, batch_of_one(std::nullopt, as_bytes(value)));
 }
 
-// One batch of an idempotent producer.
+// Produces one batch as an idempotent producer.
 inline task<void> produce_in_sequence(TestBroker& broker, int32_t sequence, int& errors) {
   Bytes batch =
       batch_of_one(std::nullopt, as_bytes("value"),
@@ -167,7 +167,7 @@ inline task<void> wait_for_moves(TestBroker& broker) {
     if (!is_moving) co_return;
     co_await runtime::sleep_ms(20);
   }
-  ADD_FAILURE() << "a move does not end";
+  ADD_FAILURE() << "a replica move did not finish";
 }
 
 inline task<void> set_rate(TestBroker& broker, std::string bytes_per_second) {

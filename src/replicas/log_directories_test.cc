@@ -1,4 +1,4 @@
-// Several log directories: placement of partitions, failed and missing directories.
+// Multiple log directories: partition placement, and failed or missing directories.
 #include "replicas/log_directories_for_test.h"
 
 namespace moldau::replicas {
@@ -7,7 +7,7 @@ using namespace server;
 
 namespace {
 
-TEST(LogDirectories, new_partitions_go_to_the_emptiest_directory_and_the_metadata_names_it) {
+TEST(LogDirectories, new_partitions_go_to_least_loaded_directory_and_are_assigned_in_metadata) {
   Machine machine;
   const Story checks = [](TestBroker& broker) -> task<void> {
     for (int32_t i = 0; i < 6; ++i) {
@@ -30,12 +30,12 @@ TEST(LogDirectories, new_partitions_go_to_the_emptiest_directory_and_the_metadat
   machine.run(checks);
 }
 
-TEST(LogDirectories, a_failed_one_takes_only_its_own_partitions_offline_and_the_controller_knows) {
+TEST(LogDirectories, failed_directory_takes_only_its_partitions_offline_and_is_reported) {
   Machine machine;
   machine.run([&](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 4);
     co_await runtime::sleep_ms(100);
-    broker.broker().replicas.directories->find("/b")->files->health()->set_offline("the test says so");
+    broker.broker().replicas.directories->find("/b")->files->health()->set_offline("injected failure");
     co_await runtime::sleep_ms(100);
     int offline = 0;
     for (int32_t i = 0; i < 4; ++i) {
@@ -57,14 +57,14 @@ TEST(LogDirectories, a_failed_one_takes_only_its_own_partitions_offline_and_the_
       if (directory_of(broker, "t", i) == "/a")
         EXPECT_EQ(co_await move(broker, "t", i, "/b"), ErrorCode::kafka_storage_error);
   });
-  // After a restart with the repaired directory the node leads everything.
+  // After a restart with the directory repaired, the node leads all partitions again.
   machine.run([&](TestBroker& broker) -> task<void> {
     for (int32_t i = 0; i < 4; ++i) EXPECT_EQ(co_await produce(broker, "t", i, "y"), ErrorCode::none) << i;
     co_return;
   });
 }
 
-TEST(LogDirectories, logs_of_a_missing_one_are_not_replaced_by_empty_logs) {
+TEST(LogDirectories, logs_in_missing_directory_are_not_replaced_by_empty_logs) {
   Machine machine;
   std::string where;
   machine.run([&](TestBroker& broker) -> task<void> {
@@ -74,7 +74,7 @@ TEST(LogDirectories, logs_of_a_missing_one_are_not_replaced_by_empty_logs) {
     where = directory_of(broker, "t", 1);
   });
   const std::string other = where == "/a" ? "/b" : "/a";
-  // Another, empty disk has replaced the missing one.
+  // An empty disk has replaced the missing one.
   machine.run(
       [&](TestBroker& broker) -> task<void> {
         EXPECT_EQ(directory_of(broker, "t", 1), "");
@@ -89,7 +89,7 @@ TEST(LogDirectories, logs_of_a_missing_one_are_not_replaced_by_empty_logs) {
   });
 }
 
-TEST(LogDirectories, logs_that_a_full_disk_prevented_are_opened_later_and_the_stop_is_not_marked_clean) {
+TEST(LogDirectories, log_creation_is_retried_after_disk_full_and_shutdown_is_not_marked_clean) {
   Machine machine;
   constexpr int32_t partitions = 60;
   const auto missing = [](TestBroker& broker) {
@@ -117,7 +117,7 @@ TEST(LogDirectories, logs_that_a_full_disk_prevented_are_opened_later_and_the_st
   EXPECT_FALSE(a_is_clean && b_is_clean);
 }
 
-// Expects that a start with these directories fails with `sentence` and changes nothing.
+// Expects startup with these directories to fail with `message` and change nothing.
 void expect_refusal(Machine& machine, const std::string& log_dirs, const std::string& metadata_log_dir,
                     const std::string& sentence) {
   bool done = false;
@@ -137,16 +137,16 @@ void expect_refusal(Machine& machine, const std::string& log_dirs, const std::st
   EXPECT_TRUE(machine.world.run_until([&] { return done; }, 60'000'000));
 }
 
-TEST(LogDirectories, a_directory_that_is_named_twice_prevents_the_start_and_changes_nothing) {
+TEST(LogDirectories, duplicate_directory_fails_startup_without_side_effects) {
   Machine machine;
   machine.run([](TestBroker&) -> task<void> { co_return; });
-  expect_refusal(machine, "/new,/a,/b,/a/", "/m", "log.dirs names /a twice: name every directory once");
+  expect_refusal(machine, "/new,/a,/b,/a/", "/m", "log.dirs lists /a twice: remove the duplicate");
   expect_refusal(machine, "/new,/a,/b,/x/.././a", "/m",
-                 "log.dirs names one directory twice, as /a and as /x/.././a: name every directory once");
+                 "log.dirs lists the same directory twice, as /a and as /x/.././a: remove the duplicate");
   expect_refusal(machine, "/new,/new/.,/a", "/m",
-                 "log.dirs names one directory twice, as /new and as /new/.: name every directory once");
+                 "log.dirs lists the same directory twice, as /new and as /new/.: remove the duplicate");
   expect_refusal(machine, "/new,/a,/b", "/./a",
-                 "metadata.log.dir: /./a is the directory that log.dirs names as /a: set metadata.log.dir=/a");
+                 "metadata.log.dir: /./a is the directory that log.dirs lists as /a: set metadata.log.dir=/a");
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ constexpr int64_t clock_interval_ms = 5'000;
 
 bool any_log(const storage::Log&) { return true; }
 
-// Calls `work` for each log on the shard that `needs_work`. Partitions may be opened and deleted meanwhile.
+// Calls `work` for each log on the shard that `needs_work`. Partitions may be opened and deleted concurrently.
 template <class Filter, class Work>
 task<void> for_each_log(ReplicaShard& shard, Filter needs_work, Work work) {
   std::vector<PartitionKey> keys;

@@ -1,5 +1,5 @@
-// Maintenance: periodic work on this node's partitions and directories: retention, removal of deleted files, expiry of
-// producers, flushes, checkpoints, free space, and the clock watch.
+// Maintenance: periodic work on this node's partitions and directories: retention, removal of deleted files, producer
+// id expiration, flushes, checkpoints, and free space and clock checks.
 //
 // Owned by the node. Every shard runs jobs for its partitions; shard 0 also runs those for the directories.
 #pragma once

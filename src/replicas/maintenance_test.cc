@@ -1,10 +1,10 @@
-// Periodic work reaches the logs that need it, and spends no turns on the others.
+// Periodic work covers the logs that need it, and spends no event loop turns on the others.
 #include "replicas/log_directories_for_test.h"
 
 namespace moldau::replicas {
 namespace {
 
-TEST(Maintenance, flushes_a_topic_once_it_has_flush_ms) {
+TEST(Maintenance, flushes_topic_once_flush_ms_is_set) {
   Machine().run([](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 1);
     EXPECT_EQ(co_await produce(broker, "t", 0, "value"), ErrorCode::none);
@@ -21,7 +21,7 @@ TEST(Maintenance, flushes_a_topic_once_it_has_flush_ms) {
   });
 }
 
-TEST(Maintenance, flushes_by_flush_ms_after_a_restart) {
+TEST(Maintenance, honors_flush_ms_after_restart) {
   Machine machine;
   machine.run([](TestBroker& broker) { return create(broker, "t", 1, {{"flush.ms", "2000"}}); });
   machine.run([](TestBroker& broker) -> task<void> {

@@ -14,7 +14,7 @@ namespace {
 constexpr int32_t fetch_bytes = 4 << 20;
 constexpr int32_t fetch_wait_ms = 200;
 constexpr int64_t connect_timeout_ms = 3000;
-constexpr int64_t request_timeout_ms = 5000;  // short, because whoever closes the log waits for it
+constexpr int64_t request_timeout_ms = 5000;  // short, because closing the log waits for the request
 
 }  // namespace
 
@@ -24,7 +24,7 @@ task<client::client_result<OtherReplica>> OtherReplica::connect(ReplicaShard& sh
   const metadata::Broker* described = shard.image->find_broker(broker);
   const metadata::Endpoint* endpoint =
       described == nullptr ? nullptr : described->find_endpoint(config.network.inter_broker_listener_name);
-  if (endpoint == nullptr) co_return fail(client::Error{.message = "it is not registered"});
+  if (endpoint == nullptr) co_return fail(client::Error{.message = "the broker is not registered"});
   MOLDAU_CO_TRY(auto connection, co_await client::BrokerConnection::open(
                                      shard.replicas.environment, scope, {endpoint->host, endpoint->port},
                                      {.client_id = fmt::format("broker-{}-repairs", config.node_id),
@@ -61,7 +61,7 @@ task<log_result<OtherReplica::Answer>> OtherReplica::fetch(const Partition& part
   if (error == ErrorCode::none) error = response.responses.front().partitions.front().error_code;
   if (error != ErrorCode::none)
     co_return fail(storage::Error(
-        error, fmt::format("it answers \"{}\" for offset {}", protocol::error_message(error), wanted.from)));
+        error, fmt::format("the broker returned \"{}\" for offset {}", protocol::error_message(error), wanted.from)));
   co_return Answer(std::move(*reply));
 }
 

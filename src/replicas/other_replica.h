@@ -1,6 +1,7 @@
-// OtherReplica: a connection to a broker that holds another replica, to read partitions outside of replication.
+// PeerReplica: a connection to a broker that hosts another replica, for reading partitions outside of normal
+// replication.
 //
-// Used on the shard of the partition. Close it before the scope is joined that it was opened with.
+// Used on the partition's shard. Close it before joining the scope it was opened with.
 #pragma once
 
 #include <memory>
@@ -12,23 +13,23 @@
 
 namespace moldau::replicas {
 
-// The replica id of a reader that gets committed records from any replica: Kafka's consumer for debugging.
+// Kafka's debugging consumer replica id, which may read committed records from any replica.
 inline constexpr int32_t debugging_consumer_id = -2;
 
 class OtherReplica {
  public:
-  // Only to a broker that is registered. Fails after three seconds.
+  // The broker must be registered. Times out after three seconds.
   static runtime::task<client::client_result<OtherReplica>> connect(ReplicaShard& shard, runtime::Scope& scope,
                                                                     int32_t broker);
 
   struct Wanted {
     Offset from;
-    // A consumer gets committed records, and learns which of them are of aborted transactions. A replica gets all of a
-    // partition without a leader.
+    // A consumer fetch returns committed records and the list of aborted transactions. A replica fetch reads a
+    // leaderless partition up to its log end offset.
     bool as_replica = false;
-    LeaderEpoch last_epoch = no_leader_epoch;  // of the record before `from` (KIP-595)
+    LeaderEpoch last_epoch = no_leader_epoch;  // epoch of the record before `from` (KIP-595)
   };
-  // The answer for one partition. The records point into the reply.
+  // The fetch result for one partition. The records point into the response buffer.
   class Answer {
    public:
     explicit Answer(client::Reply<protocol::FetchResponse> reply) : reply_(std::move(reply)) {}
@@ -39,7 +40,7 @@ class OtherReplica {
    private:
     client::Reply<protocol::FetchResponse> reply_;
   };
-  // Returns the broker's error as one.
+  // An error code in the response is returned as an error.
   runtime::task<storage::log_result<Answer>> fetch(const Partition& partition, Wanted wanted) const;
 
   void close() const { connection_->close(); }
@@ -52,7 +53,7 @@ class OtherReplica {
   std::shared_ptr<client::BrokerConnection> connection_;
 };
 
-// Whether compaction has removed records from these batches, or between `from` and them.
+// Whether compaction has removed records from these batches, or between `from` and the first batch.
 [[nodiscard]] bool has_gaps(ByteView records, Offset from);
 
 }  // namespace moldau::replicas

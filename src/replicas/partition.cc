@@ -33,13 +33,15 @@ Partition::~Partition() {
 Partition::Change Partition::take_state(const metadata::Partition& described) {
   if (described.partition_epoch < partition_epoch_) return Change::none;
   const bool is_new_epoch = described.leader_epoch != leader_epoch_;
-  // Nobody else can have led in between, so no record that a producer waits for can have been lost.
+  // With consecutive epochs there was no other leader in between, so records awaiting acknowledgment cannot have been
+  // lost.
   const bool leads_on = leading_ && described.leader == leader_id_ && described.leader_epoch == leader_epoch_ + 1;
   partition_epoch_ = described.partition_epoch;
   leader_epoch_ = described.leader_epoch;
   leader_id_ = described.leader;
   has_directory_ = !described.directory_of(context_.options.broker).is_reserved_directory();
-  // With three copies, any two nodes that return after a kill can compare their logs (unclean_shutdown.h).
+  // With three in-sync replicas the log end offset need not be persisted: any two nodes that restart after a crash can
+  // compare their logs (unclean_shutdown.h).
   log_->set_records_end(described.replicas.size() > 1 && described.isr.size() < 3);
   if (is_new_epoch) end_stall();
   if (!MOLDAU_MUTANT("new-state-not-announced")) fire_watches();
@@ -76,7 +78,7 @@ task<void> Partition::end_earlier_terms(const metadata::Partition& described) {
   if (!begins_term || MOLDAU_MUTANT("term-begins-during-last-write")) co_return;
   const auto self = shared_from_this();
   std::shared_ptr<storage::Log> log;
-  while (log != log_) {  // a move may replace it meanwhile
+  while (log != log_) {  // a replica move may swap the log while we wait
     log = log_;
     log->begin_leader_epoch(LeaderEpoch(described.leader_epoch));
     const runtime::Mutex::Held last_change = co_await log->hold_changes();
@@ -86,10 +88,10 @@ task<void> Partition::end_earlier_terms(const metadata::Partition& described) {
 void Partition::lead(const replication::PartitionState& state) {
   log_->begin_leader_epoch(state.leader_epoch);
   log_->note_epoch_start(state.leader_epoch);
-  if (state.is_recovering) log_->note_complete();  // an unclean election has accepted the loss
+  if (state.is_recovering) log_->note_complete();  // an unclean leader election has accepted the data loss
   leading_.emplace(context_.options, state, log_->log_end_offset(), Shard::current().now_ms());
   leading_since_ms_ = Shard::current().now_ms();
-  released_end_ = log_->recovery_point();  // what was copied last may not be flushed yet
+  released_end_ = log_->recovery_point();  // recently replicated records may not be flushed yet
   check_isr();
 }
 
@@ -104,7 +106,7 @@ bool Partition::may_serve_as_leader() const {
     return follower.is_in_isr && follower.followed_time_ms >= heard_since_ms;
   };
   const auto followers = leading_->followers();
-  // Below the minimum, those that have left the ISR may be elected too (KIP-966).
+  // Under min ISR, eligible leader replicas outside the ISR may also be elected (KIP-966).
   const bool is_only_choice = std::ranges::none_of(followers, in_isr) && !is_under_min_isr();
   return is_only_choice || std::ranges::any_of(followers, is_heard);
 }
@@ -174,21 +176,21 @@ void Partition::appended(const storage::AppendInfo& info, size_t size_bytes) {
     metrics_.records_in->add(static_cast<uint64_t>(info.last_offset - info.first_offset) + 1);
 }
 
-// How much of this replica's log may count for the high watermark.
+// The offset up to which the local log counts toward the high watermark.
 Offset Partition::own_end() {
   const Offset end = log_->log_end_offset();
   if (commits_ != nullptr) {
     if (log_->durable_end_offset() < end) commits_->request(shared_from_this());
     return MOLDAU_MUTANT("durable-ack-before-sync") ? end : log_->durable_end_offset();
   }
-  // With flush.messages, later appends may not be flushed yet. Do not expose records that a power cut could remove.
+  // With flush.messages, later appends may not be flushed yet. Do not expose records that could vanish in a power loss.
   const bool has_unflushed = end - log_->recovery_point() >= log_->config().flush_messages;
   return has_unflushed && !MOLDAU_MUTANT("high-watermark-before-fsync") ? std::min(released_end_, end) : end;
 }
 
 void Partition::advance() {
-  // Nobody may read or acknowledge anything here any more. The log of a deleted topic also takes no part in commits, so
-  // asking for one would never end.
+  // A removed replica must not expose or acknowledge more records. Group commits also skip the log of a deleted topic,
+  // so requesting one would loop forever.
   if (is_retired_ || !leading_) return;
   const auto to =
       leading_->high_watermark(own_end(), min_insync_replicas_, Shard::current().now_ms(), *context_.brokers);
@@ -198,7 +200,7 @@ void Partition::advance() {
 void Partition::set_high_watermark(Offset to) {
   if (to <= log_->high_watermark()) return;
   MOLDAU_ASSERT_MSG(leading_.has_value() && to <= log_->log_end_offset(),
-                    "only a leader commits, and only what it has");
+                    "only a leader may commit, and only up to its log end offset");
   const Offset high_watermark = log_->update_high_watermark(to);
   waiters_.reached(high_watermark);
   announce_changes();
@@ -271,7 +273,7 @@ task<storage::log_result<bool>> Partition::delete_records_before(Offset offset) 
 }
 
 task<ErrorCode> Partition::wait_deleted(Offset offset, int64_t deadline_us) {
-  constexpr int64_t step_ms = 10;  // followers tell their log start with each fetch
+  constexpr int64_t step_ms = 10;  // followers report their log start offset in each fetch
   const auto self = shared_from_this();
   while (leading_ && leading_->low_watermark(log_->log_start_offset(), *context_.brokers) < offset) {
     if (runtime::Shard::current().now_us() >= deadline_us) co_return ErrorCode::request_timed_out;
@@ -314,7 +316,8 @@ task<AppendAnswer> Partition::append(MutableByteView records, AppendTerms terms)
     co_return answer;
   }
   appended(*appended_info, batch->size());
-  // Another leader was elected while the batch was written. It may never have these records, and others in their place.
+  // Leadership was lost during the write. The new leader may have different records at these offsets, so the high
+  // watermark no longer proves that this batch is committed.
   if (terms.acks == -1 && leadership != ended_leaderships_ && !MOLDAU_MUTANT("deposed-leader-acknowledges")) {
     answer.error = ErrorCode::not_leader_or_follower;
     co_return answer;
@@ -327,14 +330,15 @@ task<AppendAnswer> Partition::answer_appended(const storage::AppendInfo& info, A
   if (terms.acks == -1) {
     const Offset end = info.last_offset + 1;
     while (log_->high_watermark() < end) {
-      const int64_t look_us = Shard::current().now_us() + context_.session_timeout_ms * 250;  // a quarter of a session
+      const int64_t look_us = Shard::current().now_us() + context_.session_timeout_ms * 250;  // 1/4 of the timeout
       answer.error = co_await waiters_.wait(end, std::min(terms.deadline_us, look_us));
       if (answer.error != ErrorCode::request_timed_out || look_us >= terms.deadline_us) break;
-      // Once it hears neither controllers nor followers, the producer had better look for the next leader.
+      // If this leader has lost contact with both controllers and followers, send the producer to find the new leader.
       answer.error = may_serve_as_leader() ? ErrorCode::none : ErrorCode::not_leader_or_follower;
       if (answer.error != ErrorCode::none) break;
     }
-    // The ISR may have shrunk since. The records are there, but the client was promised more copies.
+    // The ISR may have shrunk since the append. The records are in the log, but possibly on fewer than
+    // min.insync.replicas replicas.
     if (answer.error == ErrorCode::none && is_under_min_isr())
       answer.error = ErrorCode::not_enough_replicas_after_append;
     if (answer.error != ErrorCode::none) co_return answer;
@@ -367,7 +371,7 @@ task<ErrorCode> Partition::wait_committed(Offset end, LeaderEpoch epoch, int64_t
 
 // --- reading ---
 
-// A replica in sync is never held back, or it would leave the ISR (KIP-73).
+// An in-sync replica is never throttled, or it would drop out of the ISR (KIP-73).
 bool Partition::holds_back(int32_t follower) const {
   if (!is_throttled_as_leader_ || !leading_ || !context_.throttle->is_exceeded(Shard::current().now_us())) return false;
   return std::ranges::none_of(leading_->followers(), [follower](const replication::Follower& known) {
@@ -388,11 +392,13 @@ task<bool> Partition::is_leader_beyond_doubt() {
 
 task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   const auto self = shared_from_this();
-  // A reader that is ahead of this log may have read from a successor of which this leader has not heard yet.
+  // A consumer that is ahead of this log may have read from a new leader that this broker does not know about yet.
+  // OFFSET_OUT_OF_RANGE would make it reset its position.
   if (!terms.follower && leading_ && offset > log_->log_end_offset() && !co_await is_leader_beyond_doubt())
     co_return ReadAnswer{.error = refusal()};
   const std::shared_ptr<storage::Log> log = log_;
-  // A damaged log may still extend that of a broker that compares them, but never makes it truncate.
+  // During log comparison (unclean_shutdown.h), a corrupt log may extend the other broker's log, but must never make it
+  // truncate.
   const bool is_in_doubt = !leading_ && log->damage().needs_truncation();
   if (is_in_doubt && !terms.follower) co_return ReadAnswer{.error = refusal()};
   ReadAnswer answer{.high_watermark = log->high_watermark().value(),
@@ -400,8 +406,10 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
                     .log_start_offset = log->log_start_offset().value()};
   if (terms.last_fetched_epoch >= 0) {
     const auto end = log->end_offset_for_epoch(LeaderEpoch(terms.last_fetched_epoch));
-    // A newer epoch than all that this log knows: the reader has to find out where this log ends.
+    // The fetcher's epoch is newer than any in this log, so it has to look up this log's end offset.
     if (!end) co_return ReadAnswer{.error = ErrorCode::offset_out_of_range};
+    // KIP-101, KIP-279: the logs have diverged if this log lacks the fetcher's last epoch or ends it before the fetch
+    // offset. Offsets alone cannot show this, because different leaders may write different records at the same offset.
     if (end->epoch.value() < terms.last_fetched_epoch || end->end_offset < offset) {
       if (is_in_doubt) co_return ReadAnswer{.error = refusal()};
       answer.divergence = Divergence{end->epoch.value(), end->end_offset.value()};
@@ -418,7 +426,7 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
   }
   const auto limit = static_cast<uint32_t>(std::min<uint64_t>(terms.max_bytes, INT32_MAX));
   const int32_t epoch = leader_epoch_;
-  // Another replica completes its log, and begins anew if this one begins behind it.
+  // Another replica is fetching its missing records. It truncates fully if this log starts after its log end offset.
   const bool is_leaderless = terms.follower && leader_id_ == metadata::no_leader;
   if (is_leaderless) offset = std::max(offset, log->log_start_offset());
   if (auto tail = log->read_tail(offset, std::min(terms.max_bytes, terms.max_copied_bytes), isolation)) {
@@ -435,7 +443,8 @@ task<ReadAnswer> Partition::read(Offset offset, ReadTerms terms) {
     }
   }
   if (terms.follower && !is_leaderless) {
-    // The follower's offset was checked against the log as it was in that epoch.
+    // The fetch offset was validated in `epoch`. The log may have been truncated since, so the offset must not count
+    // toward the high watermark in a later epoch.
     if (!leads(LeaderEpoch(epoch))) co_return ReadAnswer{.error = ErrorCode::not_leader_or_follower};
     if (const ErrorCode error = note_fetch(*terms.follower, offset); error != ErrorCode::none)
       co_return ReadAnswer{.error = error};
@@ -454,7 +463,7 @@ ErrorCode Partition::note_fetch(const FollowerIdentity& follower, Offset offset)
                                          .broker_epoch = follower.broker_epoch,
                                          .offset = offset,
                                          .log_start = follower.log_start};
-  // If this fetch is outdated, the follower's current session has to correct it.
+  // If this fetch is stale, wake the follower's current fetch session so that it reports its offset again.
   if (leading_->is_regression(fetch) && !MOLDAU_MUTANT("outdated-fetch-not-corrected"))
     fire(follower_watches_, follower.watch);
   const ErrorCode error = leading_->fetched(fetch, Shard::current().now_ms(), *context_.brokers);
@@ -467,7 +476,8 @@ bool Partition::is_idle_at(Offset offset, const ReadTerms& terms) const {
   if (!terms.follower) return offset >= (terms.read_committed ? log_->last_stable_offset() : log_->high_watermark());
   const Offset end = log_->log_end_offset();
   if (MOLDAU_MUTANT("follower-idle-before-commit")) return offset >= end;
-  // Until all is committed, a follower has a high watermark to learn, and its fetches make the leader check the ISR.
+  // Until all records are committed, the follower still needs a high watermark update, and its fetches trigger ISR
+  // checks.
   return leading_ && offset >= end && log_->high_watermark() >= end && leading_->is_isr_at_log_end();
 }
 
@@ -485,7 +495,7 @@ void Partition::observe_log() {
   announce_changes();
 }
 
-// Compares instead of relying on callers, so that no way of changing the log can miss a wake-up.
+// Compares snapshots instead of relying on callers, so that no code path that changes the log can miss a wakeup.
 void Partition::announce_changes() {
   const VisibleLog now{.start = log_->log_start_offset(),
                        .last_stable = log_->last_stable_offset(),
@@ -503,7 +513,7 @@ void Partition::announce_changes() {
 
 void Partition::add_watch(std::shared_ptr<PartitionWatch> watch, bool of_follower) {
   Watches& watches = of_follower ? follower_watches_ : watches_;
-  // Fetches that end leave their watches here. Drop these before the list grows.
+  // Completed fetches do not unregister their watches. Purge them before the vector reallocates.
   if (watches.size() == watches.capacity()) std::erase_if(watches, [](const auto& held) { return held->is_over(); });
   watches.push_back(std::move(watch));
 }

@@ -1,4 +1,4 @@
-// What a partition gets from its shard: its counters, and what it needs for leading.
+// The state that a shard provides to its partitions: metrics and the context needed to act as leader.
 #pragma once
 
 #include <atomic>
@@ -14,25 +14,24 @@ namespace moldau::replicas {
 
 class Partition;
 
-// The counters of a partition, in its home shard's registry. Shared, because an append may end after its topic was
+// A partition's counters, in its owning shard's registry. Shared, because an append may complete after its topic was
 // deleted.
 struct PartitionMetrics {
   std::shared_ptr<Counter> bytes_in;
   std::shared_ptr<Counter> records_in;
 };
 
-// Who this broker is, what the metadata says of others, and the way to the controller. One for all partitions of a
-// shard.
+// This broker's identity, the other brokers' registrations, and the channel to the controller. Shared by all partitions
+// of a shard.
 struct LeadershipContext {
   replication::LeaderOptions options;
-  // When this node last knew all that the controllers had decided, and after how long without news another broker may
-  // lead.
+  // When this node's metadata was last known to be up to date, and how long after that another leader may be elected.
   const std::atomic<int64_t>* current_since_us = nullptr;
   int64_t session_timeout_ms = 9'000;
   const replication::Brokers* brokers = nullptr;
-  ReplicationThrottle* throttle = nullptr;                                // for what followers get; null: none
-  storage::TailCache* tail_cache = nullptr;                               // null: none
-  std::function<void(Partition&, replication::IsrProposal)> propose_isr;  // answered by Partition::isr_answered()
+  ReplicationThrottle* throttle = nullptr;                                // leader-side quota; may be null
+  storage::TailCache* tail_cache = nullptr;                               // may be null
+  std::function<void(Partition&, replication::IsrProposal)> propose_isr;  // completed by Partition::on_isr_result()
 };
 
 }  // namespace moldau::replicas

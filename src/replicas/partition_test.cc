@@ -1,4 +1,5 @@
-// Waiting requests of a partition that acknowledges flushed records, on a simulated disk with slow flushes.
+// Tests delayed requests on a partition that acknowledges only flushed records, using a simulated disk with slow
+// flushes.
 #include "replicas/partition.h"
 
 #include <gtest/gtest.h>
@@ -50,11 +51,11 @@ struct PartitionWorld {
       .options = {.broker = self}, .brokers = &others, .propose_isr = [](const auto&, const auto&) {}};
   MetricRegistry metrics;
   std::shared_ptr<Partition> partition;
-  std::optional<AppendAnswer> answer;  // to append()
+  std::optional<AppendAnswer> answer;  // result of append()
   runtime::Scope clients;
   Bytes batch = one_record();
 
-  // Makes this broker the leader, alone in the ISR unless that has others.
+  // Makes this broker the leader. By default it is the only replica.
   void lead(int32_t leader_epoch, int32_t partition_epoch, std::vector<int32_t> replicas = {self},
             std::vector<int32_t> isr = {self}) const {
     metadata::Partition state;
@@ -72,7 +73,7 @@ struct PartitionWorld {
     world.answer =
         co_await world.partition->append(world.batch, {.acks = acks, .produce_version = 9, .deadline_us = deadline_us});
   }
-  // Returns when the record is in the log, but perhaps not flushed.
+  // Returns when the record is in the log, but not necessarily flushed.
   task<void> appended() const {
     runtime::Signal never;
     while (partition->log().log_end_offset() == Offset(0))
@@ -114,7 +115,7 @@ void with_partition(Story story) {
   node.disk_faults.later = 1;  // each operation takes some time
   bool done = false;
   world.boot(node, [story, &done](Environment& environment) { return tell(environment, story, done); });
-  EXPECT_TRUE(world.run_until([&done] { return done; }, 60'000'000)) << "the story does not end";
+  EXPECT_TRUE(world.run_until([&done] { return done; }, 60'000'000)) << "the scenario did not finish";
 }
 
 TEST(Partition, a_producer_waits_until_its_records_are_durable) {
@@ -130,7 +131,7 @@ TEST(Partition, a_producer_waits_until_its_records_are_durable) {
   });
 }
 
-TEST(Partition, a_consumer_reads_no_record_that_is_not_committed) {
+TEST(Partition, consumer_does_not_read_uncommitted_records) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const ReadTerms terms{.max_bytes = 1000, .at_least_one = true};
     world.append(-1);
@@ -141,8 +142,8 @@ TEST(Partition, a_consumer_reads_no_record_that_is_not_committed) {
   });
 }
 
-// The same without group commits, by the topic's own flush.messages.
-TEST(Partition, shows_no_record_that_flush_messages_has_not_flushed) {
+// As above, but using the topic's flush.messages instead of group commit.
+TEST(Partition, hides_unflushed_records_with_flush_messages) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.partition->set_commits(nullptr);
     storage::LogConfig config = world.partition->log().config();
@@ -150,7 +151,7 @@ TEST(Partition, shows_no_record_that_flush_messages_has_not_flushed) {
     world.partition->log().update_config(config);
     world.append(-1);
     co_await world.appended();
-    world.partition->check_isr();  // something else asks for the high watermark meanwhile
+    world.partition->check_isr();  // reevaluates the high watermark during the flush
     EXPECT_FALSE(world.answer);
     EXPECT_EQ(world.partition->log().high_watermark(), Offset(0));
     co_await world.clients.join();
@@ -159,8 +160,8 @@ TEST(Partition, shows_no_record_that_flush_messages_has_not_flushed) {
   });
 }
 
-// A topic with one replica and min.insync.replicas=2, as templates for clusters set it (KIP-966).
-TEST(Partition, min_insync_replicas_never_asks_for_more_replicas_than_there_are) {
+// A topic with one replica and min.insync.replicas=2, a common cluster-wide default (KIP-966).
+TEST(Partition, min_insync_replicas_is_capped_at_replication_factor) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.partition->set_min_insync_replicas(2);
     world.append(-1);
@@ -176,13 +177,13 @@ TEST(Partition, min_insync_replicas_never_asks_for_more_replicas_than_there_are)
   });
 }
 
-// Below the minimum, the controllers may elect a replica that has left the ISR, and this one would not know.
-TEST(Partition, the_last_one_in_sync_serves_without_controllers_only_if_nobody_else_may_lead) {
+// Under min ISR, the controller may elect a replica outside the ISR without this leader knowing.
+TEST(Partition, sole_isr_member_serves_without_controller_only_if_no_other_replica_is_eligible) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const std::atomic<int64_t> long_ago{0};
     world.context.current_since_us = &long_ago;
     world.lead(1, 1, {self, 2, 3});
-    EXPECT_TRUE(world.partition->may_serve_as_leader()) << "it was elected just now";
+    EXPECT_TRUE(world.partition->may_serve_as_leader()) << "it was just elected";
     co_await runtime::sleep_ms(world.context.session_timeout_ms + 1);
     world.partition->set_min_insync_replicas(1);
     EXPECT_TRUE(world.partition->may_serve_as_leader());
@@ -192,7 +193,7 @@ TEST(Partition, the_last_one_in_sync_serves_without_controllers_only_if_nobody_e
   });
 }
 
-TEST(Partition, a_producer_does_not_wait_for_a_leader_that_is_cut_off) {
+TEST(Partition, producer_does_not_wait_on_isolated_leader) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const std::atomic<int64_t> long_ago{0};
     world.context.current_since_us = &long_ago;
@@ -206,8 +207,8 @@ TEST(Partition, a_producer_does_not_wait_for_a_leader_that_is_cut_off) {
   });
 }
 
-// Otherwise a consumer that has read from the leader's successor would start anew, and skip records or read all again.
-TEST(Partition, only_a_certain_leader_says_that_an_offset_is_out_of_range) {
+// Otherwise a consumer that has read from the new leader would reset its offset, and skip or reprocess records.
+TEST(Partition, only_confirmed_leader_returns_offset_out_of_range) {
   with_partition([](PartitionWorld& world) -> task<void> {
     std::atomic<int64_t> current_since_us{0};
     world.context.current_since_us = &current_since_us;
@@ -220,7 +221,7 @@ TEST(Partition, only_a_certain_leader_says_that_an_offset_is_out_of_range) {
   });
 }
 
-TEST(Partition, a_producer_waits_on_while_nobody_else_led) {
+TEST(Partition, pending_produce_survives_epoch_bump_only_without_intervening_leader) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1);
     co_await world.appended();
@@ -237,11 +238,11 @@ TEST(Partition, a_producer_waits_on_while_nobody_else_led) {
   });
 }
 
-TEST(Partition, a_producer_gets_no_acknowledgement_from_a_later_leadership) {
+TEST(Partition, produce_is_not_acknowledged_after_leadership_is_lost_and_regained) {
   with_partition([](PartitionWorld& world) -> task<void> {
     int32_t epoch = 0;
     runtime::Signal never;
-    for (int64_t delay_us = 0;; ++delay_us) {  // until a record is durable by then
+    for (int64_t delay_us = 0;; ++delay_us) {  // until the append completes within the delay
       world.batch = one_record();
       world.answer.reset();
       world.append(-1);
@@ -255,15 +256,15 @@ TEST(Partition, a_producer_gets_no_acknowledgement_from_a_later_leadership) {
   });
 }
 
-// Followers would otherwise see the record in one epoch and the epoch's start in another, and truncate forever.
-TEST(Partition, a_term_begins_after_the_last_write_of_the_one_before) {
+// Otherwise the record's epoch would contradict the leader epoch cache, and followers would truncate forever.
+TEST(Partition, leader_epoch_starts_after_last_write_of_previous_epoch) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const storage::Log& log = world.partition->log();
     world.append(-1);
     co_await world.clients.join();
     world.batch = one_record();
     world.append(-1);
-    EXPECT_EQ(log.log_end_offset(), Offset(1)) << "the write has ended too early for this test";
+    EXPECT_EQ(log.log_end_offset(), Offset(1)) << "the write completed too early for this test";
     metadata::Partition next;
     next.leader = self;
     next.leader_epoch = 1;
@@ -277,9 +278,9 @@ TEST(Partition, a_term_begins_after_the_last_write_of_the_one_before) {
   });
 }
 
-// Its fetches name that epoch. If they named the new one, the leader could not tell that the last record is not its
-// own.
-TEST(Partition, the_log_of_a_new_follower_ends_in_the_epoch_of_its_last_record) {
+// This is the follower's last fetched epoch. If it sent the new epoch, the leader could not detect a diverging last
+// record.
+TEST(Partition, new_follower_keeps_epoch_of_its_last_record) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1);
     co_await world.clients.join();
@@ -291,10 +292,10 @@ TEST(Partition, the_log_of_a_new_follower_ends_in_the_epoch_of_its_last_record) 
   });
 }
 
-// Its records would stand between those of its successor.
-TEST(Partition, a_leader_that_was_replaced_writes_nothing_more) {
+// Its records would be interleaved with the new leader's.
+TEST(Partition, deposed_leader_stops_writing) {
   with_partition([](PartitionWorld& world) -> task<void> {
-    world.append(-1);  // writes the epoch's start to a file first
+    world.append(-1);  // writes the leader epoch checkpoint first
     metadata::Partition next;
     next.leader = 2;
     next.leader_epoch = next.partition_epoch = 1;
@@ -305,7 +306,7 @@ TEST(Partition, a_leader_that_was_replaced_writes_nothing_more) {
   });
 }
 
-TEST(Partition, a_waiting_producer_gets_not_leader_as_soon_as_it_is_retired) {
+TEST(Partition, pending_produce_fails_with_not_leader_when_partition_is_retired) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.append(-1);
     co_await world.appended();
@@ -317,7 +318,7 @@ TEST(Partition, a_waiting_producer_gets_not_leader_as_soon_as_it_is_retired) {
   });
 }
 
-TEST(Partition, a_retired_one_acknowledges_no_record_that_is_not_durable) {
+TEST(Partition, retired_partition_does_not_acknowledge_unflushed_records) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.partition->retire();
     world.append(-1);
@@ -343,14 +344,14 @@ TEST(Partition, an_append_after_the_topics_metrics_were_retired_is_harmless) {
   });
 }
 
-TEST(Partition, a_waiting_fetch_is_woken_when_it_is_retired_and_no_later_fetch_waits_forever) {
+TEST(Partition, retiring_partition_wakes_pending_and_late_fetches) {
   with_partition([](PartitionWorld& world) -> task<void> {
     const auto waiting = std::make_shared<FetchWatch>(runtime::Shard::current());
     world.partition->add_watch(waiting, false);
     EXPECT_FALSE(waiting->is_over());
     world.partition->retire();
     EXPECT_TRUE(waiting->is_over());
-    // A fetch that had found the partition before, and adds its watch only now, is woken when the partition is
+    // A fetch that looked up the partition earlier but adds its watch only now is woken when the partition is
     // destroyed.
     const auto late = std::make_shared<FetchWatch>(runtime::Shard::current());
     world.partition->add_watch(late, false);
@@ -368,7 +369,7 @@ TEST(Partition, a_producer_gets_request_timed_out_at_its_deadline) {
   });
 }
 
-TEST(Partition, a_client_with_another_leader_epoch_learns_whether_it_is_older_or_newer) {
+TEST(Partition, mismatched_leader_epoch_is_fenced_or_unknown) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.lead(3, 1);
     EXPECT_EQ(world.partition->check_leader_epoch(3), ErrorCode::none);
@@ -379,9 +380,8 @@ TEST(Partition, a_client_with_another_leader_epoch_learns_whether_it_is_older_or
   });
 }
 
-// A commit leaves out logs that are being deleted, so a partition that kept asking for one would occupy its shard for
-// good.
-TEST(Partition, one_whose_topic_was_deleted_asks_for_no_commit) {
+// Group commit skips logs that are being deleted, so a partition that kept requesting one would spin forever.
+TEST(Partition, deleted_partition_does_not_request_group_commit) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.partition->retire();
     EXPECT_TRUE(co_await world.partition->log().rename_directory("t-0.0123456789abcdef0123456789abcdef-delete"));
@@ -397,7 +397,7 @@ std::shared_ptr<FetchWatch> watch_as_follower(const PartitionWorld& world) {
   return watch;
 }
 
-TEST(Partition, a_follower_that_leaves_the_isr_is_read_again) {
+TEST(Partition, isr_shrink_wakes_follower_fetch) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.lead(1, 1, {self, 2}, {self, 2});
     const auto watch = watch_as_follower(world);
@@ -407,7 +407,7 @@ TEST(Partition, a_follower_that_leaves_the_isr_is_read_again) {
   });
 }
 
-TEST(Partition, an_outdated_fetch_makes_the_followers_session_report_its_offset_again) {
+TEST(Partition, stale_fetch_makes_follower_session_report_its_offset_again) {
   with_partition([](PartitionWorld& world) -> task<void> {
     world.lead(1, 1, {self, 2}, {self, 2});
     world.append(-1);

@@ -1,5 +1,5 @@
-// A topic that is created again under the name of a deleted one. Checkpoints name partitions by topic name, so what
-// they say of the old topic must not reach the new one, even if the power goes before the next checkpoint.
+// Recreating a deleted topic. Checkpoint entries are keyed by topic name, so the old topic's entries must not be
+// applied to the new one, even after a power loss before the next checkpoint.
 #include "protocol/messages/metadata_request.h"
 #include "protocol/messages/metadata_response.h"
 #include "replicas/log_directories_for_test.h"
@@ -10,7 +10,7 @@ using namespace server;
 
 namespace {
 
-TEST(RecreatedTopic, does_not_begin_where_the_deleted_one_did) {
+TEST(RecreatedTopic, does_not_inherit_old_log_start_offset) {
   const std::vector<std::pair<std::string, std::string>> durable = {{"flush.messages", "1"}};
   Machine machine;
   machine.run([&](TestBroker& broker) -> task<void> {
@@ -37,8 +37,8 @@ TEST(RecreatedTopic, does_not_begin_where_the_deleted_one_did) {
   });
 }
 
-// Clients that still want a deleted topic have it created again at once. The partitions of both live on different
-// shards.
+// Clients that still use a deleted topic auto-create it again immediately. The old and new partitions may be on
+// different shards.
 task<void> want(TestBroker& broker, const bool& is_over) {
   protocol::MetadataRequest request;
   request.topics.emplace().emplace_back().name = "t";
@@ -48,7 +48,7 @@ task<void> want(TestBroker& broker, const bool& is_over) {
     co_await runtime::sleep_ms(1);
   }
 }
-TEST(RecreatedTopic, may_come_back_while_the_old_one_is_being_deleted) {
+TEST(RecreatedTopic, can_be_recreated_while_deletion_is_in_progress) {
   Machine machine(1, 4);
   machine.run([](TestBroker& broker) -> task<void> {
     bool is_over = false;
@@ -74,7 +74,7 @@ TEST(RecreatedTopic, rewrites_the_checkpoints_once_for_all_its_partitions) {
   });
   machine.run([&written](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 100);
-    co_await runtime::sleep_ms(61'000);  // by then every checkpoint names them
+    co_await runtime::sleep_ms(61'000);  // until every checkpoint lists the partitions
     co_await delete_topic(broker, "t");
     written = 0;
     co_await create(broker, "t", 100);

@@ -1,5 +1,5 @@
-// Repairer: brings back damaged records from other replicas. It looks for damage that the scrubber or a reader has
-// found, asks the leader or a follower in sync for the records, and lets storage/log_repair.h put them in place.
+// Repairer: restores corrupt records from other replicas. It picks up corruption found by the scrubber or a reader,
+// fetches the records from the leader or a follower, and splices them in with storage/log_repair.h.
 //
 // The node creates it before it loads its logs, starts it once they are open, and stops it before the cleaner. Each
 // shard has a ShardRepairer for its logs. See docs/internals/scrubbing.md.

@@ -17,10 +17,11 @@ using runtime::task;
 
 namespace {
 
-// Short, because a leader that was down when this began may be back: its producers wait for the followers.
+// Kept short, because a leader that was down when the attempt started may be back, with producers waiting for its
+// followers.
 constexpr int64_t leader_connect_timeout_ms = 2000;
 
-// Another shard may follow the leader before this one has its first image.
+// Another shard may start following the leader before this shard has its first metadata image.
 const metadata::Broker* find_leader(const ReplicaShard& shard, int32_t leader) {
   return shard.image == nullptr ? nullptr : shard.image->find_broker(leader);
 }
@@ -30,7 +31,7 @@ bool is_session_error(ErrorCode error) {
          error == ErrorCode::fetch_session_topic_id_error;
 }
 
-// The entry of a topic in a request, made if missing.
+// Returns a topic's entry in a request, creating it if needed.
 template <class Topics>
 auto& entry_of(Topics& topics, std::map<Uuid, size_t>& places, const Uuid& topic_id) {
   const auto [place, is_new] = places.emplace(topic_id, topics.size());
@@ -98,7 +99,7 @@ task<void> ReplicaFetcher::exchange() {
   if (exchanges.running() > 0) co_await exchanges.join();
   for (auto& [index, member] : members_) {
     member.exchange.responses.clear();
-    // Rejections of a partition were right if it has another leader now.
+    // A removed partition may have a new leader, in which case the errors did not indicate a wrong peer.
     if (std::exchange(member.exchange.has_removed, false)) wrong_peer_ = {};
   }
   reply_.reset();
@@ -126,8 +127,8 @@ task<void> ReplicaFetcher::fetch(FetchRequest request) {
   distribute(reply_->message);
 }
 
-// Producers of a partition that is not in the session yet would wait as long as the fetch does. Another fetch, without
-// partitions, ends that wait. Apache Kafka merely responds to it afterwards.
+// Without this, producers to a partition that is not yet in the session would wait until the delayed fetch completes.
+// Sending an empty fetch completes it early. An Apache Kafka leader simply responds to both in order.
 task<void> ReplicaFetcher::interrupt() {
   const auto connection = connection_;
   (void)co_await connection->call<FetchResponse>(empty_request(), shard_.replicas.config.replication.fetch_wait_max_ms);
@@ -165,8 +166,8 @@ int64_t ReplicaFetcher::unanswered_ms() const {
 }
 
 task<void> ReplicaFetcher::connect() {
-  session_epoch_ = 0;  // another connection may lead to another session cache
-  // A broker that was fenced for being unreachable leads nothing. Only further attempts tell when it may return.
+  session_epoch_ = 0;  // a new connection may be served by a different fetch session cache
+  // A broker fenced for being unreachable leads no partitions. Keep probing it to find out when it can be unfenced.
   if (total(&FetchExchange::followed_count) == 0 && (!awaits_response() || MOLDAU_MUTANT("fenced-leader-not-probed"))) {
     unanswered_.reset();
     co_return co_await wait_for_work(INT32_MAX);
@@ -201,7 +202,7 @@ void ReplicaFetcher::disconnect(const client::Error& error) {
   wrong_peer_ = {};
   const size_t count = total(&FetchExchange::followed_count);
   if (std::exchange(last_problem_, error.message) != error.message && !stopping_ && count > 0)
-    log_warning("cannot replicate {} partitions from node {}; trying again: {}", count, leader_, error.message);
+    log_warning("cannot replicate {} partitions from node {}; retrying: {}", count, leader_, error.message);
 }
 
 // --- requests and responses ---
@@ -236,7 +237,8 @@ FetchRequest ReplicaFetcher::next_request() const {
     for (const PartitionKey& key : member.exchange.forgotten)
       entry_of(request.forgotten_topics_data, forgotten_topics, key.topic_id).partitions.push_back(key.partition);
   }
-  // The leader may have no room for a session, in which partitions take turns. A backlog must not starve the others.
+  // Fetch sessions rotate partitions for fairness, but the leader's session cache may be full. Shuffle, so that a
+  // partition with a backlog cannot starve the others.
   if (session_epoch_ == 0 && !MOLDAU_MUTANT("sessionless-follower-starves")) {
     std::minstd_rand random(static_cast<uint32_t>(shard_.replicas.environment.random()));
     std::ranges::shuffle(request.topics, random);

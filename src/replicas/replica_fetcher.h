@@ -1,10 +1,9 @@
 // ReplicaFetcher: fetches from one other broker for the FollowedPartitions of one or more shards.
 //
-// It keeps one connection and one fetch session (KIP-227), and one fetch in flight, because the offset of a fetch
-// promises the leader that this replica holds everything below. The shards apply a response in parallel. Kafka:
-// ReplicaFetcherThread.
+// It keeps one connection, one fetch session (KIP-227), and one fetch in flight, because a fetch offset acknowledges
+// all earlier records to the leader. The shards apply a response in parallel. Kafka: ReplicaFetcherThread.
 //
-// Owned by ReplicaFetchers, and used on the shard of its connection.
+// Owned by ReplicaFetchers, and used on the shard that owns its connection.
 #pragma once
 
 #include <map>
@@ -23,21 +22,23 @@ class ReplicaFetcher {
  public:
   ReplicaFetcher(ReplicaShard& shard, int32_t leader);
 
-  // Calls partitions.exchange() on `home` soon, and fetches for them from then on. They must outlive stop().
+  // Schedules partitions.exchange() on `owner`, and fetches for these partitions from then on. They must outlive
+  // stop().
   void request_exchange(runtime::Shard& home, FollowedPartitions& partitions);
   [[nodiscard]] runtime::task<void> stop();
-  // For how long it has tried to get a response from the leader's current process. Its own disk does not count.
+  // How long the fetcher has been waiting for a response from the leader's current incarnation, excluding local disk
+  // I/O.
   [[nodiscard]] int64_t unanswered_ms() const;
 
  private:
   struct Unanswered {
     int64_t since_ms = 0;
-    int64_t broker_epoch = -1;  // of the leader
+    int64_t broker_epoch = -1;  // the leader's broker epoch
   };
   struct Member {
     runtime::Shard* home = nullptr;
     FollowedPartitions* partitions = nullptr;
-    bool has_requested = false;  // an exchange
+    bool has_requested = false;
     FetchExchange exchange;
   };
 
@@ -61,11 +62,11 @@ class ReplicaFetcher {
   int32_t leader_;
   std::map<int, Member> members_;  // by shard
   std::shared_ptr<client::BrokerConnection> connection_;
-  std::optional<client::Reply<protocol::FetchResponse>> reply_;  // until the members have applied it
+  std::optional<client::Reply<protocol::FetchResponse>> reply_;  // kept until all members have applied it
   std::optional<Unanswered> unanswered_;
   client::WrongPeerWatch wrong_peer_;
   int32_t session_id_ = 0;
-  int32_t session_epoch_ = 0;  // of the next request; 0: a full one, which ends the session and starts another
+  int32_t session_epoch_ = 0;  // for the next request; 0 means a full fetch, which starts a new session
   std::string last_problem_;   // empty while connected
   runtime::Signal changed_;
   bool may_interrupt_ = false;  // a fetch is in flight, and may be waiting at the leader

@@ -12,8 +12,9 @@ ReplicaFetchers::ReplicaFetchers(Replicas& replicas)
       shards_(replicas.environment.shards(), [](const runtime::Shard&) { return std::make_unique<OfShard>(); }) {}
 ReplicaFetchers::~ReplicaFetchers() = default;
 
-// The shards form groups, each with its own fetchers. A group is small enough that one thread can receive its records,
-// and one shard of the leader has the memory for its session. Its fetchers are spread over its shards.
+// Shards are divided into groups, each with its own fetchers. A group is small enough that one thread can receive its
+// records and one shard on the leader has enough memory for its fetch session. A group's fetchers are spread over its
+// shards.
 ReplicaShard& ReplicaFetchers::fetching_shard(const runtime::Shard& home, int32_t leader) const {
   constexpr size_t max_group_size = 8;
   const size_t shards = replicas_.shards.size();
@@ -40,7 +41,7 @@ FollowedPartitions* ReplicaFetchers::take_out(OfShard& own, const PartitionKey& 
   return place.mapped();
 }
 
-// What is still being copied from the old leader is refused by the log, which knows the new epoch.
+// The log already has the new leader epoch, so it rejects any records still in flight from the old leader.
 task<void> ReplicaFetchers::became_leader(ReplicaShard& shard, Partition& partition) {
   take_out(shards_.of(shard.shard), {partition.topic_id(), partition.index()});
   return runtime::ready();

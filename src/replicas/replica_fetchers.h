@@ -1,7 +1,8 @@
-// ReplicaFetchers: starts and stops the fetchers that copy this broker's follower replicas from their leaders.
+// ReplicaFetchers: starts and stops the fetchers for this broker's follower replicas. Kafka: ReplicaFetcherManager.
 //
-// Owned by the node. Several shards share a fetcher for each leader, and another for topics with moldau.durable.acks.
-// So the records of one Produce request are replicated in one response, on whichever shards their partitions live.
+// Owned by the node. Several shards share one fetcher per leader, plus a second one for topics with
+// moldau.durable.acks. This way the records of one Produce request are replicated in one response, whichever of these
+// shards own their partitions.
 #pragma once
 
 #include <map>
@@ -31,7 +32,7 @@ class ReplicaFetchers final : public Subscriber {
   struct OfShard {
     std::map<Source, std::unique_ptr<FollowedPartitions>> followed;
     std::unordered_map<PartitionKey, FollowedPartitions*, PartitionKeyHash> places;
-    std::map<Source, std::unique_ptr<ReplicaFetcher>> fetchers;  // those whose connections are on this shard
+    std::map<Source, std::unique_ptr<ReplicaFetcher>> fetchers;  // fetchers whose connections are on this shard
     bool is_stopped = false;
   };
   static FollowedPartitions* take_out(OfShard& own, const PartitionKey& key);

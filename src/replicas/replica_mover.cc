@@ -45,13 +45,13 @@ task<std::vector<MetricFamily>> ReplicaMover::describe() {
     return MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}};
   };
   MetricFamily lags =
-      gauge("moldau_future_replica_lag_records", "Records that a copy in another log directory still lacks.");
+      gauge("moldau_future_replica_lag_records", "Number of records by which a future replica lags the current log.");
   for (const auto& shard : of_shards)
     for (const Lag& lag : shard) lags.samples.push_back({.labels = lag.labels, .value = lag.records});
   MetricFamily offline = gauge("moldau_log_directory_offline", "1 for a log directory that has failed.");
   MetricFamily count = gauge("moldau_offline_log_directories", "Log directories that have failed.");
   MetricFamily cordoned =
-      gauge("moldau_log_directory_cordoned", "1 for a log directory that accepts no new partitions.");
+      gauge("moldau_log_directory_cordoned", "1 for a cordoned log directory, which accepts no new partitions.");
   double failed = 0;
   for (const auto& directory : replicas_.directories->directories()) {
     failed += directory->is_offline() ? 1 : 0;

@@ -1,4 +1,4 @@
-// Moves between log directories: under load, cancelled, and interrupted by restarts and power cuts.
+// Replica moves between log directories: under load, canceled, and interrupted by restarts and power loss.
 #include "replicas/log_directories_for_test.h"
 
 namespace moldau::replicas {
@@ -20,7 +20,7 @@ TEST(ReplicaMoves, a_move_keeps_every_record_while_producers_append) {
       for (int i = 0; i < 30; ++i)
         EXPECT_EQ(co_await produce(broker, "t", 0, std::string(1000, 'y')), ErrorCode::none) << "seed " << seed;
       co_await wait_for_moves(broker);
-      co_await runtime::sleep_ms(500);  // the controller learns it later
+      co_await runtime::sleep_ms(500);  // the controller is notified asynchronously
       EXPECT_EQ(directory_of(broker, "t", 0), target);
       EXPECT_EQ(assigned_directory_of(broker, "t", 0), target);
       EXPECT_EQ(find(broker, "t", 0)->log().log_end_offset(), Offset(50));
@@ -35,7 +35,7 @@ TEST(ReplicaMoves, a_move_keeps_every_record_while_producers_append) {
   }
 }
 
-TEST(ReplicaMoves, batches_of_one_producer_do_not_overtake_each_other_in_a_move) {
+TEST(ReplicaMoves, move_does_not_reorder_producer_batches) {
   for (uint64_t seed = 0; seed < 30; ++seed) {
     Machine machine(seed, 1);
     machine.run([&](TestBroker& broker) -> task<void> {
@@ -57,7 +57,7 @@ TEST(ReplicaMoves, batches_of_one_producer_do_not_overtake_each_other_in_a_move)
   }
 }
 
-TEST(ReplicaMoves, a_move_is_visible_can_be_cancelled_and_continues_after_a_restart) {
+TEST(ReplicaMoves, move_is_visible_can_be_canceled_and_resumes_after_restart) {
   Machine machine;
   std::string from;
   std::string target;
@@ -116,7 +116,7 @@ TEST(ReplicaMoves, a_move_continues_as_soon_as_its_throttle_is_raised) {
   });
 }
 
-TEST(ReplicaMoves, deleting_a_topic_deletes_its_copy) {
+TEST(ReplicaMoves, deleting_topic_deletes_its_future_log) {
   Machine machine;
   machine.run([&](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 1);
@@ -128,7 +128,7 @@ TEST(ReplicaMoves, deleting_a_topic_deletes_its_copy) {
     request.topics.emplace_back().name = "t";
     const auto deleted = co_await broker.ask<protocol::DeleteTopicsResponse>(std::move(request));
     EXPECT_EQ(deleted.responses.at(0).error_code, ErrorCode::none);
-    co_await runtime::sleep_ms(100);  // the files are set aside in the background
+    co_await runtime::sleep_ms(100);  // the directories are renamed in the background
     for (const char* directory : {"/a", "/b"}) {
       const auto entries = co_await broker.broker().replicas.environment.files().list(directory);
       for (const auto& entry : *entries)
@@ -137,7 +137,7 @@ TEST(ReplicaMoves, deleting_a_topic_deletes_its_copy) {
   });
 }
 
-TEST(ReplicaMoves, impossible_moves_are_refused) {
+TEST(ReplicaMoves, invalid_moves_are_rejected) {
   Machine machine;
   machine.run([&](TestBroker& broker) -> task<void> {
     co_await create(broker, "t", 1);
@@ -147,9 +147,9 @@ TEST(ReplicaMoves, impossible_moves_are_refused) {
   });
 }
 
-// After a power cut during a move, exactly one log with the partition's own name exists, and has every acknowledged and
-// flushed record.
-TEST(ReplicaMoves, a_power_cut_in_a_move_loses_nothing) {
+// After a power loss during a move, the partition has exactly one current log, with every acknowledged and flushed
+// record.
+TEST(ReplicaMoves, power_loss_during_move_loses_no_records) {
   for (uint64_t seed = 0; seed < 40; ++seed) {
     Machine machine(seed);
     int acknowledged = 0;
@@ -173,7 +173,7 @@ TEST(ReplicaMoves, a_power_cut_in_a_move_loses_nothing) {
       EXPECT_GE(find(broker, "t", 0)->log().log_end_offset(), Offset(acknowledged)) << "seed " << seed;
       co_await wait_for_moves(broker);
       int holders = 0;
-      for (int tries = 0; tries < 100 && holders != 1; ++tries) {  // the old log goes once nobody reads it any more
+      for (int tries = 0; tries < 100 && holders != 1; ++tries) {  // the old log is deleted after its last read
         co_await runtime::sleep_ms(10);
         holders = 0;
         for (const char* path : {"/a/t-0", "/b/t-0"})
@@ -185,8 +185,8 @@ TEST(ReplicaMoves, a_power_cut_in_a_move_loses_nothing) {
   }
 }
 
-// A power cut may remove the end of one segment of a copy but keep the next. Continuing after that would leave a hole.
-TEST(ReplicaMoves, a_copy_starts_again_after_a_power_cut) {
+// A power loss may drop the tail of one future log segment but keep the next segment. Resuming would leave a gap.
+TEST(ReplicaMoves, future_log_is_rebuilt_after_power_loss) {
   constexpr int32_t records = 30;
   Machine machine;
   bool now = false;

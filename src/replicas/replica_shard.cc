@@ -72,9 +72,10 @@ storage::GroupCommit& ReplicaShard::commits_of(const storage::Log& log) {
   if (found != commits.end()) return found->second;
   const MetricLabels labels{{"directory", log.log_dir()}};
   const storage::GroupCommitMetrics counted{
-      .rounds = &metrics.counter("moldau_group_commits_total", "Rounds of flushes for moldau.durable.acks.", labels),
-      .logs = &metrics.counter("moldau_group_commit_logs_total", "Logs flushed in these rounds.", labels),
-      .flush = &metrics.histogram("moldau_group_commit_seconds", "Duration of a round.", labels)};
+      .rounds = &metrics.counter("moldau_group_commits_total", "Group commits (flush rounds) for moldau.durable.acks.",
+                                 labels),
+      .logs = &metrics.counter("moldau_group_commit_logs_total", "Logs flushed by group commits.", labels),
+      .flush = &metrics.histogram("moldau_group_commit_seconds", "Duration of a group commit.", labels)};
   return commits.try_emplace(log.log_dir(), replicas.environment.files(), log.health(), counted).first->second;
 }
 

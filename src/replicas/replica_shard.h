@@ -1,4 +1,4 @@
-// ReplicaShard: the partitions that live on one shard, and that shard's view of the metadata.
+// ReplicaShard: the partitions owned by one shard, and that shard's view of the metadata.
 //
 // Owned by Replicas, one per shard, and used on that shard only. A task that needs the metadata copies `image` once: an
 // image never changes, but a newer one may replace it whenever the task suspends.
@@ -43,7 +43,7 @@ struct PartitionKeyHash {
   }
 };
 
-// The other brokers, as the newest metadata on a shard has them.
+// The broker registrations in a shard's latest metadata image.
 class KnownBrokers final : public replication::Brokers {
  public:
   explicit KnownBrokers(const metadata::MetadataImagePtr& image) : image_(image) {}
@@ -61,10 +61,10 @@ struct ReplicaShard {
   runtime::Shard& shard;
   MetricRegistry metrics;
   metadata::MetadataImagePtr image;
-  bool has_applied = false;  // an image, not only taken it
+  bool has_applied = false;  // an image has been applied, not just received
   KnownBrokers brokers{image};
   LeadershipContext leadership;
-  // These follow `image`.
+  // Derived from `image`.
   metadata::EffectiveConfig config{metadata::ConfigMap{}};
   metadata::TopicConfig topic_defaults;  // for settings that a topic does not override
   storage::ProducerStateConfig producers;
@@ -73,20 +73,20 @@ struct ReplicaShard {
   // Declared after open_files, because logs close their files there when they are destroyed.
   std::map<std::string, storage::GroupCommit> commits;  // by log directory
   std::unordered_map<PartitionKey, std::shared_ptr<Partition>, PartitionKeyHash> partitions;
-  // Copies of partitions that are being moved to another log directory (AlterReplicaLogDirs).
+  // Future logs of partitions that are being moved to another log directory (AlterReplicaLogDirs).
   std::unordered_map<PartitionKey, std::shared_ptr<storage::Log>, PartitionKeyHash> futures;
-  // Partitions whose log could not be opened. True: because the disk was full, so it is tried again.
+  // Partitions whose log could not be opened. The value is true if the error is retriable, such as a full disk.
   std::unordered_map<PartitionKey, bool, PartitionKeyHash> unopened;
-  runtime::Mutex opening;  // serializes changes of metadata and retries of unopened logs
-  // These two spare periodic work a visit to every partition.
-  bool uses_flush_ms = false;    // some partition has had flush.ms
-  runtime::Signal damage_found;  // once a second while some log is damaged (withdrawals.h)
+  runtime::Mutex opening;  // serializes metadata changes and retries of unopened logs
+  // These two let periodic work avoid scanning every partition.
+  bool uses_flush_ms = false;    // flush.ms has been set on some partition
+  runtime::Signal damage_found;  // signaled every second while any log is corrupt (withdrawals.h)
 
   void set_config(metadata::EffectiveConfig effective);
 
   // Null if the partition is not open on this shard.
   [[nodiscard]] Partition* find(const Uuid& topic_id, int32_t partition) const;
-  // The error for a client that asks for a partition that find() does not find.
+  // The error to return to a client when find() returns null.
   [[nodiscard]] protocol::ErrorCode absent_error(const PartitionKey& key) const {
     return unopened.contains(key) ? protocol::ErrorCode::kafka_storage_error
                                   : protocol::ErrorCode::not_leader_or_follower;

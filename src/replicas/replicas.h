@@ -1,9 +1,9 @@
 // Replicas: the partitions of this node, spread over its shards, with their log directories and the subscribers to
 // their changes.
 //
-// Owned by the node. A partition's home shard follows from its topic id and index alone, so every shard can find it
-// without a shared table. Classes that work on partitions (the cleaner, the scrubber, the mover, coordinators)
-// subscribe; Replicas knows none of them.
+// Owned by the node. A partition's owning shard is a function of its topic id and index, so every shard can find it
+// without a shared table. Components that work on partitions (the cleaner, the scrubber, the mover, coordinators)
+// subscribe to changes; Replicas does not depend on any of them.
 #pragma once
 
 #include <atomic>
@@ -25,29 +25,29 @@ class DirectorySet;
 
 class Replicas {
  public:
-  // The first two must outlive the replicas.
+  // `environment` and `loaded` must outlive this object.
   Replicas(runtime::Environment& environment, const metadata::LoadedConfig& loaded,
            client::SecurityPtr connections_to_brokers = nullptr);
   ~Replicas();
 
   runtime::Environment& environment;
   const metadata::NodeConfig& config;
-  const metadata::ConfigMap& given_config;  // every key that was set at the start
-  client::SecurityPtr to_brokers;           // how this node connects to other brokers
-  runtime::TrustedClock clock;              // decides the age of records; ClockWatch guards it against jumps
+  const metadata::ConfigMap& given_config;  // all configs set at startup
+  client::SecurityPtr to_brokers;           // security settings for inter-broker connections
+  runtime::TrustedClock clock;              // determines record age; ClockMonitor guards it against jumps
   ReplicationThrottle leader_throttle;      // leader.replication.throttled.rate
   ReplicationThrottle follower_throttle;    // follower.replication.throttled.rate
   runtime::PerShard<ReplicaShard> shards;
   std::unique_ptr<DirectorySet> directories;  // log.dirs; set by the node before a log is opened
-  std::atomic<int64_t> broker_epoch{-1};      // of this broker's registration; -1 before it
-  std::atomic<int64_t> applied_offset{-1};    // of the newest metadata record that every shard has applied
-  // When the node last knew all that the controllers had decided, on the shards' clock. A node with its own controller
-  // always does.
+  std::atomic<int64_t> broker_epoch{-1};      // -1 until the broker has registered
+  std::atomic<int64_t> applied_offset{-1};    // latest metadata offset applied by all shards
+  // When the node's metadata was last known to be up to date, on the shards' clock. INT64_MAX for a node with its own
+  // controller, which is always up to date.
   std::atomic<int64_t> current_since_us{INT64_MAX};
-  std::atomic<bool> is_stopping{false};  // the node was asked to stop: waits of its start end early
+  std::atomic<bool> is_stopping{false};  // shutdown was requested; aborts waits during startup
 
-  // Adds a subscriber, which must outlive the last change of metadata. Subscribers are notified in the order of their
-  // subscription. Call it before the first image arrives.
+  // Adds a subscriber, which must outlive the last metadata change. Subscribers are notified in subscription order.
+  // Call it before the first image arrives.
   void subscribe(Subscriber& subscriber) { subscribers_.push_back(&subscriber); }
   [[nodiscard]] const std::vector<Subscriber*>& subscribers() const { return subscribers_; }
 
@@ -56,12 +56,12 @@ class Replicas {
   }
   [[nodiscard]] ReplicaShard& first_shard() const { return shards.first(); }
   [[nodiscard]] int64_t wall_clock_ms() const { return environment.wall_clock_ms(); }
-  // This broker in the newest metadata; null before it has registered. On shard 0.
+  // This broker's registration in the latest metadata, or null before it has registered. On shard 0.
   [[nodiscard]] const metadata::Broker* self() const;
-  // The node's effective configuration: dynamic settings of this broker override those of all brokers, which override
-  // the file.
+  // The node's effective configuration: per-broker dynamic configs override cluster-wide defaults, which override the
+  // static config.
   [[nodiscard]] metadata::EffectiveConfig effective_config(const metadata::MetadataImage& image) const;
-  // A rate that can only be set while the broker runs, for itself or for all brokers. INT64_MAX if it is not set.
+  // Reads a dynamic-only rate config, per-broker or cluster-wide. Returns INT64_MAX if it is not set.
   [[nodiscard]] int64_t dynamic_rate(const metadata::MetadataImage& image, std::string_view key) const;
 
  private:

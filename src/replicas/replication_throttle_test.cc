@@ -5,7 +5,7 @@
 namespace moldau::replicas {
 namespace {
 
-TEST(ReplicationThrottle, holds_replicas_back_once_they_are_a_second_ahead_of_the_rate) {
+TEST(ReplicationThrottle, is_exceeded_after_one_second_burst) {
   ReplicationThrottle throttle;
   throttle.set_bytes_per_second(1000);
   EXPECT_FALSE(throttle.is_exceeded(0));
@@ -32,7 +32,7 @@ TEST(ReplicationThrottle, has_no_limit_by_default) {
   EXPECT_FALSE(throttle.is_exceeded(0));
 }
 
-TEST(ReplicationThrottle, is_meant_for_the_replicas_that_the_topic_names) {
+TEST(ReplicationThrottle, applies_only_to_listed_replicas) {
   EXPECT_TRUE(names_replica({"0:1", "1:2"}, 1, 2));
   EXPECT_FALSE(names_replica({"0:1", "1:2"}, 1, 1));
   EXPECT_FALSE(names_replica({}, 1, 1));

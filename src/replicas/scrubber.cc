@@ -77,12 +77,12 @@ task<std::vector<MetricFamily>> Scrubber::describe() {
     return MetricFamily{.name = std::move(name), .help = std::move(help), .kind = MetricKind::gauge, .samples = {}};
   };
   MetricFamily age = gauge("moldau_scrub_seconds_since_last_pass",
-                           "Seconds since the scrubber finished a pass over all segments, or since the start.");
-  MetricFamily partitions = gauge("moldau_quarantined_partitions", "Partitions with damaged records.");
+                           "Seconds since the scrubber last finished a pass over all segments, or since startup.");
+  MetricFamily partitions = gauge("moldau_quarantined_partitions", "Partitions with corrupt records.");
   MetricFamily ranges =
-      gauge("moldau_quarantined_ranges", "Damaged ranges of a partition, for which clients get CORRUPT_MESSAGE.");
-  MetricFamily bytes = gauge("moldau_quarantined_bytes", "Bytes in these ranges.");
-  MetricFamily offsets = gauge("moldau_quarantined_offsets", "Offsets in these ranges.");
+      gauge("moldau_quarantined_ranges", "Quarantined ranges in a partition, for which clients get CORRUPT_MESSAGE.");
+  MetricFamily bytes = gauge("moldau_quarantined_bytes", "Bytes in quarantined ranges.");
+  MetricFamily offsets = gauge("moldau_quarantined_offsets", "Offsets in quarantined ranges.");
   int64_t oldest_ms = INT64_MAX;
   double damaged = 0;
   for (const ShardFacts& shard : of_shards) {

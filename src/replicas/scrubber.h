@@ -1,4 +1,4 @@
-// Scrubber: verifies old data in the background, so that damage is found before a client reads it. It examines the
+// Scrubber: verifies old data in the background, so that corruption is found before a client reads it. It scans the
 // segments of all logs (storage/segment_examination.h) at moldau.scrub.bytes.per.second.
 //
 // The node creates it before it loads its logs, starts it once they are open, and stops it before they are closed. Each

@@ -13,8 +13,8 @@ using runtime::task;
 
 ShardCleaner::ShardCleaner(ReplicaShard& shard, IoThrottle& throttle) : shard_(shard), throttle_(throttle) {
   const auto counter = [&shard](const char* name, const char* help) { return &shard.metrics.counter(name, help); };
-  counters_ = {counter("moldau_cleaner_rounds_total", "Completed rounds of compaction."),
-               counter("moldau_cleaner_failed_rounds_total", "Failed rounds of compaction."),
+  counters_ = {counter("moldau_cleaner_rounds_total", "Completed compaction rounds."),
+               counter("moldau_cleaner_failed_rounds_total", "Failed compaction rounds."),
                counter("moldau_cleaner_read_bytes_total", "Bytes read by compaction."),
                counter("moldau_cleaner_written_bytes_total", "Bytes written by compaction."),
                counter("moldau_cleaner_read_records_total", "Records read by compaction."),
@@ -43,7 +43,7 @@ std::vector<ShardCleaner::Checkpoint> ShardCleaner::checkpoints() const {
   return all;
 }
 
-// --- survey ---
+// --- scanning ---
 
 task<ShardCleaner::Survey> ShardCleaner::survey(int64_t now_ms) {
   Survey survey;
@@ -70,8 +70,9 @@ task<ShardCleaner::Survey> ShardCleaner::survey(int64_t now_ms) {
     }
     if (found->is_checkpoint_wrong) {
       if (!log->config().is_deleted)
-        log_warning("{}-{}: the cleaner's checkpoint {} is outside the log: cleaning restarts at its start offset {}",
-                    log->topic(), log->partition(), state.checkpoint.value_or(no_offset), found->range.first_dirty);
+        log_warning(
+            "{}-{}: cleaner checkpoint {} is outside the log: resetting the first dirty offset to log start offset {}",
+            log->topic(), log->partition(), state.checkpoint.value_or(no_offset), found->range.first_dirty);
       state.checkpoint = found->range.first_dirty;
     }
     state.measured = {log->topic(),           log->partition(), found->dirty_ratio(),
@@ -136,7 +137,7 @@ task<bool> ShardCleaner::clean(Candidate candidate, storage::CleaningTerms terms
   co_return true;
 }
 
-// Returns whether it was asked to stop.
+// Returns whether an abort was requested.
 bool ShardCleaner::end_round(State& state) {
   const bool was_asked_to_stop = state.is_asked_to_stop || stopping_;
   state.is_running = state.is_asked_to_stop = false;
@@ -151,8 +152,8 @@ void ShardCleaner::end_repair(PartitionKey key, bool is_sound) {
   end_round(state);
 }
 
-// After an I/O error such as a full disk the log is tried again later. Other errors, such as a damaged batch, are
-// permanent. A failed disk takes the whole directory offline, which is handled elsewhere.
+// I/O errors, such as a full disk, are retried later. Other errors, such as a corrupt batch, mark the log uncleanable.
+// A failed disk takes the whole directory offline, which is handled elsewhere.
 void ShardCleaner::round_failed(State& state, const storage::Log& log, const storage::Error& error) {
   counters_.failed_rounds->add();
   if (log.is_offline()) return;
@@ -166,8 +167,8 @@ void ShardCleaner::round_failed(State& state, const storage::Log& log, const sto
   state.measured.topic = log.topic();
   state.measured.partition = log.partition();
   state.measured.set_aside_because = error.message;
-  log_error("cannot compact {}-{}, will skip it until the node is restarted: {}", log.topic(), log.partition(),
-            error.message);
+  log_error("cannot compact {}-{}, marking it uncleanable until the node is restarted: {}", log.topic(),
+            log.partition(), error.message);
 }
 
 void ShardCleaner::count(const storage::Log& log, const storage::CleaningRange& range,

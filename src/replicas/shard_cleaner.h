@@ -1,7 +1,7 @@
-// ShardCleaner: the cleaner's work on the logs of one shard. It keeps their checkpoints, finds the dirtiest log, and
-// compacts a log when the Cleaner (replicas/cleaner.h) asks for a round.
+// ShardCleaner: the per-shard part of the log cleaner. It keeps the cleaner checkpoints, finds the dirtiest log, and
+// compacts a log when the Cleaner (replicas/cleaner.h) requests a round.
 //
-// Owned by the Cleaner, used on its shard. A log that cannot be cleaned is skipped until the next start. Kafka:
+// Owned by the Cleaner, used on its shard. An uncleanable log is skipped until the node restarts. Kafka:
 // LogCleanerManager.
 #pragma once
 
@@ -21,7 +21,7 @@ class ShardCleaner {
  public:
   ShardCleaner(ReplicaShard& shard, IoThrottle& throttle);
 
-  // Ends the pauses that an earlier rate has imposed.
+  // Cancels throttle delays imposed by the previous rate.
   void throttle_changed() { changed_.notify_all(); }
 
   // Loads the checkpoints of the partitions that are open now. Partitions that open later start without one.
@@ -39,42 +39,42 @@ class ShardCleaner {
     double dirty_ratio = 0;
   };
   struct Survey {
-    std::optional<Candidate> filthiest;  // among the logs that are due; null if there are none
-    double max_dirty_ratio = 0;          // of all logs
-    int64_t max_delay_ms = 0;            // by which a log exceeds its max.compaction.lag.ms
+    std::optional<Candidate> filthiest;  // among the logs that need cleaning; null if there are none
+    double max_dirty_ratio = 0;          // across all logs
+    int64_t max_delay_ms = 0;            // largest delay beyond max.compaction.lag.ms
   };
-  // Measures every compacted log except those that are being cleaned, paused or skipped.
+  // Measures every compacted log except those that are being cleaned, paused or uncleanable.
   runtime::task<Survey> survey(int64_t now_ms);
 
-  // Reserves the log for a round; clean() or end_repair() must follow. False: another round has it, it is paused, or it
-  // was deleted.
+  // Reserves the log for a round; clean() or end_repair() must follow. Returns false if it is already reserved, paused,
+  // or deleted.
   [[nodiscard]] bool reserve(PartitionKey key);
-  // Ends a repair, for which the log was reserved. If nothing is damaged any more, the log can be compacted again.
+  // Releases a log that was reserved for repair. If it is intact now, it is no longer marked uncleanable.
   void end_repair(PartitionKey key, bool is_sound);
-  // Whether whoever has reserved the log is to end soon.
+  // Whether the task that reserved the log must abort.
   [[nodiscard]] bool must_stop(PartitionKey key) const;
-  // All of the log counts as dirty again.
+  // Marks the entire log as dirty again.
   void forget_checkpoint(PartitionKey key) { states_[key].checkpoint.reset(); }
-  // Runs the reserved round. False: it failed.
+  // Runs the reserved round. Returns false on failure.
   runtime::task<bool> clean(Candidate candidate, storage::CleaningTerms terms);
-  // Ends a running round and prevents new ones until resume(). Used during a move to another directory: a copy made
-  // partly before and partly after a round could bring a deleted record back.
+  // Aborts a running round and prevents new ones until resume(). Used during a move to another directory: a future log
+  // copied partly before and partly after a round could resurrect a deleted record.
   runtime::task<void> pause(PartitionKey key);
   void resume(PartitionKey key);
-  // Ends a running round and forgets the partition, whose log is about to be closed. Remove the partition from the
-  // shard first.
+  // Aborts a running round and drops the state of a partition whose log is about to be closed. Remove the partition
+  // from the shard first.
   runtime::task<void> release(PartitionKey key);
-  // Ends all rounds and prevents new ones.
+  // Aborts all rounds and prevents new ones.
   runtime::task<void> stop();
 
-  // For metrics: results of the last survey.
+  // Results of the last scan, for metrics.
   struct Measured {
     std::string topic;
     int32_t partition = 0;
     double dirty_ratio = 0;
     uint64_t cleanable_bytes = 0;
     int64_t delay_ms = 0;
-    std::string set_aside_because;  // why the cleaner skips this log; empty if it does not
+    std::string set_aside_because;  // empty if the log is cleanable
   };
   [[nodiscard]] std::vector<Measured> measured() const;
 
@@ -84,7 +84,7 @@ class ShardCleaner {
     bool is_running = false;
     bool is_asked_to_stop = false;
     bool is_paused = false;
-    int64_t not_before_ms = 0;  // no round before this time, after an I/O error
+    int64_t not_before_ms = 0;  // end of the backoff after an I/O error
     Measured measured;
   };
 
@@ -99,7 +99,7 @@ class ShardCleaner {
   std::unordered_map<PartitionKey, State, PartitionKeyHash> states_;
   bool stopping_ = false;
   int running_ = 0;
-  runtime::Signal changed_;  // a round has ended or must end
+  runtime::Signal changed_;  // signaled when a round has finished or must abort
   struct Counters {
     Counter *rounds, *failed_rounds, *bytes_read, *bytes_written, *records_read, *records_dropped;
   } counters_;

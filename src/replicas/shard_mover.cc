@@ -56,7 +56,7 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
     neighbors_.cleaner.of(shard_).resume(key);
   }
   if (partition->log().log_dir() == target.path()) co_return ErrorCode::none;
-  // As in Kafka: an offline directory may already contain a copy of this partition.
+  // As in Kafka: an offline directory may already contain a future log for this partition.
   if (directories.any_offline()) co_return ErrorCode::kafka_storage_error;
   auto future = co_await directories.make_future(shard_, partition->log(), target);
   if (!future) {
@@ -72,15 +72,15 @@ task<ErrorCode> ShardMover::move(std::shared_ptr<Partition> partition, LogDir& t
   co_return ErrorCode::none;
 }
 
-// The copy of a compacted log starts again, because the log may have been compacted since the copy was made. If the
-// copy continued, it could keep a deleted record whose tombstone is already gone.
+// The move of a compacted log restarts from scratch, because the log may have been compacted since it was copied.
+// Otherwise the future log could keep a deleted record whose tombstone is already gone.
 task<void> ShardMover::resume(Partition& partition) {
   const PartitionKey key{partition.topic_id(), partition.index()};
   const auto found = shard_.futures.find(key);
   if (found == shard_.futures.end()) co_return;
   const std::shared_ptr<Log> future = found->second;
   co_await neighbors_.cleaner.of(shard_).pause(key);
-  // A power cut may have removed the end of one segment of the copy but kept the next, which leaves a hole.
+  // A power loss may have dropped the tail of one future log segment but kept the next segment, leaving a gap.
   const std::string_view stop = shard_.replicas.directories->find(future->log_dir())->files->last_stop();
   const bool may_have_holes = stop != "clean" && stop != "killed";
   log_info("resuming the move of {}-{} from {} to {} at offset {}", partition.topic(), partition.index(),
@@ -95,7 +95,7 @@ void ShardMover::add(PartitionKey key, Move move) {
   changed_.notify_all();
 }
 
-// Removes the move once its current step has ended, and returns its copy; null if there is none.
+// Removes the move once its current step has finished. Returns its future log, or null if there is none.
 task<std::shared_ptr<Log>> ShardMover::end(PartitionKey key) {
   while (true) {
     const auto found = moves_.find(key);
@@ -124,11 +124,11 @@ task<void> ShardMover::directory_failed(const LogDir& directory) {
   const auto turn = co_await changing_.lock();
   for (const View& move : moves()) {
     const auto found = shard_.partitions.find(move.key);
-    if (found == shard_.partitions.end()) continue;  // deleted meanwhile
+    if (found == shard_.partitions.end()) continue;  // deleted concurrently
     const std::shared_ptr<Partition> partition = found->second;
     if (move.future->log_dir() != directory.path() && partition->log().log_dir() != directory.path()) continue;
     const auto future = co_await end(move.key);
-    if (future == nullptr) continue;  // the move was completed meanwhile
+    if (future == nullptr) continue;  // the move completed while we waited
     log_warning("stopped moving {}-{} to {}, because a log directory has failed", partition->topic(),
                 partition->index(), future->log_dir());
     if (!future->is_offline()) (void)co_await future->close();
@@ -157,7 +157,7 @@ task<void> ShardMover::run() {
     queue_.pop_front();
     const auto found = moves_.find(key);
     if (found == moves_.end()) continue;
-    Move& move = found->second;  // stays valid: end() removes no busy move, and inserting others moves no element
+    Move& move = found->second;  // stays valid: cancel() never erases a busy move, and inserts keep references valid
     move.is_busy = true;
     co_await step(key, move);
     move.is_busy = false;
@@ -166,7 +166,7 @@ task<void> ShardMover::run() {
     else if (!move.has_failed)
       queue_.push_back(key);
     else
-      neighbors_.cleaner.of(shard_).resume(key);  // this copy is not continued
+      neighbors_.cleaner.of(shard_).resume(key);  // a failed move is not resumed
     changed_.notify_all();
     co_await runtime::yield();
   }
@@ -202,13 +202,14 @@ task<void> ShardMover::step(PartitionKey key, Move& move) {
     counters_.copied_bytes->add(*copied);
     co_await wait_for_io(move, *copied);
     if (stopping_ || move.is_asked_to_end) co_return;
-    // Under constant load the copy never has every record. So promote it once it has all that existed when this step
-    // began, and copy the rest while appends wait.
+    // Under constant load the future log never fully catches up. Promote it once it has every record that existed when
+    // this step began, and copy the rest while appends are blocked.
     if (future->log_end_offset() >= end) co_return co_await promote(partition, future, move);
   }
 }
 
-// Copies the next piece, and returns its size in bytes. First the copy drops what the log has lost by a truncation.
+// Copies the next chunk and returns its size in bytes. If the log was truncated, first truncates the future log to
+// match.
 task<storage::log_result<uint64_t>> ShardMover::copy(Partition& partition, Log& future, Move& move) {
   const runtime::Mutex::Held held = co_await partition.hold_truncations();
   Log& current = partition.log();
@@ -216,7 +217,7 @@ task<storage::log_result<uint64_t>> ShardMover::copy(Partition& partition, Log& 
     MOLDAU_CO_CHECK(co_await future.truncate_fully_and_start_at(current.log_start_offset()));
   if (move.aligned_at != partition.truncations()) MOLDAU_CO_CHECK(co_await storage::align_future(current, future));
   move.aligned_at = partition.truncations();
-  // Copy at most what the rate allows in 100 ms, because a large copy would exceed a low rate for a while.
+  // Copy at most 100 ms worth of quota, because a large chunk would temporarily exceed a low rate.
   const auto max_bytes =
       static_cast<uint32_t>(std::clamp<double>(throttle_.bytes_per_second() / 10, copy_least_bytes, copy_most_bytes));
   co_return co_await storage::copy_to_future(current, future, max_bytes, buffer_);
@@ -236,7 +237,7 @@ task<void> ShardMover::promote(std::shared_ptr<Partition> partition, std::shared
   co_await finish(key, current, take_future(key));
 }
 
-// The partition uses its new log. Deletes the old one and reports the new directory.
+// Called after promotion. Deletes the old log and reports the new directory.
 task<void> ShardMover::finish(PartitionKey key, std::shared_ptr<Log> replaced, std::shared_ptr<Log> taken) {
   Replicas& replicas = shard_.replicas;
   const std::string from = replaced->log_dir();

@@ -1,9 +1,9 @@
-// ShardMover: moves the partitions of one shard to other log directories. One loop serves all moves in turn. It copies
-// a log (storage/future_log.h), and swaps the copy in once it has caught up.
+// ShardMover: moves one shard's partitions to other log directories. A single loop serves all moves round-robin. It
+// copies a log to a future log (storage/future_log.h), and promotes the future log once it has caught up.
 //
-// A move ends when its copy is in place, when another directory is requested, or when the partition is deleted. A
-// failed move stays in the list, so that its lag remains visible, until it is requested again or the node restarts.
-// Copies stay on disk when the node stops, and the next start continues the moves.
+// A move ends when its future log is promoted, another directory is requested, or the partition is deleted. A failed
+// move stays in the list, so that its lag remains visible, until it is requested again or the node restarts. Future
+// logs stay on disk at shutdown, and the moves resume at the next startup.
 //
 // Owned by the ReplicaMover, used on its shard. See docs/internals/directories.md.
 #pragma once
@@ -26,7 +26,7 @@ class DirectoryAssignments;
 class Scrubber;
 struct LogDir;
 
-// The classes that a move must coordinate with: they use the same logs, or report where they are.
+// The components that a move must coordinate with, because they use the same logs or report their location.
 struct MoveNeighbors {
   Cleaner& cleaner;
   Scrubber& scrubber;
@@ -38,23 +38,23 @@ class ShardMover {
   ShardMover(ReplicaShard& shard, IoThrottle& throttle, MoveNeighbors neighbors);
   ~ShardMover();
 
-  // Starts to move the partition to `target`, and cancels a move to any other directory. If the partition is already in
-  // `target`, no move remains.
+  // Starts moving the partition to `target`, and cancels a move to any other directory. If the partition is already in
+  // `target`, no new move is started.
   runtime::task<protocol::ErrorCode> move(std::shared_ptr<Partition> partition, LogDir& target);
-  // Continues the move of a partition whose copy was found at the start, if there is one.
+  // Resumes the partition's move if a future log was found at startup.
   runtime::task<void> resume(Partition& partition);
-  // Cancels the move of a partition that is about to be deleted, and deletes the copy. Remove the partition from the
-  // shard first.
+  // Cancels the move of a partition that is about to be deleted, and deletes the future log. Remove the partition from
+  // the shard first.
   runtime::task<void> release(PartitionKey key);
-  // Ends all moves from and to a failed directory. Their files stay.
+  // Aborts all moves from and to a failed directory, leaving their files on disk.
   runtime::task<void> directory_failed(const LogDir& directory);
 
-  // Ends a pause that an earlier rate has imposed.
+  // Cancels a throttle delay imposed by the previous rate.
   void throttle_changed() { changed_.notify_all(); }
 
-  // Starts the loop. Moves may be requested before.
+  // Starts the loop. Moves may be requested before this call.
   void start();
-  // Returns when the loop has ended. The copies stay open in ReplicaShard::futures.
+  // Returns when the loop has exited. The future logs stay open in ReplicaShard::futures.
   runtime::task<void> stop();
 
   struct View {
@@ -65,11 +65,11 @@ class ShardMover {
   [[nodiscard]] std::vector<View> moves() const;
 
  private:
-  // The state of a move, whose copy is in ReplicaShard::futures.
+  // The state of a move. Its future log is in ReplicaShard::futures.
   struct Move {
-    bool begins_anew = false;            // discard what the copy has
-    std::optional<uint64_t> aligned_at;  // Partition::truncations() when the copy's history was last made to match
-    bool is_busy = false;                // step() runs
+    bool begins_anew = false;            // discard the future log's contents
+    std::optional<uint64_t> aligned_at;  // Partition::truncations() when the future log was last aligned
+    bool is_busy = false;                // step() is running
     bool is_asked_to_end = false;
     bool has_failed = false;
   };
@@ -94,8 +94,8 @@ class ShardMover {
   std::deque<PartitionKey> queue_;
   Bytes buffer_;
   bool stopping_ = false;
-  runtime::Mutex changing_;  // serializes requests to start or end moves
-  runtime::Signal changed_;  // a step has ended or must end, there is a new move, or the loop must end
+  runtime::Mutex changing_;  // serializes requests to start or cancel moves
+  runtime::Signal changed_;  // signaled on step completion, cancellation, a new move, or shutdown
   runtime::Scope loop_;
   struct Counters {
     Counter *copied_bytes, *finished, *failed;

@@ -25,9 +25,10 @@ constexpr int64_t retry_interval_us = 10'000'000;
 
 ShardRepairer::ShardRepairer(ReplicaShard& shard, Cleaner& cleaner) : shard_(shard), cleaner_(cleaner) {
   const auto counter = [&shard](const char* name, const char* help) { return &shard.metrics.counter(name, help); };
-  counters_ = {counter("moldau_repaired_ranges_total", "Damaged ranges that were repaired from another replica."),
-               counter("moldau_repaired_bytes_total", "Bytes copied from other replicas to repair damage."),
-               counter("moldau_failed_repairs_total", "Attempts to repair a partition that no replica could help.")};
+  counters_ = {counter("moldau_repaired_ranges_total", "Corrupt ranges repaired from another replica."),
+               counter("moldau_repaired_bytes_total", "Bytes copied from other replicas to repair corruption."),
+               counter("moldau_failed_repairs_total",
+                       "Partition repair attempts in which no replica could supply the records.")};
 }
 
 task<void> ShardRepairer::stop() {
@@ -38,7 +39,7 @@ task<void> ShardRepairer::stop() {
 
 task<void> ShardRepairer::run() {
   while (!stopping_) {
-    // No signal says that damage is gone, and its attempts must be forgotten then.
+    // Poll while attempts are tracked: they must be cleared when the corruption is gone, and nothing signals that.
     (void)co_await shard_.damage_found.wait_until(attempts_.empty() ? INT64_MAX
                                                                     : shard_.shard.now_us() + look_interval_us);
     std::vector<PartitionKey> damaged;
@@ -60,13 +61,14 @@ task<void> ShardRepairer::repair(PartitionKey key) {
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   const bool truncates = log->damage().needs_truncation() && may_truncate(key);
   ShardCleaner& cleaner = cleaner_.of(shard_);
-  // A partition that is being moved or compacted comes later, one without other replicas never.
+  // A partition that is being moved or compacted is retried later. One without other replicas cannot be repaired.
   const bool is_possible =
       truncates || (log->has_damage() && !log->damage().needs_truncation() && !sources(key).empty());
   if (!is_possible || !cleaner.reserve(key)) co_return;
   std::string problem;
   if (!log->is_offline()) {
-    // What comes from the other replica may be less compacted than this one was. The seal keeps the damage in mind.
+    // The other replica's records may be less compacted than ours, so reset the cleaner checkpoint. The seal keeps a
+    // record of the corruption.
     cleaner.forget_checkpoint(key);
     if (log->config().is_compacted || truncates)
       co_await runtime::call_on(shard_.replicas.first_shard().shard, [this] { return cleaner_.write_checkpoints(); });
@@ -79,8 +81,7 @@ task<void> ShardRepairer::repair(PartitionKey key) {
   if (problem.empty() || stopping_) co_return;
   counters_.failed->add();
   if (std::exchange(attempt.problem, problem) != problem)
-    log_warning("{}-{}: cannot repair damaged records yet, will try again: {}", log->topic(), log->partition(),
-                problem);
+    log_warning("{}-{}: cannot repair corrupt records yet, will retry: {}", log->topic(), log->partition(), problem);
 }
 
 const metadata::Partition* ShardRepairer::described(PartitionKey key) const {
@@ -88,7 +89,7 @@ const metadata::Partition* ShardRepairer::described(PartitionKey key) const {
   return topic == nullptr ? nullptr : topic->find(key.partition);
 }
 
-// The leader first. Any replica gives only what is committed.
+// The leader comes first. Any replica is a safe source, because it returns only committed records.
 std::vector<int32_t> ShardRepairer::sources(PartitionKey key) const {
   const metadata::Partition* now = described(key);
   if (now == nullptr) return {};
@@ -108,7 +109,7 @@ bool ShardRepairer::may_truncate(PartitionKey key) const {
          (now->is_lost(self) || !shard_.image->metadata_version().has_directory_assignment());
 }
 
-// Fetches what would be truncated, and drops it.
+// Fetches and discards the range to be truncated, to verify that the source can serve it.
 task<log_result<>> ShardRepairer::read_through(PartitionKey key, OtherReplica source, const storage::Log& log) {
   const Offset from = log.config().is_compacted ? Offset(0) : log.damage().from;
   const std::vector<storage::SegmentPtr> segments = log.segments_between(from, Offset(INT64_MAX));
@@ -116,7 +117,7 @@ task<log_result<>> ShardRepairer::read_through(PartitionKey key, OtherReplica so
     const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end_offset() + 1;
     for (Offset next = std::max(segments[i]->base_offset(), log.log_start_offset()); next < end;) {
       if (stopping_ || cleaner_.of(shard_).must_stop(key))
-        co_return fail(storage::Error(ErrorCode::operation_not_attempted, "it was interrupted"));
+        co_return fail(storage::Error(ErrorCode::operation_not_attempted, "the repair was interrupted"));
       const auto records = co_await fetch(key, source, next);
       if (!records && records.error().code == ErrorCode::offset_out_of_range) break;
       if (!records) co_return fail(records.error());
@@ -130,7 +131,7 @@ task<log_result<>> ShardRepairer::read_through(PartitionKey key, OtherReplica so
   co_return log_result<>{};
 }
 
-// Sound records go with the damaged ones, so the leader must show first that it can serve its own.
+// Truncation removes intact records along with the corrupt ones, so first verify that the leader can serve them.
 task<std::string> ShardRepairer::truncate_damage(PartitionKey key, std::shared_ptr<Partition> partition) {
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   const LeaderEpoch epoch(partition->leader_epoch());
@@ -147,7 +148,7 @@ task<std::string> ShardRepairer::truncate_damage(PartitionKey key, std::shared_p
   if (!problem.empty()) co_return fmt::format("node {}: {}", leader, problem);
   if (!may_truncate(key) || partition->is_leader() || !log->damage().needs_truncation()) co_return std::string();
   if (const auto truncated = co_await log->truncate_damage(epoch); !truncated) co_return truncated.error().message;
-  log_warning("{}-{}: truncated the damaged log to offset {}; fetching from node {}", log->topic(), log->partition(),
+  log_warning("{}-{}: truncated the corrupt log to offset {}; fetching from node {}", log->topic(), log->partition(),
               log->log_end_offset(), leader);
   co_return std::string();
 }
@@ -156,7 +157,7 @@ task<std::string> ShardRepairer::repair_from_any(PartitionKey key, std::shared_p
   const std::shared_ptr<storage::Log> log = partition->shared_log();
   std::string problems;
   bool is_leader_damaged = false;
-  std::optional<Offset> misfit;  // where the leader's records cannot be put in place, or are of an open transaction
+  std::optional<Offset> misfit;  // where the leader's records cannot be spliced in, or belong to an open transaction
   for (const int32_t broker : sources(key)) {
     std::string problem;
     runtime::Scope scope;
@@ -201,7 +202,7 @@ void ShardRepairer::tell(const storage::Log& log, int32_t source, const storage:
   counters_.repaired->add(outcome.repaired.size());
   counters_.bytes->add(outcome.bytes_copied);
   for (const storage::QuarantinedRange& range : outcome.repaired)
-    log_info("{}-{}: repaired offsets {} to {} with the records of node {}{}", log.topic(), log.partition(),
+    log_info("{}-{}: repaired offsets {} to {} with records from node {}{}", log.topic(), log.partition(),
              range.first_offset, range.end_offset - 1, source,
              outcome.was_replaced ? ", from which all older records of this compacted log were copied" : "");
 }

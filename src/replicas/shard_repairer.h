@@ -1,11 +1,11 @@
-// ShardRepairer: repairs the damaged logs of one shard, one at a time, with the records of other replicas.
+// ShardRepairer: repairs one shard's corrupt logs, one at a time, using records from other replicas.
 //
-// Records come from replicas in sync, by an ordinary Fetch of a consumer, which leaders and followers answer up to the
-// last stable offset (KIP-392). So only committed records are copied, and a leader can repair itself. While a log is
-// repaired, it is reserved as for a round of compaction.
+// Records are read with an ordinary consumer Fetch, which both leaders and followers serve up to the last stable offset
+// (KIP-392). Therefore only committed records are copied, and a leader can repair itself. During a repair, the log is
+// reserved in the same way as for a compaction round.
 //
-// Damage that cannot be repaired in place is truncated, once the replica is withdrawn (withdrawals.h) and its leader
-// responds. The fetcher then replicates the rest.
+// Corruption that cannot be repaired in place is truncated away, once the replica is withdrawn (withdrawals.h) and its
+// leader responds. The fetcher then replicates the rest.
 //
 // Owned by the Repairer, used on its shard.
 #pragma once
@@ -32,12 +32,12 @@ class ShardRepairer {
  private:
   struct Attempt {
     int64_t not_before_us = 0;
-    std::string problem;  // that was logged last
+    std::string problem;  // the last error logged
   };
 
   runtime::task<void> run();
   runtime::task<void> repair(PartitionKey key);
-  // These two return why they failed; empty if they did not. The first tries the other replicas one after the other.
+  // Both return an error message, or an empty string on success. The first tries each other replica in turn.
   runtime::task<std::string> repair_from_any(PartitionKey key, std::shared_ptr<Partition> partition);
   runtime::task<std::string> truncate_damage(PartitionKey key, std::shared_ptr<Partition> partition);
   runtime::task<storage::log_result<>> read_through(PartitionKey key, OtherReplica source, const storage::Log& log);
@@ -49,7 +49,7 @@ class ShardRepairer {
 
   ReplicaShard& shard_;
   Cleaner& cleaner_;
-  std::unordered_map<PartitionKey, Attempt, PartitionKeyHash> attempts_;  // that failed
+  std::unordered_map<PartitionKey, Attempt, PartitionKeyHash> attempts_;  // failed attempts
   bool stopping_ = false;
   runtime::Scope work_;
   struct Counters {

@@ -1,6 +1,5 @@
-// ShardScrubber: the scrubber's work on the logs of one shard. A pass examines one segment of each log in turn
-// until all are done. It starts with a different log each time, so that frequent restarts do not always verify the same
-// logs.
+// ShardScrubber: the per-shard part of the scrubber. A pass verifies one segment of each log round-robin until all are
+// done. It starts with a different log each time, so that frequent restarts do not always verify the same logs.
 //
 // Owned by the Scrubber, used on its shard.
 #pragma once
@@ -15,7 +14,7 @@
 namespace moldau::replicas {
 
 struct ScrubSettings {
-  int64_t bytes_per_second = 0;  // 0: off
+  int64_t bytes_per_second = 0;  // 0 disables scrubbing
   int64_t interval_ms = 0;       // from the start of a pass to the start of the next
 };
 
@@ -24,21 +23,21 @@ class ShardScrubber {
   ShardScrubber(ReplicaShard& shard, IoThrottle& throttle);
 
   void start();
-  // Ends the current pass. Damage that it has found stays quarantined.
+  // Aborts the current pass. Corruption found so far stays quarantined.
   runtime::task<void> stop();
   void take_settings(ScrubSettings settings);
-  // Ends the examination of a log that is about to be closed. First remove its partition from the shard, or give the
-  // partition its new log.
+  // Stops verifying a log that is about to be closed. First remove its partition from the shard, or replace the
+  // partition's log.
   runtime::task<void> release(PartitionKey key);
-  // When the last pass ended, or before that, when this scrubber was created.
+  // When the last pass finished, or when this scrubber was created if none has.
   [[nodiscard]] int64_t last_pass_ms() const { return last_pass_ms_; }
   [[nodiscard]] const auto& partitions() const { return shard_.partitions; }
 
  private:
   runtime::task<void> run();
-  // False: the pass was stopped before its end.
+  // Returns false if the pass was aborted.
   runtime::task<bool> pass();
-  // Examines the first segment above `after` and returns its base offset; null if there is none.
+  // Verifies the first segment with a base offset above `after`. Returns that base offset, or null if there is none.
   runtime::task<std::optional<Offset>> scrub_next(PartitionKey key, Offset after);
   [[nodiscard]] bool must_stop() const { return stopping_ || settings_.bytes_per_second <= 0 || asked_to_leave_; }
   runtime::task<void> wait_for_io(uint64_t bytes);
@@ -48,7 +47,7 @@ class ShardScrubber {
   ScrubSettings settings_;
   int64_t last_pass_ms_;
   bool stopping_ = false;
-  std::optional<PartitionKey> current_;  // the partition whose segment is being examined
+  std::optional<PartitionKey> current_;  // the partition whose segment is being verified
   bool asked_to_leave_ = false;          // release() waits for `current_`
   runtime::Signal changed_;
   runtime::Scope work_;

@@ -1,8 +1,7 @@
-// Subscriber: the interface of classes that work on this node's partitions and must know when these change.
+// Subscriber: the interface for components that work on this node's partitions and must be notified when they change.
 //
-// Calls run on the partition's home shard. For one partition they run one at a time, in the order of
-// Replicas::subscribe; several partitions may open at the same time. The next change of metadata waits until all calls
-// have ended.
+// Callbacks run on the partition's owning shard. For a given partition they run one at a time, in Replicas::subscribe
+// order; several partitions may open concurrently. The next metadata change waits until all callbacks have returned.
 #pragma once
 
 #include <span>
@@ -20,15 +19,15 @@ class Subscriber {
  public:
   virtual ~Subscriber() = default;
 
-  // The partition's log is open. `described`: its entry in the metadata.
-  virtual runtime::task<void> opened(ReplicaShard&, Partition&, const metadata::Partition& /*described*/) {
+  // The partition's log is open. `registration` is its entry in the metadata.
+  virtual runtime::task<void> opened(ReplicaShard&, Partition&, const metadata::Partition& /*registration*/) {
     return runtime::ready();
   }
-  // This node now leads the partition, in Partition::leader_epoch(). A new epoch of the same leader is another call,
-  // after one of resigned().
+  // This node is now the leader, in Partition::leader_epoch(). A leader epoch bump triggers resigned() followed by
+  // another call.
   virtual runtime::task<void> became_leader(ReplicaShard&, Partition&) { return runtime::ready(); }
-  // Another broker leads the partition now, or none does. Called for each of its epochs, and when the partition's
-  // durability has changed.
+  // Another broker is now the leader, or there is no leader. Called for each leader epoch, and when moldau.durable.acks
+  // changes.
   virtual runtime::task<void> became_follower(ReplicaShard&, Partition&) { return runtime::ready(); }
   // This node no longer leads the partition, or the log directory has failed. Must not return before the subscriber has
   // stopped using the partition as its leader.
@@ -42,9 +41,9 @@ class Subscriber {
 
   // Topics were deleted, and their partitions on this shard removed. Called on every shard.
   virtual void topics_deleted(ReplicaShard&, std::span<const metadata::TopicPtr>) {}
-  // A broker setting, a feature or a quota may have changed. Called on shard 0, also for the first image.
+  // A broker config, a feature or a quota may have changed. Called on shard 0, including for the first image.
   virtual runtime::task<void> broker_settings_changed(const metadata::MetadataImage&) { return runtime::ready(); }
-  // ACLs may have changed. Called likewise.
+  // ACLs may have changed. Called on shard 0, including for the first image.
   virtual runtime::task<void> acls_changed(const metadata::MetadataImage&) { return runtime::ready(); }
 };
 

@@ -9,13 +9,13 @@ metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::Me
                                    const std::string& topic) {
   metadata::TopicConfig config =
       metadata::topic_config(shard.topic_defaults, image.find_configs(metadata::ResourceType::topic, topic));
-  // Only its coordinator knows which records are superfluous, and a broker's log.retention.bytes would apply here too.
+  // Only the share coordinator knows which records are obsolete, so the broker's log.retention.bytes must not apply.
   if (topic == protocol::share_group_state_topic) {
     config.retention_bytes = config.retention_ms = -1;
     config.cleanup_compact = false;
     config.cleanup_delete = true;
   }
-  if (topic == protocol::schedule_state_topic) {  // its oldest entry may still count
+  if (topic == protocol::schedule_state_topic) {  // its oldest entry may still be needed
     config.cleanup_compact = true;
     config.cleanup_delete = false;
   }

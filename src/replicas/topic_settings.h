@@ -1,4 +1,4 @@
-// Resolves the settings of a topic, and converts them to those of its logs.
+// Resolves a topic's config and converts it to a log config.
 #pragma once
 
 #include "metadata/config/topic_config.h"
@@ -8,7 +8,7 @@
 
 namespace moldau::replicas {
 
-// The topic's own settings, completed with the shard's defaults.
+// The topic's overrides merged with the shard's defaults.
 [[nodiscard]] metadata::TopicConfig topic_config(const ReplicaShard& shard, const metadata::MetadataImage& image,
                                                  const std::string& topic);
 [[nodiscard]] storage::LogConfig log_config(const metadata::TopicConfig& config);

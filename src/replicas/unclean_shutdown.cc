@@ -33,7 +33,7 @@ bool has_log_directory(const Replicas& replicas, const metadata::Topic& topic, i
                              [&](const auto& directory) { return directory->found.contains(name); });
 }
 
-// Whether all topics of which this broker may be elected leader have moldau.durable.acks, and a log here.
+// Whether every partition that this broker is eligible to lead has moldau.durable.acks and a local log.
 bool are_durable_and_here(const Replicas& replicas, const metadata::MetadataImage& image) {
   const int32_t id = replicas.config.node_id.value();
   const metadata::TopicConfig defaults = metadata::topic_defaults(replicas.effective_config(image));
@@ -43,8 +43,8 @@ bool are_durable_and_here(const Replicas& replicas, const metadata::MetadataImag
     for (const metadata::Partition& partition : topic->partitions) {
       if (!partition.is_eligible(id)) continue;
       if (config.durable_acks && has_log_directory(replicas, *topic, partition.index)) continue;
-      log_warning("after a power cut, this broker cannot say that it has kept all records: {}-{} {}", topic->name,
-                  partition.index, config.durable_acks ? "has no log here" : "does not have moldau.durable.acks=true");
+      log_warning("this broker may have lost records in a power loss: {}-{} {}", topic->name, partition.index,
+                  config.durable_acks ? "has no local log" : "does not have moldau.durable.acks=true");
       return false;
     }
   }
@@ -57,7 +57,7 @@ class Comparison {
   Comparison(ReplicaShard& shard, std::shared_ptr<Partition> partition)
       : shard_(&shard), partition_(std::move(partition)), log_(partition_->shared_log()) {}
 
-  // The leader, or without one all other replicas; none if this broker cannot be elected.
+  // The leader, or all other replicas if there is no leader. Empty if this broker cannot be elected.
   [[nodiscard]] std::vector<int32_t> brokers_to_ask() const {
     const metadata::Partition* now = described();
     if (now == nullptr || is_settled_ || log_->is_offline()) return {};
@@ -75,20 +75,19 @@ class Comparison {
     if (waited_us < (compared_.empty() ? patience_us : eligible_patience_us)) return true;
     if (!log_->damage().is_any())
       log_warning(
-          "{}-{}: no other eligible replica responds after an unclean shutdown; going on with this log, which ends at "
-          "offset {}",
+          "{}-{}: no other eligible replica responded after an unclean shutdown; continuing with the local log, which "
+          "ends at offset {}",
           partition_->topic(), partition_->index(), log_->log_end_offset());
     return false;
   }
 
-  // False: the connection has failed.
+  // Returns false if the connection failed.
   task<bool> compare_with(int32_t broker, OtherReplica other) {
     const Offset before = log_->log_end_offset();
     const log_result<> outcome = co_await take_missing(other);
     if (log_->log_end_offset() != before)
       log_info(
-          "{}-{}: the log ended at offset {} after an unclean shutdown, and now ends at offset {}, like that of node "
-          "{}",
+          "{}-{}: the log ended at offset {} after an unclean shutdown, and now ends at offset {}, matching node {}",
           partition_->topic(), partition_->index(), before, log_->log_end_offset(), broker);
     if (!outcome) co_return outcome.error().code != ErrorCode::network_exception;
     compared_.insert(broker);
@@ -110,7 +109,8 @@ class Comparison {
     return log_->leader_epochs().epoch_of(log_->log_end_offset() - 1).value_or(no_leader_epoch);
   }
 
-  // The log with the newer last record is the more complete one, as in an election of Raft.
+  // The log whose last record has the higher epoch, or else the longer log, is more up to date (Raft paper, section
+  // 5.4.1).
   task<log_result<>> take_missing(OtherReplica other) {
     for (bool has_appended = false;;) {
       const Offset end = log_->log_end_offset();
@@ -118,7 +118,7 @@ class Comparison {
       if (!answer && answer.error().code == ErrorCode::offset_out_of_range) co_return log_result<>{};  // ours is newer
       if (!answer) co_return fail(answer.error());
       if (partition_->leader_id() != metadata::no_leader)
-        co_return log_result<>{};  // it leads, and is followed already
+        co_return log_result<>{};  // there is a leader, so the replica fetcher takes over
       const auto& data = answer->data();
       const LeaderEpoch epoch(partition_->leader_epoch());
       if (data.diverging_epoch.epoch >= 0) {
@@ -138,7 +138,7 @@ class Comparison {
       has_appended = true;
       if (Offset(data.log_start_offset) > end)
         MOLDAU_CO_CHECK(co_await log_->truncate_fully_and_start_at(Offset(load_be<int64_t>(records.data())), epoch));
-      // Where one replica has dropped a tombstone, the other may still have what it deleted.
+      // The other replica may have removed a tombstone whose deleted record is still in this log.
       if (log_->config().is_compacted && has_gaps(records, end)) {
         log_->note_damage({.from = Offset(0)}, "another replica has compacted records that this one lacks");
         break;
@@ -149,7 +149,7 @@ class Comparison {
     co_return co_await log_->flush();
   }
 
-  // Of the other replica's last record, if that is at `from` or later.
+  // The leader epoch of the other replica's last record, if that record is at or after `from`.
   task<log_result<LeaderEpoch>> newest_epoch(OtherReplica other, Offset from) {
     LeaderEpoch newest = no_leader_epoch;
     while (true) {
@@ -170,7 +170,7 @@ class Comparison {
   std::shared_ptr<Partition> partition_;
   std::shared_ptr<Log> log_;
   std::set<int32_t> compared_;
-  bool is_settled_ = false;  // by an eligible replica
+  bool is_settled_ = false;  // compared with an eligible replica
 };
 
 // One connection serves all logs.
@@ -203,7 +203,7 @@ task<void> compare_on(ReplicaShard& shard) {
 
 }  // namespace
 
-// --- what the node calls ---
+// --- public interface ---
 
 task<bool> UncleanShutdown::has_kept_records(const metadata::MetadataImage& image, Uuid incarnation) {
   const metadata::Broker* self = image.find_broker(replicas_.config.node_id.value());
@@ -212,7 +212,7 @@ task<bool> UncleanShutdown::has_kept_records(const metadata::MetadataImage& imag
   if (!metadata::topic_defaults(replicas_.effective_config(image)).durable_acks) co_return was_only_killed;
   const bool has_kept =
       self != nullptr && co_await read_notes(self->incarnation_id) && are_durable_and_here(replicas_, image);
-  // If this start ends before the controller knows of it, the metadata still has the last one.
+  // Keep the previous incarnation id: if this process exits before it registers, the metadata still has that id.
   const std::string last = has_kept ? self->incarnation_id.to_string() + "\n" : "";
   co_await write_notes(last + incarnation.to_string() + "\n");
   co_return has_kept || was_only_killed;
@@ -240,7 +240,7 @@ task<void> UncleanShutdown::write_notes(std::string incarnations) {
     const auto written = co_await runtime::write_file_atomically(
         replicas_.environment.files(), fmt::format("{}/{}", directory->path(), note_file), to_bytes(text));
     if (!written)
-      log_warning("after a power cut, the controller will not trust the records in {}: {}", directory->path(),
+      log_warning("after a power loss, the controller will not trust the records in {}: {}", directory->path(),
                   written.error().message());
   }
 }

@@ -1,15 +1,16 @@
-// UncleanShutdown: lets a broker that was killed, or lost power, lead again without a loss of committed records.
+// UncleanShutdown: lets a broker become leader again after a crash or power loss without losing committed records.
 //
-// The controller does not elect a broker that ended uncleanly, because it may have lost records (KIP-966). It has lost
-// none if only its process was killed, or if it has moldau.durable.acks. Then it registers as after a clean shutdown.
+// The controller does not elect a broker after an unclean shutdown, because it may have lost records (KIP-966). No
+// records are lost if only the process crashed, or with moldau.durable.acks. In those cases the broker registers as if
+// it had shut down cleanly.
 //
-// But nothing on its disk says exactly where its logs ended, so a log that was damaged at its end looks whole. Before
-// the broker can lead, it therefore compares each log of which it may be elected leader with the other replicas, and
-// takes over what it lacks. At most one node is damaged: so this log is complete, or that of any other eligible
-// replica.
+// However, its exact log end offsets may not be recorded on disk, so a log with a lost tail can look intact. Before the
+// broker can become leader, it therefore compares each log for which it is eligible with the other replicas, and
+// fetches any missing records. Assuming corruption on at most one node, either this log or that of any other eligible
+// replica is complete.
 //
-// With moldau.durable.acks each log directory has a note, `.moldau_kept`, which Apache Kafka ignores: for which
-// registrations of this broker its logs hold all that was confirmed. Owned by the node, on shard 0.
+// With moldau.durable.acks each log directory has a marker file, `.moldau_kept`, which Apache Kafka ignores. It lists
+// the broker incarnations whose acknowledged records are all in the logs. Owned by the node, on shard 0. See
 // docs/internals/durability.md.
 #pragma once
 
@@ -26,12 +27,12 @@ class UncleanShutdown {
  public:
   explicit UncleanShutdown(Replicas& replicas) : replicas_(replicas) {}
 
-  // To be awaited before the broker registers with this incarnation id. Returns whether its logs hold all that it had
-  // confirmed. `image`: the metadata before.
+  // Await this before the broker registers with this incarnation id. Returns whether its logs contain every record that
+  // it had acknowledged. `image` is the metadata before registration.
   [[nodiscard]] runtime::task<bool> has_kept_records(const metadata::MetadataImage& image, Uuid incarnation);
 
-  // Compares the logs. To be awaited once they are open and other brokers are served, before this one is unfenced.
-  // Waits ten seconds for an eligible replica, and half a minute for any.
+  // Compares the logs with other replicas. Await this once the logs are open and inter-broker requests are being
+  // served, before unfencing. Waits up to 10 s for an eligible replica, or 30 s if no replica has responded at all.
   [[nodiscard]] runtime::task<void> compare_logs();
 
  private:

@@ -9,7 +9,7 @@ namespace {
 
 const std::vector<std::string> only_directory = {"log.dirs=/a", "metadata.log.dir=/a"};
 
-// "t" with partitions 0 and 1, three records in each, of which the first two are deleted in partition 0.
+// Creates topic "t" with two partitions of three records each, and deletes the first two records of partition 0.
 void prepare(Machine& machine) {
   machine.run(
       [](TestBroker& broker) -> task<void> {
@@ -35,7 +35,7 @@ TEST(UnopenedPartition, a_log_written_by_a_newer_release_stays_unchanged_and_kee
   newer[16] = std::byte{3};
   ASSERT_EQ(machine.node.disk.write(*file, before.size(), newer, 0), 0);
   const Bytes with_newer = file->seen;
-  for (int i = 0; i < 2; ++i) {  // first after a clean stop, then after a stop with this log unopened
+  for (int i = 0; i < 2; ++i) {  // first after a clean shutdown, then after a shutdown with this log unopened
     machine.run(
         [](TestBroker& broker) -> task<void> {
           EXPECT_EQ(find(broker, "t", 0), nullptr);

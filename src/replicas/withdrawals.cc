@@ -20,7 +20,7 @@ bool must_withdraw(const metadata::Partition& partition, int32_t broker, Replica
   const bool counts = partition.is_eligible(broker) || partition.is_lost(broker);
   // Only an unclean election may accept the loss of committed records.
   if (condition.is_incomplete && counts) return true;
-  // Otherwise a damaged leader is better than none.
+  // Otherwise a corrupt leader is better than no leader.
   const bool has_successor = std::ranges::any_of(
       partition.leader == broker ? partition.isr : partition.replicas,
       [&](int32_t other) { return other != broker && partition.is_eligible(other) && !partition.is_lost(other); });
@@ -31,7 +31,7 @@ namespace {
 
 constexpr int64_t review_interval_ms = 1000;
 constexpr int64_t reported_stall_ms = 10'000;
-constexpr size_t max_named_problems = 10;  // of a shard
+constexpr size_t max_named_problems = 10;  // per shard
 
 std::string describe_damage(const Partition& partition, const storage::Log& log, const metadata::Partition& described) {
   const std::string name = fmt::format("replica {}-{}", partition.topic(), partition.index());
@@ -42,18 +42,18 @@ std::string describe_damage(const Partition& partition, const storage::Log& log,
           : fmt::format("offsets {} to {} are quarantined", ranges.front().first_offset, ranges.front().end_offset - 1);
   if (described.leader == metadata::no_leader)
     return fmt::format(
-        "{} is damaged ({}) and waits for a leader: start the brokers of its other replicas, or accept the loss with "
-        "moldau cluster elect --unclean",
+        "{} is corrupt ({}) and is waiting for a leader: start the brokers that host its other replicas, or accept the "
+        "data loss with moldau cluster elect --unclean",
         name, reason);
   if ((partition.is_leader() && described.isr.size() == 1) || partition.is_beyond_repair())
     return fmt::format(
-        "{} is damaged ({}), and no other replica in sync has the records: start their brokers, or see moldau log "
-        "salvage",
+        "{} is corrupt ({}), and no other in-sync replica has the records: start the brokers that host its other "
+        "replicas, or see moldau log salvage",
         name, reason);
-  return fmt::format("{} is damaged ({}) and is being repaired from another replica", name, reason);
+  return fmt::format("{} is corrupt ({}) and is being repaired from another replica", name, reason);
 }
 
-// One review of a shard's replicas.
+// One health check of a shard's replicas.
 class Review {
  public:
   explicit Review(ReplicaShard& shard) : shard_(shard), self_(shard.replicas.config.node_id.value()) {
@@ -65,7 +65,7 @@ class Review {
   std::vector<std::string> damaged;
   std::vector<std::string> stalled;
   bool has_damage = false;
-  bool has_returning = false;  // among the assignments
+  bool has_returning = false;  // some assignment reinstates a withdrawn replica
 
  private:
   [[nodiscard]] const metadata::Partition* find(PartitionKey key) const {
@@ -83,7 +83,7 @@ class Review {
     has_damage = has_damage || is_damaged;
     if ((partition.has_directory() && !is_damaged) || log.is_offline()) return;
     const metadata::Partition* described = find(key);
-    if (described == nullptr || described->leader_epoch != partition.leader_epoch()) return;  // it is being applied
+    if (described == nullptr || described->leader_epoch != partition.leader_epoch()) return;  // update in progress
     if (described->replicas.size() == 1) log.accept_damage();
     if (log.damage().is_any() || log.has_damage()) damaged.push_back(describe_damage(partition, log, *described));
     const bool withdraws = must_withdraw(*described, self_,
@@ -91,7 +91,7 @@ class Review {
                                           .needs_truncation = log.damage().needs_truncation(),
                                           .has_quarantine = log.has_damage() && !partition.is_beyond_repair()});
     MOLDAU_ASSERT_MSG(withdraws || !described->is_lost(self_) || !log.damage().is_incomplete,
-                      "only a complete replica returns");
+                      "only a complete replica may be reinstated");
     if (withdraws || !partition.has_directory())
       assign(key, *described,
              withdraws ? metadata::lost_directory : shard_.replicas.directories->find(log.log_dir())->id);
@@ -101,9 +101,9 @@ class Review {
     const metadata::Partition* described = find(key);
     if (described == nullptr) return;
     damaged.push_back(
-        fmt::format("replica {}-{} is offline, because its log cannot be opened: the node's log says what to do",
+        fmt::format("replica {}-{} is offline, because its log cannot be opened: see the server log for how to fix it",
                     shard_.image->find_topic(key.topic_id)->name, key.partition));
-    // A directory that is offline keeps it from being elected already, and says where the log is.
+    // Keep an assignment to an offline directory: it already prevents election, and it records where the log is.
     const Uuid assigned = described->directory_of(self_);
     const LogDir* directory = shard_.replicas.directories->find(assigned);
     const bool is_online = directory != nullptr ? !directory->is_offline() : assigned.is_reserved_directory();
@@ -135,7 +135,7 @@ struct Withdrawals::OfShard {
   explicit OfShard(ReplicaShard& of)
       : shard(of),
         damaged(of.metrics.gauge("moldau_damaged_replicas",
-                                 "Replicas on this broker that are damaged or cannot be opened.")),
+                                 "Replicas on this broker that are corrupt or cannot be opened.")),
         stalled(of.metrics.gauge("moldau_stalled_replicas",
                                  "Followers on this broker that have not been able to replicate for ten seconds.")) {}
 
@@ -167,12 +167,13 @@ task<void> Withdrawals::review(OfShard& own) {
   problems.insert(problems.end(), found.stalled.begin(), found.stalled.end());
   if (const size_t count = problems.size(); count > max_named_problems) {
     problems.resize(max_named_problems);
-    problems.push_back(fmt::format("{} more replicas are damaged or cannot catch up", count - max_named_problems));
+    problems.push_back(fmt::format("{} more replicas are corrupt or cannot catch up", count - max_named_problems));
   }
   own.problems.store(std::make_shared<const std::vector<std::string>>(std::move(problems)));
 
   if (found.assignments.empty()) co_return;
-  // It may become the last eligible replica. After a crash, an older seal would then keep it from leading.
+  // Write the seal first. A reinstated replica may become the last eligible one, and after a crash a stale seal would
+  // keep it from becoming leader.
   if (found.has_returning && !MOLDAU_MUTANT("replica-returns-before-its-seal"))
     co_await runtime::call_on(replicas_.first_shard().shard, [this] { return replicas_.directories->seal(replicas_); });
   co_await runtime::call_on(replicas_.first_shard().shard, [this, &found] {

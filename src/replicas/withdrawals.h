@@ -1,10 +1,11 @@
-// Withdrawals: a replica that is damaged neither leads nor counts as in sync until it is repaired.
+// Withdrawals: keeps a corrupt replica out of the ISR and out of leader elections until it is repaired.
 //
-// Its broker assigns it to the directory LOST (KIP-858). The controller, Moldau's or Apache Kafka's, then takes it out
-// of the ISR and does not elect it. That stands in the metadata, so it outlasts the broker. Once the replica is whole
-// again, it gets its directory back. The ShardRepairer and the ReplicaFetcher do the repair.
+// The broker assigns the replica to the LOST directory (KIP-858). The controller, Moldau's or Apache Kafka's, then
+// removes it from the ISR and does not elect it. The assignment is stored in the metadata, so it survives broker
+// restarts. Once the replica is intact again, its real directory is reassigned. The ShardRepairer and the
+// ReplicaFetcher do the repair.
 //
-// Owned by the node. Each shard reviews its own replicas once a second. docs/internals/damage.md.
+// Owned by the node. Each shard checks its own replicas once a second. See docs/internals/damage.md.
 #pragma once
 
 #include <atomic>
@@ -21,9 +22,9 @@
 namespace moldau::replicas {
 
 struct ReplicaCondition {
-  bool is_incomplete = false;     // it lacks committed records at its end, or has no log at all
-  bool needs_truncation = false;  // and to be replicated again from there
-  bool has_quarantine = false;    // that another replica may repair
+  bool is_incomplete = false;     // committed records are missing from the tail, or the whole log is
+  bool needs_truncation = false;  // must be truncated and replicated again
+  bool has_quarantine = false;    // has quarantined records that another replica may supply
 };
 
 // Whether the replica on `broker` should be withdrawn.
@@ -34,13 +35,13 @@ class Withdrawals {
   Withdrawals(Replicas& replicas, DirectoryAssignments& assignments);
   ~Withdrawals();
 
-  // Returns once the controller knows of all damage that is known here. To be awaited before the broker is unfenced.
-  // False: the controller was not reached. On shard 0, like the next two.
+  // Reports all known corruption to the controller. Await this before the broker is unfenced. Returns false if the
+  // controller was unreachable. On shard 0, like start() and stop().
   [[nodiscard]] runtime::task<bool> report();
   [[nodiscard]] runtime::task<void> start();
   [[nodiscard]] runtime::task<void> stop();
 
-  // Replicas that are damaged or make no progress, a sentence each, with what to do. From any thread.
+  // One actionable message for each corrupt or stalled replica. Thread-safe.
   [[nodiscard]] std::vector<std::string> problems() const;
 
  private:

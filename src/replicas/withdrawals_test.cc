@@ -13,7 +13,7 @@ metadata::Partition three_replicas(int32_t leader, std::vector<int32_t> isr, std
           .leader = leader};
 }
 
-TEST(Withdrawals, a_damaged_replica_gives_way_to_a_sound_one) {
+TEST(Withdrawals, corrupt_replica_is_withdrawn_if_an_intact_one_exists) {
   for (const ReplicaCondition damage :
        {ReplicaCondition{.is_incomplete = true}, {.needs_truncation = true}, {.has_quarantine = true}}) {
     EXPECT_TRUE(must_withdraw(three_replicas(1, {1, 2}), 1, damage));
@@ -23,16 +23,16 @@ TEST(Withdrawals, a_damaged_replica_gives_way_to_a_sound_one) {
   EXPECT_FALSE(must_withdraw(three_replicas(1, {1, 2}), 1, {}));
 }
 
-TEST(Withdrawals, the_last_replica_leads_unless_it_lacks_its_end) {
+TEST(Withdrawals, last_eligible_replica_is_withdrawn_only_if_incomplete) {
   metadata::Partition partition = three_replicas(-1, {}, {1, 2});
   partition.directories[1] = metadata::lost_directory;
   EXPECT_FALSE(must_withdraw(partition, 1, {.needs_truncation = true, .has_quarantine = true}));
   EXPECT_TRUE(must_withdraw(partition, 1, {.is_incomplete = true}));
-  EXPECT_FALSE(must_withdraw(three_replicas(1, {1}, {2}), 1, {.has_quarantine = true})) << "the other one does not run";
+  EXPECT_FALSE(must_withdraw(three_replicas(1, {1}, {2}), 1, {.has_quarantine = true})) << "the other replica is down";
   EXPECT_FALSE(must_withdraw({.replicas = {1}, .isr = {1}, .leader = 1}, 1, {.is_incomplete = true}));
 }
 
-TEST(Withdrawals, a_replica_that_cannot_be_elected_is_withdrawn_only_to_be_truncated) {
+TEST(Withdrawals, ineligible_replica_is_withdrawn_only_for_truncation) {
   EXPECT_FALSE(must_withdraw(three_replicas(2, {2, 3}), 1, {.is_incomplete = true, .has_quarantine = true}));
   EXPECT_TRUE(must_withdraw(three_replicas(2, {2, 3}), 1, {.needs_truncation = true}));
 }
