@@ -1,4 +1,4 @@
-// Test support: brokers as the metadata may have them.
+// Test support: an in-memory set of broker registrations.
 #pragma once
 
 #include <map>
@@ -13,7 +13,7 @@ class KnownBrokers : public Brokers {
     const auto found = registrations_.find(broker);
     return found == registrations_.end() ? std::nullopt : std::optional(found->second);
   }
-  // Adds a broker, or changes it.
+  // Adds or modifies a registration.
   BrokerRegistration& operator[](int32_t broker) { return registrations_[broker]; }
 
  private:

@@ -61,12 +61,12 @@ void ControllerForTest::lost_records(int32_t broker) {
   commit(std::move(next), broker);
 }
 
-// Without eligible leader replicas, the last member stays: nobody else is known to have everything.
+// Without ELR, the last ISR member is never removed: no other replica is known to have all committed records.
 void ControllerForTest::remove(Metadata& next, int32_t broker) const {
   if (has_elr_ || next.isr.size() > 1) std::erase(next.isr, broker);
 }
 
-// Elects a leader if there is none that may lead, and counts the change.
+// Updates the ELR, elects a new leader if needed, and bumps the epochs.
 void ControllerForTest::commit(Metadata next, std::optional<int32_t> lost) {
   const Metadata& last = newest();
   if (next.isr.size() >= min_insync_replicas_) {

@@ -1,6 +1,6 @@
 // Test support: a controller with one partition, which all brokers replicate. Follows Kafka's rules for AlterPartition,
-// elections and eligible leader replicas (KIP-966), and never elects uncleanly. Keeps every state, because brokers
-// learn of them late.
+// leader election and eligible leader replicas (KIP-966), and never runs an unclean election. Retains every metadata
+// version, because brokers apply them with a delay.
 #pragma once
 
 #include <cstdint>
@@ -28,17 +28,17 @@ class ControllerForTest {
   [[nodiscard]] const Metadata& at(size_t version) const { return states_[version]; }
   [[nodiscard]] const Metadata& newest() const { return states_.back(); }
 
-  // A new process of the broker registers, and is fenced. Returns its epoch.
+  // Registers a new incarnation of the broker, initially fenced. Returns its broker epoch.
   int64_t register_broker(int32_t broker);
   void fence(int32_t broker);
   void unfence(int32_t broker);
-  // Moves the leadership, if the broker is in the ISR and unfenced. The present leader gets a new epoch.
+  // Elects the broker if it is in the ISR and unfenced. Reelecting the current leader bumps the leader epoch.
   void elect(int32_t broker);
   // Whether committed records survive if this broker loses some.
   [[nodiscard]] bool may_lose_records(int32_t broker) const;
-  // The broker has lost records, so it is in sync no more.
+  // Reports that the broker has lost records and is no longer in sync.
   void lost_records(int32_t broker);
-  // AlterPartition. Without an error, newest() is the state to answer with.
+  // Handles AlterPartition. On success, latest() is the state for the response.
   protocol::ErrorCode alter_isr(int32_t from, int64_t broker_epoch, const IsrProposal& proposal);
 
  private:

@@ -13,8 +13,8 @@ FetchPosition FollowerReplica::next_fetch(const LogView& log) const {
   return {leader_epoch_, log.end, last ? last->epoch : no_leader_epoch, log.start};
 }
 
-// Logs that agree on the epoch of a record agree on everything before it. So an answer still fits if the log ends where
-// it ended when the follower asked, and in the same epoch.
+// Logs with the same epoch at an offset are identical up to that offset. A response is therefore still valid if the log
+// end offset and last epoch are unchanged since the request.
 static bool is_same_place(const FetchPosition& a, const FetchPosition& b) {
   return a.leader_epoch == b.leader_epoch && a.offset == b.offset && a.last_fetched_epoch == b.last_fetched_epoch;
 }
@@ -40,7 +40,7 @@ Step FollowerReplica::on_answer(const FetchAnswer& answer, const LogView& log, i
     return truncate(to, log);
   }
   Append step{.leader_high_watermark = answer.high_watermark, .leader_log_start = answer.log_start};
-  // A leader's log may start in the middle of a batch, which the answer holds whole.
+  // The leader's log start offset may be in the middle of a batch, but the response contains the whole batch.
   const bool has_nothing_left = log.start == log.end || log.end <= answer.log_start;
   if (has_nothing_left && answer.first_batch && *answer.first_batch < log.end)
     step.truncate_fully_at = answer.first_batch;
@@ -50,11 +50,11 @@ Step FollowerReplica::on_answer(const FetchAnswer& answer, const LogView& log, i
 Step FollowerReplica::on_leader_offsets(Offset leader_start, Offset leader_end, const LogView& log, int64_t now_ms) {
   if (leader_end < log.end) return truncate(leader_end, log);
   if (leader_start > log.end) return TruncateFully{leader_start};
-  return back_off(ErrorCode::offset_out_of_range, now_ms);  // the leader's log has moved meanwhile
+  return back_off(ErrorCode::offset_out_of_range, now_ms);  // the leader's log changed in the meantime
 }
 
 BackOff FollowerReplica::back_off(ErrorCode reason, int64_t now_ms) {
-  // After a change of leader, followers often ask before the new one knows. It does a few milliseconds later.
+  // Start with a short backoff: followers often fetch a few milliseconds before a new leader learns of its election.
   const int64_t pause_ms = std::min(options_.max_backoff_ms, first_backoff_ms << std::min(failures_, 10));
   ++failures_;
   return {now_ms + pause_ms, reason};
@@ -63,8 +63,8 @@ BackOff FollowerReplica::back_off(ErrorCode reason, int64_t now_ms) {
 Offset truncation_offset(const EpochEnd& diverging, const LogView& log) {
   Offset to = std::min(diverging.end_offset, log.end);
   if (const auto own = log.epochs.end_of(diverging.epoch, log.end)) {
-    // Only an epoch that both logs have ends between two batches in both. If this log lacks it, it keeps the epoch
-    // before, and the next answer tells how much of that is right.
+    // Only an epoch present in both logs ends on a batch boundary in both. If this log lacks the epoch, truncate to the
+    // end of the preceding one; the next response shows how much of that matches (KIP-279).
     to = own->epoch == diverging.epoch ? std::min(to, own->end_offset) : own->end_offset;
   }
   return MOLDAU_MUTANT("follower-truncates-to-high-watermark") ? std::min(to, log.high_watermark) : to;

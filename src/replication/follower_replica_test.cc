@@ -13,7 +13,7 @@ LeaderEpochs epochs(std::initializer_list<std::pair<int32_t, int64_t>> starts) {
   return all;
 }
 
-// A follower in leader epoch 8. Its log has offsets 10 to 29, the high watermark is 25.
+// A follower in leader epoch 8, with offsets 10 to 29 and high watermark 25.
 class FollowerReplicaTest : public testing::Test {
  protected:
   [[nodiscard]] LogView log() const { return {start_, end_, Offset(25), epochs_}; }
@@ -39,54 +39,54 @@ class FollowerReplicaTest : public testing::Test {
   FollowerReplica follower_{{.max_backoff_ms = 500}, LeaderEpoch(8)};
 };
 
-TEST_F(FollowerReplicaTest, fetches_from_its_own_log_end) {
+TEST_F(FollowerReplicaTest, fetches_from_log_end_offset) {
   EXPECT_EQ(follower_.next_fetch(log()), (FetchPosition{LeaderEpoch(8), Offset(30), LeaderEpoch(7), Offset(10)}));
   epochs_.clear();
   EXPECT_EQ(follower_.next_fetch(log()).last_fetched_epoch, no_leader_epoch);
 }
 
-TEST_F(FollowerReplicaTest, follows_the_high_watermark_up_but_not_down) {
+TEST_F(FollowerReplicaTest, high_watermark_follows_leader_but_never_decreases) {
   auto append = step<Append>(answer());
   EXPECT_EQ(append.leader_log_start, Offset(12));
   EXPECT_EQ(append.high_watermark(log()), Offset(28));
   append.leader_high_watermark = Offset(40);
-  EXPECT_EQ(append.high_watermark(log()), Offset(30)) << "no further than its own log";
+  EXPECT_EQ(append.high_watermark(log()), Offset(30)) << "capped at the local log end offset";
   append.leader_high_watermark = Offset(20);
-  EXPECT_EQ(append.high_watermark(log()), Offset(25)) << "a new leader may know less";
+  EXPECT_EQ(append.high_watermark(log()), Offset(25)) << "a new leader's high watermark may be lower";
 }
 
-TEST_F(FollowerReplicaTest, accepts_a_batch_in_which_the_leaders_log_starts) {
+TEST_F(FollowerReplicaTest, accepts_batch_containing_leader_log_start_offset) {
   FetchAnswer records = answer();
   records.first_batch = Offset(27);
   records.log_start = Offset(30);
-  EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "the leader has deleted all that is here";
+  EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "the leader has deleted all local offsets";
   records.log_start = Offset(12);
   start_ = end_;
-  EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "nothing is here";
+  EXPECT_EQ(step<Append>(records).truncate_fully_at, Offset(27)) << "the local log is empty";
   records.first_batch = Offset(30);
   EXPECT_EQ(step<Append>(records).truncate_fully_at, std::nullopt);
 }
 
-TEST_F(FollowerReplicaTest, truncates_to_where_both_logs_end_an_epoch) {
-  EXPECT_EQ(diverging(7, 28).to, Offset(28)) << "the leader's end is lower";
-  EXPECT_EQ(diverging(4, 28).to, Offset(26)) << "the own end is lower";
-  EXPECT_EQ(diverging(5, 24).to, Offset(26)) << "5 is unknown here, so the end of 4";
-  EXPECT_EQ(diverging(1, 28).to, Offset(10)) << "nothing in common";
+TEST_F(FollowerReplicaTest, truncates_to_end_of_last_common_epoch) {
+  EXPECT_EQ(diverging(7, 28).to, Offset(28)) << "the leader's end offset is lower";
+  EXPECT_EQ(diverging(4, 28).to, Offset(26)) << "the local end offset is lower";
+  EXPECT_EQ(diverging(5, 24).to, Offset(26)) << "epoch 5 is unknown locally, so use the end of epoch 4";
+  EXPECT_EQ(diverging(1, 28).to, Offset(10)) << "no common epoch";
 }
 
-TEST_F(FollowerReplicaTest, counts_committed_records_that_a_truncation_loses) {
+TEST_F(FollowerReplicaTest, counts_committed_records_lost_by_truncation) {
   EXPECT_EQ(diverging(7, 28).committed_lost, 0);
   EXPECT_EQ(diverging(4, 22).committed_lost, 3);
 }
 
-TEST_F(FollowerReplicaTest, forgets_an_epoch_that_it_led_without_writing) {
+TEST_F(FollowerReplicaTest, truncation_removes_empty_leader_epoch) {
   epochs_ = epochs({{2, 10}, {4, 20}, {7, 30}});
   EXPECT_EQ(diverging(4, 30).to, Offset(30));
   epochs_.truncate_from_end(Offset(30));
   EXPECT_EQ(follower_.next_fetch(log()).last_fetched_epoch, LeaderEpoch(4));
 }
 
-TEST_F(FollowerReplicaTest, asks_for_the_leaders_offsets_when_it_is_out_of_range) {
+TEST_F(FollowerReplicaTest, lists_leader_offsets_on_offset_out_of_range) {
   step<AskForOffsets>(answer(ErrorCode::offset_out_of_range));
   const Step behind = follower_.on_leader_offsets(Offset(0), Offset(24), log(), 1000);
   ASSERT_TRUE(std::holds_alternative<Truncate>(behind));
@@ -102,7 +102,7 @@ TEST_F(FollowerReplicaTest, stops_when_the_leader_has_a_newer_epoch) {
   step<AwaitMetadata>(answer(ErrorCode::fenced_leader_epoch));
 }
 
-TEST_F(FollowerReplicaTest, ignores_answers_to_what_it_would_no_longer_ask) {
+TEST_F(FollowerReplicaTest, ignores_responses_for_stale_fetch_position) {
   FetchAnswer late = answer(ErrorCode::fenced_leader_epoch);
   late.asked.leader_epoch = LeaderEpoch(7);
   step<Ignore>(late);
@@ -111,7 +111,7 @@ TEST_F(FollowerReplicaTest, ignores_answers_to_what_it_would_no_longer_ask) {
   step<Ignore>(late);
 }
 
-TEST_F(FollowerReplicaTest, pauses_longer_after_each_failure) {
+TEST_F(FollowerReplicaTest, backs_off_exponentially) {
   for (const int64_t pause_ms : {50, 100, 200, 400, 500, 500})
     EXPECT_EQ(step<BackOff>(answer(ErrorCode::not_leader_or_follower)).until_ms, 1000 + pause_ms);
   step<Append>(answer());

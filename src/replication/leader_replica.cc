@@ -9,8 +9,8 @@
 
 namespace moldau::replication {
 
-// For how long a follower that lacks records may ask for none. One that reaches the controller, but not this leader,
-// would otherwise hold up all writes until its lag is too long. Apache Kafka's session of a broker lasts as long.
+// How long a lagging follower may go without fetching. A follower that can reach the controller but not this leader
+// would otherwise block all writes until replica.lag.time.max.ms. Matches Kafka's default broker.session.timeout.ms.
 static constexpr int64_t max_silence_ms = 9000;
 
 using protocol::ErrorCode;
@@ -19,8 +19,8 @@ static bool contains(std::span<const int32_t> brokers, int32_t broker) {
   return std::ranges::find(brokers, broker) != brokers.end();
 }
 
-// Whether the controller would let the follower into an ISR now. What a process has fetched says nothing about the one
-// that was started after it, so the epoch of the fetch has to be the registered one.
+// Whether the controller would admit the follower to the ISR now (KIP-841). A restarted broker may have lost the
+// records that it fetched before, so the broker epoch in the fetch must match the registration (KIP-903).
 static bool is_eligible(const Follower& follower, const Brokers& brokers) {
   if (follower.log_end == no_offset || (follower.is_lost && !MOLDAU_MUTANT("damaged-replica-joins-isr"))) return false;
   const auto registration = brokers.find(follower.broker);
@@ -36,7 +36,7 @@ LeaderReplica::LeaderReplica(LeaderOptions options, const PartitionState& state,
 void LeaderReplica::update(const PartitionState& state, int64_t now_ms) {
   if (state.partition_epoch < partition_epoch_ && !MOLDAU_MUTANT("older-partition-state-taken")) return;
   MOLDAU_ASSERT_MSG(state.leader_epoch == leader_epoch_, "a new leader epoch needs a new LeaderReplica");
-  // A change that the controller made after this proposal was sent is either the proposal itself, or rules it out.
+  // Any change that the controller made after the proposal was sent either is that proposal or invalidates it.
   const bool is_decided = state.partition_epoch > partition_epoch_;
   if (is_decided || MOLDAU_MUTANT("known-partition-epoch-ends-proposal")) end_proposal();
   take(state, now_ms);
@@ -52,7 +52,7 @@ void LeaderReplica::take(const PartitionState& state, int64_t now_ms) {
     if (known != followers_.end()) {
       followers.push_back(*known);
     } else {
-      // A member of the ISR gets the time to send its first fetch.
+      // Give an ISR member time to send its first fetch.
       followers.push_back(
           {.broker = broker, .caught_up_time_ms = contains(state.isr, broker) ? now_ms : Follower::never});
     }
@@ -78,8 +78,8 @@ void LeaderReplica::end_proposal() {
 }
 
 void LeaderReplica::appended(Offset log_end, int64_t now_ms) {
-  // A follower lags from the first record on that it lacks. In an idle partition it may not have been heard of for
-  // hours, because its fetch session leaves out what has no news.
+  // A follower starts lagging only when a record that it lacks is appended. An idle partition may not have been fetched
+  // for hours, because incremental fetch sessions omit unchanged partitions (KIP-227).
   for (Follower& follower : followers_)
     if (follower.log_end >= log_end_) follower.caught_up_time_ms = now_ms;
   log_end_ = log_end;
@@ -93,14 +93,15 @@ ErrorCode LeaderReplica::fetched(const FollowerFetch& fetch, int64_t now_ms, con
     const int64_t known_epoch = std::max(follower->broker_epoch, registration ? registration->epoch : -1);
     if (fetch.broker_epoch < known_epoch) return ErrorCode::not_leader_or_follower;
   }
-  // A new process may have to copy much. The high watermark must not wait for it because the old one was caught up.
+  // A restarted broker may be far behind. The high watermark must not wait for it just because its previous incarnation
+  // was caught up.
   if (fetch.broker_epoch != follower->broker_epoch && !follower->is_in_isr)
     follower->caught_up_time_ms = follower->fetch_time_ms = Follower::never;
 
   if (fetch.offset >= log_end_) {
     follower->caught_up_time_ms = now_ms;
   } else if (fetch.offset >= follower->leader_end) {
-    // It now has what there was at its previous fetch. While records keep coming, no follower ever has more.
+    // It has reached the log end offset as of its previous fetch, which is the best possible under continuous writes.
     follower->caught_up_time_ms = std::max(follower->caught_up_time_ms, follower->fetch_time_ms);
   }
   follower->broker_epoch = MOLDAU_MUTANT("stale-follower-joins-isr") ? -1 : fetch.broker_epoch;
@@ -128,15 +129,16 @@ bool LeaderReplica::is_caught_up(const Follower& follower, int64_t now_ms) const
   return now_ms - follower.caught_up_time_ms <= options_.max_lag_ms && now_ms - heard_ms <= max_silence_ms;
 }
 
-// --- the high watermark ---
+// --- high watermark ---
 
 bool LeaderReplica::is_under_min_isr(int32_t min_insync_replicas) const {
-  // The controller counts all replicas too, when it decides which of them stay eligible to lead.
+  // The controller also counts all replicas when it maintains the ELR.
   return isr_size_ < std::min(min_insync_replicas, static_cast<int32_t>(followers_.size()) + 1);
 }
 
-// The controller may have accepted the proposal in flight, or may not: both ISRs must hold what is committed. Followers
-// that are about to join count too, or the high watermark would keep running away from them.
+// The controller may or may not have accepted the in-flight proposal, so committed records must be on the union of both
+// ISRs (the maximal ISR, KIP-497). Followers that are about to join also count; otherwise they might never catch up
+// with the high watermark.
 bool LeaderReplica::counts(const Follower& follower, int64_t now_ms, const Brokers& brokers) const {
   if (follower.is_in_isr) {
     const bool is_leaving = in_flight_ != InFlight::none && !follower.is_proposed;
@@ -148,7 +150,8 @@ bool LeaderReplica::counts(const Follower& follower, int64_t now_ms, const Broke
 
 std::optional<Offset> LeaderReplica::high_watermark(Offset own_end, int32_t min_insync_replicas, int64_t now_ms,
                                                     const Brokers& brokers) const {
-  // The controller keeps followers eligible that leave an ISR below the minimum. They must not miss committed records.
+  // KIP-966: followers removed from an ISR below min.insync.replicas remain electable through the ELR, so no more
+  // records may be committed without them.
   if (is_under_min_isr(min_insync_replicas) && !MOLDAU_MUTANT("low-isr-moves-high-watermark")) return std::nullopt;
   Offset lowest = own_end;
   if (MOLDAU_MUTANT("committed-by-the-leader-alone")) return lowest;
@@ -168,7 +171,7 @@ Offset LeaderReplica::low_watermark(Offset own_log_start, const Brokers& brokers
   return lowest;
 }
 
-// --- the ISR ---
+// --- ISR ---
 
 std::vector<int32_t> LeaderReplica::isr() const {
   std::vector<int32_t> members{options_.broker};
@@ -177,7 +180,8 @@ std::vector<int32_t> LeaderReplica::isr() const {
   return members;
 }
 
-// A new leader does not know how much of its log was committed, so a follower needs all that came before the epoch.
+// A new leader's high watermark may be stale, so a follower must also reach the leader epoch start offset. Otherwise it
+// could join the ISR, and later be elected, without records that the previous leader committed.
 bool LeaderReplica::may_join(const Follower& follower, Offset high_watermark, int64_t now_ms,
                              const Brokers& brokers) const {
   const Offset needed =
@@ -210,7 +214,7 @@ std::optional<IsrProposal> LeaderReplica::propose(Offset high_watermark, int64_t
 }
 
 ProposalOutcome LeaderReplica::answered(const IsrProposal& proposal, const IsrAnswer& answer) {
-  // Every change of the partition raises its epoch, so the epoch tells proposals apart.
+  // Every partition change bumps the partition epoch, so the epoch identifies the proposal.
   if (in_flight_ != InFlight::sent || proposal.partition_epoch != proposal_.partition_epoch)
     return ProposalOutcome::outdated;
 

@@ -15,7 +15,7 @@ using Ids = std::vector<int32_t>;
 
 constexpr int64_t max_lag_ms = 100;
 
-// Broker 1 leads a partition from offset 10 on, in leader epoch 5. All brokers have epoch 70.
+// Broker 1 is the leader in epoch 5, which starts at offset 10. All brokers have broker epoch 70.
 class LeaderReplicaTest : public testing::Test {
  protected:
   LeaderReplicaTest() {
@@ -40,14 +40,14 @@ class LeaderReplicaTest : public testing::Test {
   void fetch(LeaderReplica& leader, int32_t broker, int64_t offset, int64_t broker_epoch = 70) {
     EXPECT_EQ(leader.fetched({broker, broker_epoch, Offset(offset), Offset(0)}, now_ms_, brokers_), ErrorCode::none);
   }
-  // -1: it stands still.
+  // Returns -1 if the high watermark cannot advance.
   int64_t high_watermark(const LeaderReplica& leader, int64_t own_end, int32_t min_insync_replicas = 1) {
     return leader.high_watermark(Offset(own_end), min_insync_replicas, now_ms_, brokers_).value_or(no_offset).value();
   }
   std::optional<IsrProposal> propose(LeaderReplica& leader, int64_t high_watermark) {
     return leader.propose(Offset(high_watermark), now_ms_, brokers_);
   }
-  // The ids of the proposed ISR; empty without a proposal.
+  // The broker IDs in the proposed ISR; empty if there is no proposal.
   Ids proposed_isr(LeaderReplica& leader, int64_t high_watermark) {
     Ids ids;
     if (const auto proposal = propose(leader, high_watermark))
@@ -59,14 +59,14 @@ class LeaderReplicaTest : public testing::Test {
   int64_t now_ms_ = 1'000'000;
 };
 
-TEST_F(LeaderReplicaTest, without_followers_has_all_committed_that_it_may_count) {
+TEST_F(LeaderReplicaTest, sole_replica_commits_up_to_given_end_offset) {
   auto leader = lead({1}, {1});
   leader.appended(Offset(15), now_ms_);
   EXPECT_EQ(high_watermark(leader, 12, 2), 12);
   EXPECT_EQ(propose(leader, 12), std::nullopt);
 }
 
-TEST_F(LeaderReplicaTest, commits_what_the_whole_isr_holds) {
+TEST_F(LeaderReplicaTest, high_watermark_is_minimum_isr_log_end_offset) {
   auto leader = lead({1, 2, 3}, {1, 2, 3});
   leader.appended(Offset(20), now_ms_);
   fetch(leader, 2, 18);
@@ -76,7 +76,7 @@ TEST_F(LeaderReplicaTest, commits_what_the_whole_isr_holds) {
   EXPECT_EQ(high_watermark(leader, 14), 14);
 }
 
-TEST_F(LeaderReplicaTest, commits_nothing_below_the_minimum) {
+TEST_F(LeaderReplicaTest, high_watermark_does_not_advance_under_min_isr) {
   auto leader = lead({1, 2, 3}, {1, 2});
   fetch(leader, 2, 10);
   EXPECT_EQ(high_watermark(leader, 10, 2), 10);
@@ -86,14 +86,14 @@ TEST_F(LeaderReplicaTest, commits_nothing_below_the_minimum) {
   EXPECT_FALSE(smaller.is_under_min_isr(3)) << "there are only two replicas";
 }
 
-TEST_F(LeaderReplicaTest, removes_a_member_once_it_has_lagged_for_too_long) {
+TEST_F(LeaderReplicaTest, shrinks_isr_after_max_lag) {
   auto leader = lead({1, 2, 3}, {1, 2, 3});
   fetch(leader, 2, 10);
   fetch(leader, 3, 10);
   now_ms_ += 10 * max_lag_ms;
-  EXPECT_EQ(propose(leader, 10), std::nullopt) << "both hold everything";
+  EXPECT_EQ(propose(leader, 10), std::nullopt) << "both followers are caught up";
   leader.appended(Offset(12), now_ms_);
-  EXPECT_EQ(propose(leader, 10), std::nullopt) << "their lag begins with the record that they lack";
+  EXPECT_EQ(propose(leader, 10), std::nullopt) << "lag is measured from the first missing record";
   now_ms_ += max_lag_ms;
   fetch(leader, 2, 12);
   EXPECT_EQ(propose(leader, 10), std::nullopt);
@@ -111,7 +111,7 @@ TEST_F(LeaderReplicaTest, removes_a_member_once_it_has_lagged_for_too_long) {
   EXPECT_TRUE(leader.is_under_replicated());
 }
 
-TEST_F(LeaderReplicaTest, removes_a_member_sooner_that_lacks_records_and_does_not_ask_for_them) {
+TEST_F(LeaderReplicaTest, shrinks_isr_early_if_lagging_follower_stops_fetching) {
   constexpr int64_t max_silence_ms = 9000;
   LeaderReplica leader({.broker = 1}, state({1, 2, 3}, {1, 2, 3}, 20), Offset(10), now_ms_);
   fetch(leader, 2, 10);
@@ -124,7 +124,7 @@ TEST_F(LeaderReplicaTest, removes_a_member_sooner_that_lacks_records_and_does_no
   ++now_ms_;
   const auto proposal = propose(leader, 10);
   ASSERT_TRUE(proposal);
-  EXPECT_THAT(proposal->isr, ElementsAre(Member{1, -1}, Member{2, 70})) << "2 lags too, but it asks";
+  EXPECT_THAT(proposal->isr, ElementsAre(Member{1, -1}, Member{2, 70})) << "2 also lags, but is still fetching";
 }
 
 TEST_F(LeaderReplicaTest, keeps_a_member_that_is_always_one_fetch_behind) {
@@ -137,11 +137,11 @@ TEST_F(LeaderReplicaTest, keeps_a_member_that_is_always_one_fetch_behind) {
   }
 }
 
-TEST_F(LeaderReplicaTest, adds_a_follower_that_has_the_high_watermark_and_the_start_of_the_epoch) {
+TEST_F(LeaderReplicaTest, expands_isr_once_follower_reaches_high_watermark_and_epoch_start) {
   auto leader = lead({1, 2}, {1, 2});
   fetch(leader, 2, 9);
   leader.update(state({1, 2}, {1}, 21), now_ms_);
-  EXPECT_EQ(propose(leader, 5), std::nullopt) << "10 may be committed, though this leader only knows of 5";
+  EXPECT_EQ(propose(leader, 5), std::nullopt) << "the true high watermark may be 10, although this leader's is 5";
   leader.appended(Offset(12), now_ms_);
   fetch(leader, 2, 10);
   EXPECT_EQ(propose(leader, 11), std::nullopt);
@@ -153,7 +153,7 @@ TEST_F(LeaderReplicaTest, adds_a_follower_that_has_the_high_watermark_and_the_st
   EXPECT_EQ(propose(leader, 11), std::nullopt) << "one at a time";
 }
 
-TEST_F(LeaderReplicaTest, adds_only_brokers_that_the_controller_accepts) {
+TEST_F(LeaderReplicaTest, expands_isr_only_with_eligible_brokers) {
   auto leader = lead({1, 2}, {1});
   fetch(leader, 2, 10);
   for (const BrokerRegistration& wrong : {BrokerRegistration{.epoch = 70, .is_fenced = true},
@@ -166,7 +166,7 @@ TEST_F(LeaderReplicaTest, adds_only_brokers_that_the_controller_accepts) {
   EXPECT_THAT(proposed_isr(leader, 10), ElementsAre(1, 2));
 }
 
-TEST_F(LeaderReplicaTest, does_not_take_a_restarted_follower_for_the_process_before) {
+TEST_F(LeaderReplicaTest, restarted_follower_does_not_inherit_previous_progress) {
   auto leader = lead({1, 2, 3}, {1, 3});
   fetch(leader, 2, 10);
   fetch(leader, 3, 10);
@@ -176,17 +176,17 @@ TEST_F(LeaderReplicaTest, does_not_take_a_restarted_follower_for_the_process_bef
   leader.appended(Offset(12), now_ms_);
   fetch(leader, 3, 12);
   fetch(leader, 2, 4, 80);
-  EXPECT_EQ(high_watermark(leader, 12), 12) << "nobody waits until it has copied what it lost";
+  EXPECT_EQ(high_watermark(leader, 12), 12) << "the high watermark does not wait for it to catch up again";
   fetch(leader, 2, 12, 80);
   EXPECT_THAT(propose(leader, 12)->isr, ElementsAre(Member{1, -1}, Member{2, 80}, Member{3, 70}));
 }
 
-TEST_F(LeaderReplicaTest, refuses_brokers_without_a_replica) {
+TEST_F(LeaderReplicaTest, rejects_fetch_from_non_replica) {
   auto leader = lead({1, 2}, {1});
   EXPECT_EQ(leader.fetched({4, 70, Offset(10), Offset(0)}, now_ms_, brokers_), ErrorCode::unknown_leader_epoch);
 }
 
-TEST_F(LeaderReplicaTest, names_no_epoch_for_members_that_have_not_fetched) {
+TEST_F(LeaderReplicaTest, omits_broker_epoch_for_members_that_have_not_fetched) {
   auto leader = lead({1, 2, 3}, {1, 2});
   fetch(leader, 3, 10);
   EXPECT_THAT(propose(leader, 10)->isr, ElementsAre(Member{1, -1}, Member{2, -1}, Member{3, 70}));
@@ -204,7 +204,7 @@ TEST_F(LeaderReplicaTest, waits_for_followers_that_are_about_to_join) {
   EXPECT_EQ(high_watermark(leader, 12), 12);
 }
 
-// The leader has proposed to add 2, which then stops fetching.
+// The leader has proposed adding broker 2, which then stops fetching.
 class ProposalTest : public LeaderReplicaTest {
  protected:
   ProposalTest() : leader_(lead({1, 2}, {1})) { start(); }
@@ -223,13 +223,13 @@ class ProposalTest : public LeaderReplicaTest {
   IsrProposal proposal_;
 };
 
-TEST_F(ProposalTest, makes_its_members_count_until_it_is_refused) {
+TEST_F(ProposalTest, proposed_members_count_until_rejection) {
   EXPECT_TRUE(counts_2());
   EXPECT_EQ(answer(ErrorCode::ineligible_replica), ProposalOutcome::refused);
   EXPECT_FALSE(counts_2());
 }
 
-TEST_F(ProposalTest, is_repeated_unless_an_answer_says_what_became_of_it) {
+TEST_F(ProposalTest, is_retried_while_outcome_is_unknown) {
   for (const ErrorCode error : {ErrorCode::request_timed_out, ErrorCode::not_controller, ErrorCode::stale_broker_epoch,
                                 ErrorCode::unknown_server_error}) {
     EXPECT_EQ(answer(error), ProposalOutcome::to_repeat);
@@ -251,16 +251,16 @@ TEST_F(ProposalTest, waits_for_metadata_if_the_partition_has_changed) {
   }
 }
 
-TEST_F(ProposalTest, is_decided_by_the_next_change_of_the_partition) {
+TEST_F(ProposalTest, is_resolved_by_next_partition_epoch) {
   leader_.update(state({1, 2}, {1}, 19), now_ms_);
   leader_.update(state({1, 2}, {1}, 20), now_ms_);
-  EXPECT_TRUE(counts_2()) << "the record of an earlier change says nothing about it";
+  EXPECT_TRUE(counts_2()) << "the record of an earlier change does not resolve it";
   leader_.update(state({1, 2}, {1}, 21), now_ms_);
   EXPECT_FALSE(counts_2());
   EXPECT_EQ(leader_.answered(proposal_, accepted({1, 2}, 21)), ProposalOutcome::outdated);
 }
 
-TEST_F(LeaderReplicaTest, ends_its_recovery_with_the_first_proposal) {
+TEST_F(LeaderReplicaTest, first_proposal_completes_leader_recovery) {
   auto leader = lead({1, 2}, {1}, true);
   const auto proposal = propose(leader, 10);
   ASSERT_TRUE(proposal);
@@ -269,7 +269,7 @@ TEST_F(LeaderReplicaTest, ends_its_recovery_with_the_first_proposal) {
   EXPECT_EQ(propose(leader, 10), std::nullopt);
 }
 
-TEST_F(LeaderReplicaTest, keeps_what_it_knows_of_followers_when_the_assignment_changes) {
+TEST_F(LeaderReplicaTest, keeps_follower_state_across_reassignment) {
   auto leader = lead({1, 2}, {1, 2});
   fetch(leader, 2, 10);
   const Ids replicas{1, 2, 3};
@@ -277,7 +277,7 @@ TEST_F(LeaderReplicaTest, keeps_what_it_knows_of_followers_when_the_assignment_c
   const Ids isr{1, 2};
   leader.update({LeaderEpoch(5), 21, replicas, adding, isr, false}, now_ms_);
   EXPECT_EQ(high_watermark(leader, 10), 10);
-  EXPECT_FALSE(leader.is_under_replicated()) << "3 is only being added";
+  EXPECT_FALSE(leader.is_under_replicated()) << "3 is still being added";
   EXPECT_EQ(leader.followers().size(), 2U);
 }
 
@@ -289,7 +289,7 @@ TEST_F(LeaderReplicaTest, finds_the_low_watermark_among_live_replicas) {
   EXPECT_EQ(leader.low_watermark(Offset(6), brokers_), Offset(4));
 }
 
-TEST_F(LeaderReplicaTest, a_withdrawn_replica_does_not_join_however_far_it_is) {
+TEST_F(LeaderReplicaTest, withdrawn_replica_does_not_join_isr_even_if_caught_up) {
   const Ids replicas{1, 2}, isr{1}, lost{2};
   PartitionState withdrawn = state(replicas, isr, 21);
   withdrawn.lost_replicas = lost;

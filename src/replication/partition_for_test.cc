@@ -161,7 +161,7 @@ void PartitionForTest::lose_patience(Broker& broker) {
 }
 
 void PartitionForTest::settle() {
-  tell("the faults end");
+  tell("all faults are healed");
   for (Broker& broker : brokers_) broker.is_cut_off = false;
   for (int round = 0; round < 400 && failure_.empty(); ++round) {
     now_ms_ += 5;
@@ -180,7 +180,7 @@ void PartitionForTest::settle() {
     for (Broker& broker : brokers_) lose_patience(broker);
     if (round > 5 && is_settled()) return;
   }
-  if (failure_.empty()) failure_ = "the replicas do not become the same";
+  if (failure_.empty()) failure_ = "the replicas did not converge";
 }
 
 bool PartitionForTest::is_settled() {

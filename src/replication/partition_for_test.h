@@ -1,6 +1,6 @@
-// Test support: one partition on a few brokers, driven by a seed. Messages are late, lost, repeated and out of order,
-// brokers stop, crash and get cut off, and leaders change; the state machines decide what happens. No committed record
-// may go, and once the faults end, all logs must become the same.
+// Test support: a seeded model of one partition on a few brokers, driven by the real state machines. Messages are
+// delayed, dropped, duplicated and reordered; brokers shut down, crash and are isolated; and leaders change. No
+// committed record may be lost, and all logs must converge once the faults stop.
 #pragma once
 
 #include <fmt/format.h>
@@ -16,7 +16,7 @@
 
 namespace moldau::replication {
 
-// A broker with its disk. It knows the cluster as of some state of the controller.
+// A broker and its disk, with a possibly stale version of the controller's metadata.
 struct Broker : Brokers {
   [[nodiscard]] std::optional<BrokerRegistration> find(int32_t broker) const override {
     return metadata.brokers[static_cast<size_t>(broker)];
@@ -28,16 +28,16 @@ struct Broker : Brokers {
   bool is_cut_off = false;
   bool is_running = false;
   int64_t epoch = -1;
-  size_t registered_at = 0;  // versions of the metadata
+  size_t registered_at = 0;  // this and the next field are metadata versions
   size_t known = 0;
   Metadata metadata;
   LeaderEpoch leader_epoch = no_leader_epoch;
   std::optional<LeaderReplica> leading;
   std::optional<FollowerReplica> following;
-  uint64_t fetch = 0;  // the id of the one in flight; 0: none
+  uint64_t fetch = 0;  // ID of the in-flight fetch; 0 if none
   int64_t fetch_after_ms = 0;
   bool is_awaiting_metadata = false;
-  uint64_t proposal = 0;  // the id of the one in flight; 0: none
+  uint64_t proposal = 0;  // ID of the in-flight proposal; 0 if none
   IsrProposal proposed;
 };
 
@@ -67,7 +67,7 @@ struct IsrResponse {
   size_t version = 0;  // the state that the response describes
 };
 
-// What all seeds together went through.
+// Event counts across all seeds.
 struct Coverage {
   int64_t committed = 0;
   int64_t truncations = 0;
@@ -80,7 +80,7 @@ class PartitionForTest {
  public:
   PartitionForTest(uint64_t seed, Coverage& coverage, bool is_telling);
 
-  // Returns what went wrong, if anything.
+  // Returns the first failure, or an empty string.
   std::string run();
   [[nodiscard]] const std::string& story() const { return story_; }
 
@@ -111,25 +111,25 @@ class PartitionForTest {
   void step();
   void disturb(Broker& broker);
 
-  // --- the life of a broker ---
+  // --- broker lifecycle ---
   void start(Broker& broker);
-  // A crash also takes records that were not on stable storage. If other replicas do not flush either, one of them must
-  // keep what is committed: nothing else protects it.
+  // A crash also loses unflushed records. If replicas do not flush, this is allowed only while another replica has the
+  // committed records, since nothing else protects them.
   void stop(Broker& broker, bool is_crash);
   void heartbeat(Broker& broker);
   void learn(Broker& broker, bool is_all);
   PartitionState partition_state(const Metadata& metadata);
 
-  // --- the leader's log ---
+  // --- leader log ---
   void lead(Broker& broker);
   void produce(Broker& broker);
   void flush(Broker& broker);
   void delete_records(Broker& broker);
-  // Moves the high watermark and proposes an ISR, as after everything that a leader hears.
+  // Advances the high watermark and proposes an ISR change, as a leader does after every event.
   void advance(Broker& broker);
   void commit(Broker& broker, Offset to);
   void check_committed(const Broker& broker, Offset offset);
-  // Every broker that the controller might elect has everything that is committed.
+  // Checks that every electable broker has all committed records.
   void check_candidates(Offset from);
   static size_t index_of(Offset offset) { return static_cast<size_t>(offset.value()); }
   [[nodiscard]] Offset committed_end() const { return Offset(static_cast<int64_t>(committed_.size())); }
@@ -142,17 +142,18 @@ class PartitionForTest {
   // --- fetching ---
   void send_fetch(Broker& broker);
   void receive(const FetchRequest& request);
-  // As the leader of a Kafka partition answers.
+  // Handles a fetch the way a Kafka partition leader does.
   protocol::ErrorCode read(Broker& leader, const FetchRequest& request, FetchResponse& response);
   void receive(const FetchResponse& response);
   void take(Broker& broker, const Step& step, const std::vector<Record>& records);
   void take(Broker& broker, const Append& step, const std::vector<Record>& records);
   void ask_for_offsets(Broker& broker);
 
-  // --- the end ---
-  // Requests time out. The controller may still get the proposal afterwards.
+  // --- timeouts and convergence ---
+  //
+  // Times out the broker's requests. The controller may still receive the proposal later.
   void lose_patience(Broker& broker);
-  // Everything works again.
+  // Heals all faults and runs until the replicas converge.
   void settle();
   bool is_settled();
 
@@ -161,7 +162,7 @@ class PartitionForTest {
   Coverage& coverage_;
   std::vector<Broker> brokers_;
   int32_t min_insync_replicas_;
-  bool is_durable_;  // every replica flushes before it says that it holds a record
+  bool is_durable_;  // every replica flushes before acknowledging a record
   int64_t max_lag_ms_;
   int calmness_;
   ControllerForTest controller_;
@@ -169,14 +170,14 @@ class PartitionForTest {
 
   std::vector<FetchRequest> fetch_requests_;
   std::vector<FetchResponse> fetch_responses_;
-  std::deque<IsrRequest> isr_requests_;  // the controller gets them in order
+  std::deque<IsrRequest> isr_requests_;  // delivered to the controller in order
   std::vector<IsrResponse> isr_responses_;
   std::vector<int32_t> replicas_;
   uint64_t last_id_ = 0;
   int32_t last_value_ = 0;
 
-  std::vector<Record> committed_;  // by offset: what any leader's high watermark has passed
-  Offset deleted_{0};              // no leader has deleted records from here on
+  std::vector<Record> committed_;  // records below any leader's high watermark, indexed by offset
+  Offset deleted_{0};              // the highest log start offset set by any leader
   std::string failure_;
   std::string story_;
 };

@@ -1,4 +1,4 @@
-// The logs of a PartitionForTest: what the leader writes and commits, and what followers fetch.
+// The log operations of PartitionForTest: leader appends and commits, and follower fetches.
 #include "replication/partition_for_test.h"
 
 namespace moldau::replication {
@@ -7,8 +7,8 @@ using protocol::ErrorCode;
 
 void PartitionForTest::lead(Broker& broker) {
   ++coverage_.leaders;
-  tell("{} leads in epoch {} from {} on, high watermark {}", broker.id, broker.leader_epoch, broker.log.end(),
-       broker.log.high_watermark());
+  tell("{} becomes leader in epoch {} at offset {}, high watermark {}", broker.id, broker.leader_epoch,
+       broker.log.end(), broker.log.high_watermark());
   broker.log.lead(broker.leader_epoch);
   broker.leading.emplace(LeaderOptions{.broker = broker.id, .max_lag_ms = max_lag_ms_},
                          partition_state(broker.metadata), broker.log.end(), now_ms_);
@@ -132,14 +132,14 @@ void PartitionForTest::take(Broker& broker, const Step& step, const std::vector<
     take(broker, *append, records);
   } else if (const auto* truncate = std::get_if<Truncate>(&step)) {
     tell("{} truncates from {} to {}", broker.id, broker.log.end(), truncate->to);
-    check(truncate->committed_lost == 0, "a truncation takes committed records", broker, truncate->to);
-    check(truncate->to <= deleted_ || broker.log.next_batch(truncate->to) == truncate->to, "a truncation cuts a batch",
+    check(truncate->committed_lost == 0, "truncation removed committed records", broker, truncate->to);
+    check(truncate->to <= deleted_ || broker.log.next_batch(truncate->to) == truncate->to, "truncation split a batch",
           broker, truncate->to);
     if (truncate->to < broker.log.end()) ++coverage_.truncations;
     broker.log.truncate(truncate->to);
     check_candidates(truncate->to);
   } else if (const auto* start = std::get_if<TruncateFully>(&step)) {
-    tell("{} starts anew at {}", broker.id, start->at);
+    tell("{} truncates fully and starts at {}", broker.id, start->at);
     ++coverage_.new_beginnings;
     broker.log.start_anew(start->at);
     check_candidates(start->at);
@@ -155,11 +155,11 @@ void PartitionForTest::take(Broker& broker, const Step& step, const std::vector<
 void PartitionForTest::take(Broker& broker, const Append& step, const std::vector<Record>& records) {
   ReplicaLog& log = broker.log;
   if (step.truncate_fully_at) log.start_anew(*step.truncate_fully_at);
-  check(records.empty() || records.front().batch == log.end(), "the records do not continue the log", broker,
+  check(records.empty() || records.front().batch == log.end(), "the records are not contiguous with the log", broker,
         log.end());
   for (const Record& record : records) log.append(record);
   const Offset high_watermark = step.high_watermark(log.view());
-  check(high_watermark >= log.high_watermark(), "the high watermark falls", broker, high_watermark);
+  check(high_watermark >= log.high_watermark(), "the high watermark decreased", broker, high_watermark);
   log.set_high_watermark(high_watermark);
   check(step.leader_log_start <= high_watermark, "the log starts above the high watermark", broker, high_watermark);
   if (step.leader_log_start > log.start()) log.delete_before(step.leader_log_start);

@@ -1,4 +1,4 @@
-// Test support: the log of a replica, in memory, with what a crash leaves of it.
+// Test support: an in-memory replica log that tracks which records survive a crash.
 #pragma once
 
 #include <vector>
@@ -27,12 +27,12 @@ class ReplicaLog {
     MOLDAU_ASSERT(offset >= first_ && offset < end());
     return records_[static_cast<size_t>(offset - first_)];
   }
-  // Where the next batch begins, from `offset` on.
+  // The first batch boundary at or after `offset`.
   [[nodiscard]] Offset next_batch(Offset offset) const {
     while (offset < end() && at(offset).batch != offset) ++offset;
     return offset;
   }
-  // Up to `count` batches, from the one that holds `from` on.
+  // Reads up to `count` batches, starting with the batch that contains `from`.
   [[nodiscard]] std::vector<Record> read(Offset from, int count) const {
     if (from == end()) return {};
     const Offset begin = at(from).batch;
@@ -68,7 +68,7 @@ class ReplicaLog {
   }
 
  private:
-  Offset first_{0};  // of the first record; the log start may be in the middle of its batch
+  Offset first_{0};  // offset of the first record; the log start offset may be inside its batch
   std::vector<Record> records_;
   LeaderEpochs epochs_;
   Offset start_{0};
