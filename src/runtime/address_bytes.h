@@ -7,8 +7,8 @@
 
 namespace moldau::runtime {
 
-// The 4 bytes of an IPv4 or the 16 of an IPv6 address, in network order. Ignores a zone (%eth0). Empty if `host` is
-// neither.
+// Returns the 4 bytes of an IPv4 address or the 16 bytes of an IPv6 address, in network byte order. Ignores a zone
+// suffix (%eth0). Empty if `host` is not an IP address.
 [[nodiscard]] Bytes address_bytes(std::string_view host);
 
 }  // namespace moldau::runtime

@@ -13,7 +13,7 @@ TEST(AddressBytes, are_in_network_order) {
   EXPECT_EQ(to_hex(address_bytes("1:2:3:4:5:6:7:8")), "00010002000300040005000600070008");
 }
 
-TEST(AddressBytes, are_empty_for_other_text) {
+TEST(AddressBytes, are_empty_for_invalid_addresses) {
   for (const char* text :
        {"", "localhost", "1.2.3", "1.2.3.4.5", "256.1.1.1", "1:2", "1:2:3:4:5:6:7:8:9", "::g", ":::"})
     EXPECT_TRUE(address_bytes(text).empty()) << text;

@@ -3,7 +3,7 @@
 namespace moldau::runtime {
 
 task<result<WebAnswer, std::string>> Environment::fetch(WebRequest) {
-  return ready(result<WebAnswer, std::string>(fail(std::string("there is no web"))));
+  return ready(result<WebAnswer, std::string>(fail(std::string("HTTP is not available in this environment"))));
 }
 
 Uuid random_uuid(Environment& environment) {

@@ -30,38 +30,40 @@ class Environment {
   [[nodiscard]] virtual FileSystem& files() = 0;
   [[nodiscard]] virtual Network& network() = 0;
 
-  // Milliseconds since 1970 by the machine's clock, which may jump. Callable on every shard.
+  // Wall-clock time in milliseconds since the Unix epoch; may jump. Callable on any shard.
   [[nodiscard]] virtual int64_t wall_clock_ms() const = 0;
   // Whether the system reports that the wall clock is synchronized with a time server or the host of this virtual
   // machine. False if unknown.
   [[nodiscard]] virtual bool is_clock_synchronized() const { return false; }
-  // Milliseconds since the machine booted, including time asleep; never jumps. Callable on every shard.
+  // Milliseconds since boot, including time suspended; never jumps. Callable on any shard.
   [[nodiscard]] virtual int64_t uptime_ms() const = 0;
   // Identifies the current boot of the machine. If it has not changed since a write, the page cache still holds that
   // write. Empty if unknown.
   [[nodiscard]] virtual std::string boot_id() const = 0;
 
-  // 64 uniformly distributed bits; not for secrets. Callable on every shard.
+  // 64 uniformly distributed bits; not cryptographically secure. Callable on any shard.
   [[nodiscard]] virtual uint64_t random() = 0;
 
-  // How many files and connections the process may have open at a time; see descriptor_budget.h.
+  // The maximum number of open files and connections; see descriptor_budget.h.
   [[nodiscard]] virtual size_t descriptor_limit() const { return 16'384; }
 
   // How much memory the process may use; constant.
   [[nodiscard]] virtual size_t memory_limit_bytes() const { return size_t{16} << 30; }
   [[nodiscard]] MemoryPlan memory_plan() const { return MemoryPlan::of(memory_limit_bytes(), shards().size()); }
-  // How many of MemoryPlan::alarm_bytes the heap exceeds. Cheap, and callable on every thread.
+  // The alarm level: how many of the MemoryPlan::alarm_bytes thresholds the heap exceeds. Cheap and thread-safe.
   [[nodiscard]] virtual AlarmLevel memory_alarm() { return AlarmLevel::none; }
 
   // Runs CPU-heavy work (compression, decompression) on another thread while the caller waits; the simulator runs it
   // immediately. No other task may use the data that `work` uses.
   virtual task<void> run_off_shard(Job work) = 0;
 
-  // Asks a web server, and gives its answer whatever the status. The error is a reason without a subject.
+  // Sends an HTTP request and returns the response, regardless of its status code. The error describes only the cause;
+  // the caller adds context.
   virtual task<result<WebAnswer, std::string>> fetch(WebRequest request);
 };
 
-// A random Uuid (version 4). Its text never starts with '-', because command-line tools would take it for an option.
+// A random Uuid (version 4). Its string form never starts with '-', which command-line tools would mistake for an
+// option.
 [[nodiscard]] Uuid random_uuid(Environment& environment);
 
 }  // namespace moldau::runtime

@@ -1,9 +1,8 @@
-// Files as Moldau uses them: positioned reads and writes, every operation awaitable, no shared position.
+// File and file system interfaces: positional reads and writes, awaitable operations, and no shared file position.
 //
-// What is in the page cache is answered in the caller's turn; what is not, every flush, and making, renaming or
-// removing a file run on an I/O thread while only the caller waits. A File has no mutable state of its own and may be
-// read from several shards; the caller orders its writes. Paths are absolute or relative to the process's working
-// directory.
+// Page cache hits complete inline. Cache misses, flushes, and creating, renaming or removing a file run on an I/O
+// thread and suspend only the caller. A File has no mutable state and may be read from several shards; callers must
+// serialize writes. Paths are absolute or relative to the working directory.
 #pragma once
 
 #include <cstdint>
@@ -30,39 +29,39 @@ class File {
 
   [[nodiscard]] virtual const std::string& path() const = 0;
 
-  // Reads until `into` is full or the file ends; gives the number of bytes read.
+  // Reads until `buffer` is full or EOF is reached; returns the number of bytes read.
   virtual task<io_result<size_t>> read_at(uint64_t position, MutableByteView into) = 0;
 
-  // The same without a task: the calling thread waits for the disk. For work that runs off the shard alone.
+  // Like read_at, but blocks the calling thread. Only for work that runs off the shard.
   virtual io_result<size_t> read_waiting(uint64_t position, MutableByteView into) = 0;
 
-  // read_at for who reads much and once: what was not in the page cache is not kept there for it, where that can be
-  // known.
+  // Like read_at, for large one-time scans: where possible, uncached data is not left in the page cache.
   virtual task<io_result<size_t>> read_once_at(uint64_t position, MutableByteView into) {
     return read_at(position, into);
   }
 
-  // Writes all parts, one after the other, at `position`. On an error nothing is known about the bytes from `position`
-  // on. The parts are not used after the task has finished.
+  // Writes all parts consecutively, starting at `position`. After an error, the contents from `position` onward are
+  // undefined. The parts must stay valid until the task completes.
   virtual task<io_result<>> write_at(uint64_t position, std::span<const ByteView> parts) = 0;
 
-  // A few bytes over others that are there, in the caller's turn, which may wait: for what must be noted before
-  // anything else happens.
+  // Overwrites a few existing bytes synchronously, which may block the shard. For state that must be recorded before
+  // anything else runs.
   virtual io_result<> write_waiting(uint64_t position, ByteView bytes) = 0;
 
-  // Puts what was written on stable storage (fdatasync). After an error the file's contents are unknown: never retry.
+  // Flushes written data to stable storage (fdatasync). Never retry after an error: the kernel may have dropped the
+  // dirty pages, so the file's contents are unknown even if a retry succeeds.
   virtual task<io_result<>> sync() = 0;
 
-  // The same for everything that was written on the file system that holds this file, names included (syncfs). A failed
-  // write-back is told once to each open file, so whoever relies on this keeps one open all the time.
+  // Flushes the entire file system that contains this file, including directory entries (syncfs). A writeback error is
+  // reported once per open file, so callers that rely on this must keep a file open at all times.
   virtual task<io_result<>> sync_file_system() = 0;
 
-  // Cuts or extends (with zeros) to `size_bytes`.
+  // Truncates or zero-extends the file to `size_bytes`.
   virtual task<io_result<>> truncate(uint64_t size_bytes) = 0;
 
   [[nodiscard]] virtual task<io_result<uint64_t>> size() = 0;
 
-  // Shows whether another process has written to the file. In the caller's turn. Null: not known.
+  // Returns the size and mtime, for detecting writes by other processes; null if unknown. Synchronous.
   [[nodiscard]] virtual std::optional<FileStamp> stamp() const { return std::nullopt; }
 
   // The descriptor for sendfile in runtime/real; -1 in the simulator.
@@ -74,9 +73,9 @@ using FilePtr = std::shared_ptr<File>;
 enum class OpenMode : uint8_t {
   read,        // must exist
   read_write,  // must exist
-  create,      // read and write; made if missing, kept as it is if there
-  create_new,  // read and write; EEXIST if there
-  truncate,    // read and write; made if missing, emptied if there
+  create,      // read/write; created if missing, otherwise left intact
+  create_new,  // read/write; EEXIST if it exists
+  truncate,    // read/write; created if missing, otherwise truncated
 };
 
 struct DirectoryEntry {
@@ -87,18 +86,18 @@ struct DirectoryEntry {
 struct FileStatus {
   uint64_t size_bytes = 0;
   int64_t modified_ms = 0;  // wall clock
-  int64_t changed_ms = 0;   // of anything about it: unlike modified_ms nobody can set this
-  int64_t created_ns = 0;   // which no copy of the file shares; 0: the file system does not tell
+  int64_t changed_ms = 0;   // ctime; unlike modified_ms, it cannot be set
+  int64_t created_ns = 0;   // birth time, which copying does not preserve; 0 if unsupported
   bool is_directory = false;
 };
 
-// Of the file system that holds a path.
+// Capacity and free space of a file system.
 struct DiskSpace {
   uint64_t total_bytes = 0;
-  uint64_t free_bytes = 0;  // for this user
+  uint64_t free_bytes = 0;  // available to this user
 };
 
-// A lock on a file that other processes respect; released when destroyed.
+// An advisory inter-process file lock; released on destruction.
 class FileLock {
  public:
   virtual ~FileLock() = default;
@@ -109,10 +108,10 @@ class FileSystem {
   virtual ~FileSystem() = default;
 
   virtual task<io_result<FilePtr>> open(std::string path, OpenMode mode) = 0;
-  // Renames are atomic; they last once the directory has been synced.
+  // Renames are atomic, and durable once the directory has been synced.
   virtual task<io_result<>> rename(std::string from, std::string to) = 0;
   virtual task<io_result<>> remove(std::string path) = 0;  // a file or an empty directory; ENOENT if missing
-  virtual task<io_result<>> create_directories(std::string path) = 0;  // with parents; no error if there
+  virtual task<io_result<>> create_directories(std::string path) = 0;  // like mkdir -p
   virtual task<io_result<>> sync_directory(std::string path) = 0;
   virtual task<io_result<std::vector<DirectoryEntry>>> list(std::string path) = 0;  // sorted by name, without . and ..
   virtual task<io_result<FileStatus>> status(std::string path) = 0;                 // ENOENT if missing
@@ -120,23 +119,22 @@ class FileSystem {
   // EWOULDBLOCK if another process holds it.
   virtual task<io_result<std::unique_ptr<FileLock>>> lock(std::string path) = 0;
   virtual task<io_result<DiskSpace>> space(std::string path) = 0;
-  // Reads a whole file that others keep, such as a certificate: at most `limit_bytes`, EFBIG beyond. It may be on a
-  // mount that hangs, and then only the caller waits. ESPIPE: no regular file, and a pipe may never end.
+  // Reads an entire externally managed file, such as a certificate. If its mount hangs, only the caller is blocked.
+  // Fails with EFBIG above `limit_bytes`, and with ESPIPE for special files, because a pipe may never reach EOF.
   virtual task<io_result<Bytes>> read_foreign(std::string path, uint64_t limit_bytes);
-  // What the path leads to, there or not: spellings, links and mounts that lead to one directory give the same text.
-  // Here only the spellings.
+  // Returns a canonical identifier for `path`, which need not exist: paths, symlinks and mounts that resolve to the
+  // same directory yield the same string. The default implementation only normalizes the path lexically.
   virtual task<io_result<std::string>> identity(std::string path);
 };
 
-// Reads a whole file of at most `limit_bytes`; EFBIG beyond.
+// Reads an entire file; fails with EFBIG if it is larger than `limit_bytes`.
 task<io_result<Bytes>> read_file(FileSystem& files, std::string path, uint64_t limit_bytes = 1ULL << 30);
 
-// Replaces `path` by `contents` so that a crash leaves the old or the new file whole: writes `path`.tmp, syncs it,
-// renames it, syncs the directory. (Kafka's checkpoints are written this way.)
+// Atomically replaces `path` with `contents`, so that a crash leaves either the old or the new file intact: writes
+// `path`.tmp, syncs it, renames it, and syncs the directory. Kafka writes its checkpoints the same way.
 task<io_result<>> write_file_atomically(FileSystem& files, std::string path, Bytes contents);
 
-// Makes a directory with its parents so that a crash does not take them away again: the directories that hold the new
-// names are synced. Nothing is done if it is there.
+// Durably creates a directory and its ancestors by syncing the parent of each new directory. No-op if it exists.
 task<io_result<>> make_directories(FileSystem& files, std::string path);
 
 // Removes a directory and everything in it.

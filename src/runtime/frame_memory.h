@@ -1,6 +1,6 @@
 // Memory for coroutine frames: thread-local free lists, one per size class. Frames are allocated and freed constantly,
-// and a general-purpose allocator costs several times more. A frame may be freed on another thread than the one that
-// allocated it; each list has a maximum length.
+// and a general-purpose allocator is several times slower. A frame may be freed on a different thread from the one that
+// allocated it, so each list has a maximum length.
 //
 // Sanitizer builds use the general-purpose allocator, so that the sanitizer sees every use after free. With
 // AddressSanitizer, the frames of a simulated process are also linked, for the leak checker
@@ -20,14 +20,14 @@ struct FrameLink {
   FrameLink* next = this;
 };
 static_assert(sizeof(FrameLink) % __STDCPP_DEFAULT_NEW_ALIGNMENT__ == 0);
-// Head of the list for new frames of this thread; null: none.
-inline constinit thread_local FrameLink* frames_of_process = nullptr;
+// Head of the list that tracks this thread's new frames, or null.
+inline constinit thread_local FrameLink* current_process_frames = nullptr;
 
 inline void* allocate_frame(std::size_t size) {
   auto* const link = new (::operator new(sizeof(FrameLink) + size)) FrameLink;
-  if (frames_of_process != nullptr) {
-    link->previous = frames_of_process;
-    link->next = frames_of_process->next;
+  if (current_process_frames != nullptr) {
+    link->previous = current_process_frames;
+    link->next = current_process_frames->next;
     link->next->previous = link->previous->next = link;
   }
   return link + 1;

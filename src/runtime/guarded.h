@@ -1,5 +1,6 @@
-// Guarded: a value that several shards use, each for a moment. Prefer messages; this is for where they would wake a
-// shard for nothing. The simulator needs no counterpart, because nothing can suspend while it holds the lock.
+// Guarded: a mutex-protected value that several shards access briefly. Prefer message passing; use this only where a
+// message would wake a shard needlessly. The simulator needs no counterpart, because nothing can suspend while holding
+// the lock.
 #pragma once
 
 #include <mutex>

@@ -8,8 +8,8 @@
 
 namespace moldau::runtime {
 
-// Every result holds one, so its copies, moves and end are not inline: they were a tenth of the code that works with
-// files.
+// Every io_result embeds an IoError, so its copy and move operations and destructor are out of line: inlined, they
+// accounted for a tenth of the file-handling code size.
 struct IoError {
   IoError();
   IoError(int number, std::string_view with_operation, std::string with_subject);
@@ -25,8 +25,8 @@ struct IoError {
 
   // "cannot fsync /data/t-0/x.log: Input/output error"
   [[nodiscard]] std::string message() const;
-  // The process or the system had no descriptor or no memory left for the call, so that nothing was done: it says
-  // nothing about the disk, and the same call may succeed later. Never true of a flush, whose errors mean lost data.
+  // Whether the call had no effect because file descriptors or memory ran out. This does not indicate a disk failure,
+  // and a retry may succeed. Always false for a flush, where any error means data loss.
   [[nodiscard]] bool is_shortage() const;
   friend bool operator==(const IoError&, const IoError&) = default;
 };

@@ -13,7 +13,7 @@ template <class Key>
 class KeyedMutex {
   struct Slot {
     Mutex mutex;
-    int users = 0;  // that hold it or wait for it
+    int users = 0;  // holder plus waiters
   };
   using Slots = std::map<Key, Slot>;
 

@@ -1,7 +1,7 @@
-// MemoryPlan: how a node divides the memory that it may use.
+// MemoryPlan: how a node divides its memory limit into budgets.
 //
-// Each thing that clients can make a node hold has a share, or is stopped by the memory alarm. Arithmetic only;
-// Environment::memory_limit_bytes() says what there is. docs/internals/memory.md says what happens at each limit.
+// Every client-driven allocation either has a budget or is bounded by the memory alarm. This is only the arithmetic;
+// Environment::memory_limit_bytes() supplies the limit. docs/internals/memory.md describes what happens at each limit.
 #pragma once
 
 #include <algorithm>
@@ -11,27 +11,27 @@
 namespace moldau::runtime {
 
 struct MemoryPlan {
-  // The default number of shards leaves each this much.
+  // The default shard count leaves at least this much memory per shard.
   static constexpr size_t min_shard_bytes = 256 << 20;
-  // Every node can read a batch of this size, whichever node has accepted it.
+  // Every node can read a batch of this size, regardless of which node accepted it.
   static constexpr size_t min_batch_bytes = 16 << 20;
 
-  // Of the node:
-  size_t connections = 0;               // a number; each has buffers for small requests
-  size_t replicas = 0;                  // a number
-  size_t frames_bytes = 0;              // requests as they arrive
+  // Per node:
+  size_t connections = 0;               // a count; each has buffers for small requests
+  size_t replicas = 0;                  // a count
+  size_t frames_bytes = 0;              // incoming request frames
   size_t offset_map_bytes = 0;          // compaction
-  size_t metadata_section_bytes = 0;    // ACLs, and settings of topics; see quorum/metadata_limits.h
+  size_t metadata_section_bytes = 0;    // ACLs and topic configs; see quorum/metadata_limits.h
   size_t tokens_bytes = 0;              // delegation tokens; a request may compute the HMAC of each
-  std::array<size_t, 3> alarm_bytes{};  // the whole heap, for each AlarmLevel
-  // Of each shard:
-  size_t requests_bytes = 0;      // decoded requests, the work on them, and responses that are not sent yet
+  std::array<size_t, 3> alarm_bytes{};  // heap size threshold for each AlarmLevel
+  // Per shard:
+  size_t requests_bytes = 0;      // decoded requests, their working memory, and unsent responses
   size_t descriptions_bytes = 0;  // responses that describe stored state, until they are encoded
-  size_t sessions_bytes = 0;      // fetch sessions; share sessions have as much
-  // Of one thing:
+  size_t sessions_bytes = 0;      // fetch sessions; share sessions get the same amount
+  // Per frame, request or batch:
   size_t max_frame_bytes = 0;
   size_t max_request_weight_bytes = 0;  // see protocol::Reader
-  size_t max_batch_bytes = 0;           // decompressed. Work on it takes a few times this
+  size_t max_batch_bytes = 0;           // decompressed; processing needs a small multiple of this
 
   [[nodiscard]] static constexpr MemoryPlan of(size_t limit_bytes, size_t shards) {
     constexpr size_t mib = 1 << 20;

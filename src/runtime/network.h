@@ -55,17 +55,17 @@ class Connection {
   [[nodiscard]] virtual const Address& local() const = 0;
 };
 
-// Admission decides when a listener accepts connections and which of them it keeps. Called on the shard that called
-// listen().
+// Admission control: decides when a listener accepts connections and which ones it keeps. Called on the shard that
+// called listen().
 class Admission {
  public:
   static constexpr int64_t until_told = INT64_MAX;
 
   virtual ~Admission() = default;
-  // Called before each accept. Returns 0 to accept now, or the time to wait before asking again; `until_told` waits for
-  // Listener::look_again().
+  // Called before each accept. Returns 0 to accept now, or the delay until the next check; `until_notified` waits for
+  // Listener::recheck_admission().
   [[nodiscard]] virtual int64_t wait_us() = 0;
-  // Returns a ticket for an accepted connection, or null to close it at once.
+  // Returns a ticket for an accepted connection, or null to close it immediately.
   [[nodiscard]] virtual std::shared_ptr<void> admit(const Address& peer) = 0;
 };
 
@@ -73,27 +73,27 @@ class Listener {
  public:
   virtual ~Listener() = default;
   [[nodiscard]] virtual Address address() const = 0;  // with the actual port
-  virtual void close() = 0;                           // stops accepting; open connections stay
-  virtual void look_again() = 0;                      // asks Admission again; on the listener's shard
+  virtual void close() = 0;                           // stops accepting; existing connections stay open
+  virtual void look_again() = 0;                      // call on the listener's shard
 };
 
 struct ListenOptions {
   static constexpr int32_t of_the_system = -1;
 
   Admission* admission = nullptr;  // must outlive the listener; null: accept everything immediately
-  // Socket buffer sizes (SO_SNDBUF, SO_RCVBUF); `of_the_system` lets the kernel choose and grow them. A send buffer of
-  // several megabytes halves the throughput of a core, because queued data drops out of the CPU caches.
+  // Socket buffer sizes (SO_SNDBUF, SO_RCVBUF); `system_default` leaves them to kernel autotuning. A send buffer of
+  // several megabytes halves per-core throughput, because queued data is evicted from the CPU caches.
   int32_t send_buffer_bytes = of_the_system;
   int32_t receive_buffer_bytes = of_the_system;
-  int32_t backlog = of_the_system;  // length of the accept queue; `of_the_system`: the maximum
+  int32_t backlog = of_the_system;  // accept queue length; `system_default`: the maximum
 };
 
 class Network {
  public:
   virtual ~Network() = default;
 
-  // `serve` receives each accepted connection on one of the node's shards, in turn. It is a plain function and spawns
-  // its tasks into a Scope of its own.
+  // `serve` is called for each accepted connection; connections are assigned to shards round-robin. It is a plain
+  // function and spawns its tasks into its own Scope.
   using Serve = std::function<void(std::unique_ptr<Connection>)>;
   virtual io_result<std::unique_ptr<Listener>> listen(const Address& address, Serve serve,
                                                       const ListenOptions& options) = 0;
@@ -104,8 +104,8 @@ class Network {
   // Fails with ETIMEDOUT after timeout_ms. The connection belongs to the caller's shard.
   virtual task<io_result<std::unique_ptr<Connection>>> connect(Address address, int64_t timeout_ms) = 0;
 
-  // Returns hosts that listen() takes without blocking, the preferred one first: the addresses of a name, which a name
-  // server may take seconds to tell, or else `host` itself.
+  // Returns hosts that listen() accepts without blocking, in order of preference: the addresses of a hostname (the DNS
+  // lookup may take seconds), or otherwise `host` itself.
   virtual task<io_result<std::vector<std::string>>> resolve_host(std::string host) {
     return ready(io_result<std::vector<std::string>>(std::vector{std::move(host)}));
   }

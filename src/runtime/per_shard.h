@@ -1,7 +1,7 @@
-// PerShard: one T per shard, used only on that shard, and a way to call all of them at once.
+// PerShard: one instance of T per shard, used only on that shard, with helpers to call all instances concurrently.
 //
-// Built before the node starts serving and fixed afterwards, so any shard may look up a part. The owner destroys it
-// after the last call has ended.
+// Built before the node starts serving and immutable afterward, so any shard may look up an instance. The owner
+// destroys it after the last call has completed.
 #pragma once
 
 #include <memory>
@@ -33,73 +33,74 @@ class PerShard {
   // `make(shard)` returns the std::unique_ptr<T> for a shard.
   template <class Make>
   PerShard(const std::vector<Shard*>& shards, Make make) : shards_(shards) {
-    for (Shard* shard : shards_) parts_.push_back(make(*shard));
+    for (Shard* shard : shards_) instances_.push_back(make(*shard));
   }
 
-  [[nodiscard]] T& of(const Shard& shard) const { return *parts_[static_cast<size_t>(shard.index())]; }
-  [[nodiscard]] T& at(size_t index) const { return *parts_[index]; }
-  [[nodiscard]] T& first() const { return *parts_.front(); }
-  [[nodiscard]] size_t size() const { return parts_.size(); }
-  [[nodiscard]] auto begin() const { return parts_.begin(); }
-  [[nodiscard]] auto end() const { return parts_.end(); }
+  [[nodiscard]] T& of(const Shard& shard) const { return *instances_[static_cast<size_t>(shard.index())]; }
+  [[nodiscard]] T& at(size_t index) const { return *instances_[index]; }
+  [[nodiscard]] T& first() const { return *instances_.front(); }
+  [[nodiscard]] size_t size() const { return instances_.size(); }
+  [[nodiscard]] auto begin() const { return instances_.begin(); }
+  [[nodiscard]] auto end() const { return instances_.end(); }
 
-  // Calls `work(part)` on all shards concurrently, each on its own thread, and waits for all of them. `work` returns a
-  // value, nothing, or a task of either. Returns the values in shard order.
+  // Calls `work(instance)` on all shards concurrently, each on its own thread, and waits for all of them. `work`
+  // returns a value, void, or a task of either. Returns the values in shard order.
   template <class Work>
   auto on_all(Work work) const {
     return on_some([](size_t) { return true; }, std::move(work));
   }
 
-  // Like on_all, but calls only the shards for which `wanted(index)` is true; the others yield a default value.
-  template <class Wanted, class Work>
-  auto on_some(Wanted wanted, Work work) const {
+  // Like on_all, but calls only the shards for which `filter(index)` is true; the others yield a default value.
+  template <class Filter, class Work>
+  auto on_some(Filter filter, Work work) const {
     using Value = per_shard_detail::Result<std::invoke_result_t<Work&, T&>>::type;
     if constexpr (std::is_void_v<Value>)
-      return run(*this, std::move(wanted), std::move(work));
+      return run(*this, std::move(filter), std::move(work));
     else
-      return collect<Value>(*this, std::move(wanted), std::move(work));
+      return collect<Value>(*this, std::move(filter), std::move(work));
   }
 
  private:
   template <class Work>
-  static auto start(Work& work, T& part) {
+  static auto start(Work& work, T& instance) {
     using Result = per_shard_detail::Result<std::invoke_result_t<Work&, T&>>;
     if constexpr (Result::is_task) {
-      return work(part);
+      return work(instance);
     } else if constexpr (std::is_void_v<typename Result::type>) {
-      work(part);
+      work(instance);
       return ready();
     } else {
-      return ready(work(part));
+      return ready(work(instance));
     }
   }
 
-  template <class Wanted, class Work>
-  static task<void> run(const PerShard& all, Wanted wanted, Work work) {
+  template <class Filter, class Work>
+  static task<void> run(const PerShard& all, Filter filter, Work work) {
     Scope calls;
     for (size_t i = 0; i < all.size(); ++i)
-      if (wanted(i)) calls.spawn(call_on(*all.shards_[i], [&work, &part = all.at(i)] { return start(work, part); }));
+      if (filter(i))
+        calls.spawn(call_on(*all.shards_[i], [&work, &instance = all.at(i)] { return start(work, instance); }));
     co_await calls.join();
   }
 
-  template <class Value, class Wanted, class Work>
-  static task<std::vector<Value>> collect(const PerShard& all, Wanted wanted, Work work) {
+  template <class Value, class Filter, class Work>
+  static task<std::vector<Value>> collect(const PerShard& all, Filter filter, Work work) {
     static_assert(!std::is_same_v<Value, bool>, "std::vector<bool> would share bytes between shards");
     std::vector<Value> values(all.size());
     Scope calls;
     for (size_t i = 0; i < all.size(); ++i)
-      if (wanted(i)) calls.spawn(call_into(*all.shards_[i], all.at(i), work, values[i]));
+      if (filter(i)) calls.spawn(call_into(*all.shards_[i], all.at(i), work, values[i]));
     co_await calls.join();
     co_return values;
   }
 
   template <class Value, class Work>
-  static task<void> call_into(Shard& shard, T& part, Work& work, Value& into) {
-    into = co_await call_on(shard, [&] { return start(work, part); });
+  static task<void> call_into(Shard& shard, T& instance, Work& work, Value& into) {
+    into = co_await call_on(shard, [&] { return start(work, instance); });
   }
 
   const std::vector<Shard*>& shards_;
-  std::vector<std::unique_ptr<T>> parts_;
+  std::vector<std::unique_ptr<T>> instances_;
 };
 
 }  // namespace moldau::runtime

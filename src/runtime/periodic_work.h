@@ -1,6 +1,6 @@
 // PeriodicWork: runs jobs of one shard at regular intervals until stopped.
 //
-// Each job has a loop of its own, so a slow job delays only its own next run.
+// Each job has its own loop, so a slow job delays only its own next run.
 #pragma once
 
 #include "runtime/scope.h"
@@ -9,8 +9,8 @@ namespace moldau::runtime {
 
 class PeriodicWork {
  public:
-  // Awaits `work()` every `interval_ms`, for the first time after one interval. An interval of 0 (or one too large for
-  // the clock) disables the job.
+  // Awaits `work()` every `interval_ms`, after an initial delay of one interval. An interval of 0 (or one that would
+  // overflow the clock) disables the job.
   template <class Work>
   void every(int64_t interval_ms, Work work) {
     loops_.spawn(repeat(interval_ms, std::move(work)));

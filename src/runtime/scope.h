@@ -38,9 +38,7 @@ class Scope {
       std::suspend_never initial_suspend() noexcept { return {}; }
       std::suspend_never final_suspend() noexcept { return {}; }
       void return_void() noexcept {}
-      [[noreturn]] void unhandled_exception() noexcept {
-        MOLDAU_UNREACHABLE("an exception reached the edge of a task");
-      }
+      [[noreturn]] void unhandled_exception() noexcept { MOLDAU_UNREACHABLE("unhandled exception in a task"); }
     };
   };
   static Detached run(Scope& scope, task<void> work) {

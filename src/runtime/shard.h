@@ -1,4 +1,5 @@
-// A shard: a run queue and timers, run by one thread (or simulated thread) at a time. Its data belongs to it alone.
+// A shard: a run queue and timers, run by one thread (or simulated thread) at a time. A shard owns its data
+// exclusively.
 //
 // Call everything on the shard itself, except `post` and `enter`, which any thread may call. Jobs and coroutines
 // run in the order in which they became ready. A turn that takes more than 10 ms delays all other work, so it is
@@ -25,7 +26,7 @@ class Shard {
   Shard& operator=(const Shard&) = delete;
   virtual ~Shard() = default;
 
-  // From 0 within the node; the quorum's shard has the highest index.
+  // Zero-based within the node; the quorum shard has the highest index.
   [[nodiscard]] int index() const { return index_; }
 
   // The shard that the calling thread is running; asserts that there is one.
@@ -42,7 +43,7 @@ class Shard {
   [[nodiscard]] virtual int64_t now_us() const = 0;
   [[nodiscard]] int64_t now_ms() const { return now_us() / 1000; }
 
-  // The same clock, read now: measures durations within a turn.
+  // An uncached reading of the same clock, for measuring durations within a turn.
   [[nodiscard]] virtual int64_t read_clock_us() const { return now_us(); }
 
   // Whether the current turn has taken so long that work should yield or leave the shard.

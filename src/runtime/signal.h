@@ -55,8 +55,7 @@ class Signal {
   Waiter* last_ = nullptr;
 };
 
-// Mutex: an exclusive lock that a task may hold across suspensions; served in FIFO order. `auto held = co_await
-// mutex.lock();`
+// Mutex: a FIFO exclusive lock that a task may hold across suspension points. `auto guard = co_await mutex.lock();`
 class Mutex {
  public:
   class [[nodiscard]] Held {
@@ -86,7 +85,7 @@ class Mutex {
   task<Held> lock_later();
   void unlock();
 
-  bool locked_ = false;  // stays true during the handover to the next waiter
+  bool locked_ = false;  // stays true during the handoff to the next waiter
   Signal released_;
 };
 

@@ -1,14 +1,14 @@
-// task<T>: the coroutine type for everything that waits. docs/internals/tasks.md has the full contract.
+// task<T>: the coroutine type for all asynchronous operations. docs/internals/tasks.md has the full contract.
 //
 // - Lazy: it starts when awaited or passed to a Scope. Move-only; awaited at most once.
-// - Owned: the awaiting coroutine owns its frame. A started task always runs to its end; it cannot be destroyed while
-//   suspended. To cancel one, close its connection, cancel its timer or set its flag; then it returns normally.
+// - Owned: the awaiting coroutine owns its frame. A started task always runs to completion; it cannot be destroyed
+//   while suspended. To cancel it, close its connection, cancel its timer or set its flag; it then returns normally.
 // - Bound to the shard that runs it. Only `Shard::enter` and `call_on` move it to another shard.
-// - No exceptions: one that leaves a task aborts the process.
-// - Any suspension may change shared state: check your conditions again afterwards.
+// - No exceptions: an exception that escapes a task aborts the process.
+// - Shared state may change at any suspension point: recheck your conditions afterward.
 //
 // A function that already has its result returns `ready(value)`. Such a task has no frame and never suspends, so an
-// operation that usually completes at once (a write to the page cache) costs nothing extra for being awaitable.
+// operation that usually completes immediately (a write to the page cache) pays nothing for being awaitable.
 #pragma once
 
 #include <coroutine>
@@ -42,7 +42,7 @@ struct PromiseBase {
 
   std::suspend_always initial_suspend() noexcept { return {}; }
   FinalAwaiter final_suspend() noexcept { return {}; }
-  [[noreturn]] void unhandled_exception() noexcept { MOLDAU_UNREACHABLE("an exception reached the edge of a task"); }
+  [[noreturn]] void unhandled_exception() noexcept { MOLDAU_UNREACHABLE("unhandled exception in a task"); }
 };
 
 template <class T>
@@ -94,7 +94,7 @@ class [[nodiscard]] task {
       task& self;
       [[nodiscard]] bool await_ready() const noexcept { return self.value_.has_value(); }
       std::coroutine_handle<> await_suspend(std::coroutine_handle<> caller) noexcept {
-        MOLDAU_ASSERT_MSG(self.handle_ && !self.started_, "a task is awaited once");
+        MOLDAU_ASSERT_MSG(self.handle_ && !self.started_, "a task may be awaited only once");
         self.started_ = true;
         self.handle_.promise().continuation = caller;
         return self.handle_;

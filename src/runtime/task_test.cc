@@ -50,7 +50,7 @@ TEST(Task, that_is_ready_needs_no_frame) {
   EXPECT_EQ(seen, 7);
 }
 
-TEST(Task, carries_values_that_only_move) {
+TEST(Task, supports_move_only_values) {
   std::unique_ptr<int> seen;
   Scope scope;
   auto make = []() -> task<std::unique_ptr<int>> { co_return std::make_unique<int>(5); };

@@ -1,10 +1,10 @@
-// TrustedClock: the clock for decisions by age, such as retention, that delete data.
+// TrustedClock: the clock for time-based deletion of data, such as retention.
 //
-// It returns the wall clock while that advances in step with the machine's uptime (including sleep). If the wall clock
-// gets ahead by more than a bound, it has jumped. This clock then continues from the uptime, so that the jump deletes
-// nothing, until an operator confirms the new time or the wall clock returns. It follows a wall clock that moves back,
-// because that only makes data younger. Owned by the broker; any shard may read it, one shard calls the rest. See
-// docs/internals/clocks.md.
+// It returns the wall clock as long as that advances in step with the machine's uptime (including suspend). If the wall
+// clock gets ahead by more than a bound, it is considered to have jumped. This clock then advances with the uptime
+// instead, so that the jump deletes nothing, until an operator confirms the new time or the wall clock is corrected.
+// Backward jumps are followed, because they only make data appear newer. Owned by the broker; any shard may read it,
+// but only one updates it. See docs/internals/clocks.md.
 #pragma once
 
 #include <atomic>

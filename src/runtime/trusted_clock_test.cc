@@ -27,7 +27,7 @@ struct ClockWorld {
   }
 };
 
-TEST(TrustedClock, equals_the_wall_clock_while_that_keeps_pace) {
+TEST(TrustedClock, tracks_wall_clock_within_bound) {
   ClockWorld at;
   at.run([&](TrustedClock& clock, Environment& environment) {
     EXPECT_EQ(clock.now_ms(), environment.wall_clock_ms());
@@ -59,7 +59,7 @@ TEST(TrustedClock, follows_a_wall_clock_that_is_set_back) {
   });
 }
 
-TEST(TrustedClock, accepts_a_jump_that_is_confirmed) {
+TEST(TrustedClock, accepts_confirmed_jump) {
   ClockWorld at;
   at.run([&](TrustedClock& clock, Environment& environment) {
     at.node.clock_offset_ms += 100 * hour_ms;
@@ -77,7 +77,7 @@ TEST(TrustedClock, accepts_a_jump_that_is_confirmed) {
   });
 }
 
-// While the machine sleeps, uptime and the wall clock both advance, whatever its other clocks do.
+// While the machine is suspended, both uptime and the wall clock advance, regardless of its other clocks.
 TEST(TrustedClock, sleep_does_not_count_as_a_jump) {
   ClockWorld at;
   at.run([&](TrustedClock& clock, Environment& environment) {

@@ -1,5 +1,5 @@
-// One request to a web server, and its answer: what Environment::fetch takes and gives. For a few small documents, such
-// as the keys of an identity provider, not for traffic.
+// The HTTP request and response types of Environment::fetch. Intended for occasional small documents, such as an
+// identity provider's JWKS, not for the data path.
 #pragma once
 
 #include <atomic>
@@ -15,12 +15,12 @@ namespace moldau::runtime {
 struct WebRequest {
   std::string url;                   // http or https
   std::vector<std::string> headers;  // "Name: value"
-  std::optional<std::string> form;   // the body of a POST, encoded; null: GET
-  std::string trusted_certificates;  // in PEM; empty: the system's
+  std::optional<std::string> form;   // form-encoded POST body; null: GET
+  std::string trusted_certificates;  // PEM; empty: the system trust store
   int64_t connect_timeout_ms = 10'000;
-  int64_t timeout_ms = 10'000;  // for all of it
+  int64_t timeout_ms = 10'000;  // for the entire request
   size_t max_answer_bytes = 1 << 20;
-  std::shared_ptr<std::atomic<bool>> stop;  // once true, the request fails soon; may be null
+  std::shared_ptr<std::atomic<bool>> stop;  // set to true to cancel the request; may be null
 };
 
 struct WebAnswer {

@@ -16,7 +16,7 @@ namespace moldau::runtime::real {
 
 namespace {
 
-// More than this is copied on an I/O thread: a memory copy of this size takes about a millisecond.
+// Larger transfers run on an I/O thread: copying this much memory takes about a millisecond.
 constexpr size_t inline_limit_bytes = 4u << 20;
 constexpr int vectors_per_write = 64;
 
@@ -26,7 +26,7 @@ size_t total_size(std::span<const ByteView> parts) {
   return size;
 }
 
-// The bytes of `parts` after the first `skip`, as vectors; gives how many vectors.
+// Fills `vectors` from `parts`, skipping the first `skip` bytes. Returns the number of iovecs used.
 int gather(std::span<const ByteView> parts, size_t skip, iovec (&vectors)[vectors_per_write]) {
   int count = 0;
   for (const ByteView& part : parts) {
@@ -45,7 +45,7 @@ bool cannot_nowait(int error) { return error == EOPNOTSUPP || error == ENOSYS ||
 
 }  // namespace
 
-ssize_t read_blocking(int descriptor, uint64_t position, MutableByteView into) {
+ssize_t pread_fully(int descriptor, uint64_t position, MutableByteView into) {
   size_t done = 0;
   while (done < into.size()) {
     const ssize_t n = pread(descriptor, into.data() + done, into.size() - done, static_cast<off_t>(position + done));
@@ -102,14 +102,14 @@ bool DiskFile::is_cached(uint64_t position, uint64_t size_bytes) const {
   static const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   const uint64_t end = position + size_bytes;
   if (*cached < (end + page - 1) / page - position / page) return false;
-  // A page counts from when the system begins to read it. It reads ahead in order: the last page tells.
+  // A page counts as cached as soon as the kernel starts reading it. Readahead is sequential, so check the last page.
   std::byte last;
   return read_cached(end - 1, {&last, 1}) != -EAGAIN || !mount_.read_nowait.load(std::memory_order_relaxed);
 }
 
 task<> DiskFile::bring_into_cache(uint64_t position, uint64_t size_bytes) {
   co_await on_io_thread(pool_, Lane::quick, [&] {
-    // Sent to nowhere, pages are waited for but not copied.
+    // sendfile to /dev/null waits for the pages without copying them.
     const Descriptor nowhere(open("/dev/null", O_WRONLY | O_CLOEXEC));
     off_t at = static_cast<off_t>(position);
     uint64_t left = size_bytes;
@@ -122,7 +122,7 @@ task<> DiskFile::bring_into_cache(uint64_t position, uint64_t size_bytes) {
     }
     if (left == 0) return;
     const auto bytes = std::make_unique_for_overwrite<std::byte[]>(left);
-    (void)read_blocking(descriptor_.get(), static_cast<uint64_t>(at), {bytes.get(), left});
+    (void)pread_fully(descriptor_.get(), static_cast<uint64_t>(at), {bytes.get(), left});
   });
 }
 
@@ -131,13 +131,13 @@ task<io_result<size_t>> DiskFile::read_once_at(uint64_t position, MutableByteVie
   return read_past_cache(position, into);
 }
 
-// Through a descriptor of its own, whose read-ahead brings nothing in that others might take for wanted.
+// Uses a separate descriptor with readahead disabled, so that later reads do not mistake read-ahead pages for hot data.
 task<io_result<size_t>> DiskFile::read_past_cache(uint64_t position, MutableByteView into) {
   const ssize_t n = co_await on_io_thread(pool_, Lane::quick, [&]() -> ssize_t {
     const Descriptor own(open(("/proc/self/fd/" + std::to_string(descriptor_.get())).c_str(), O_RDONLY | O_CLOEXEC));
-    if (own.get() < 0) return read_blocking(descriptor_.get(), position, into);
+    if (own.get() < 0) return pread_fully(descriptor_.get(), position, into);
     (void)posix_fadvise(own.get(), 0, 0, POSIX_FADV_RANDOM);
-    const ssize_t got = read_blocking(own.get(), position, into);
+    const ssize_t got = pread_fully(own.get(), position, into);
     (void)posix_fadvise(own.get(), static_cast<off_t>(position), static_cast<off_t>(into.size()), POSIX_FADV_DONTNEED);
     return got;
   });
@@ -159,14 +159,14 @@ task<io_result<size_t>> DiskFile::read_at(uint64_t position, MutableByteView int
 }
 
 io_result<size_t> DiskFile::read_waiting(uint64_t position, MutableByteView into) {
-  // A shard that wakes on this core would else wait until everything is read: many kernels leave a call to nobody
-  // before its end.
+  // Read in chunks: many kernels do not preempt a system call, so a shard that wakes up on this core would otherwise
+  // wait for the entire read.
   constexpr size_t piece_bytes = 128 << 10;
   size_t done = 0;
   while (done < into.size()) {
     std::this_thread::yield();
     const MutableByteView piece = into.subspan(done, std::min(piece_bytes, into.size() - done));
-    const ssize_t n = read_blocking(descriptor_.get(), position + done, piece);
+    const ssize_t n = pread_fully(descriptor_.get(), position + done, piece);
     if (n < 0) return error(static_cast<int>(-n), "read");
     done += static_cast<size_t>(n);
     if (static_cast<size_t>(n) < piece.size()) break;
@@ -176,7 +176,7 @@ io_result<size_t> DiskFile::read_waiting(uint64_t position, MutableByteView into
 
 task<io_result<size_t>> DiskFile::read_rest(uint64_t position, MutableByteView into, size_t done) {
   const ssize_t n = co_await on_io_thread(
-      pool_, Lane::quick, [&] { return read_blocking(descriptor_.get(), position + done, into.subspan(done)); });
+      pool_, Lane::quick, [&] { return pread_fully(descriptor_.get(), position + done, into.subspan(done)); });
   if (n < 0) co_return error(static_cast<int>(-n), "read");
   co_return done + static_cast<size_t>(n);
 }
@@ -197,8 +197,8 @@ int DiskFile::write_some(uint64_t position, std::span<const ByteView> parts, siz
   }
 }
 
-// Buffered writes of file systems that know no RWF_NOWAIT (ext4) are made in the caller's turn all the same: they copy
-// into the page cache, and a thread's hand-over costs several times more than that.
+// On file systems without RWF_NOWAIT support (ext4), buffered writes still run inline: they only copy into the page
+// cache, and a thread handoff costs several times as much.
 task<io_result<>> DiskFile::write_at(uint64_t position, std::span<const ByteView> parts) {
   size_t done = 0;
   if (total_size(parts) > inline_limit_bytes) return write_rest(position, parts, 0);

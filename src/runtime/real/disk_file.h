@@ -1,4 +1,4 @@
-// Files of Linux: the page cache is answered at once, the rest by I/O threads.
+// The Linux File implementation: page cache hits are served inline, everything else on I/O threads.
 #pragma once
 
 #include <atomic>
@@ -12,9 +12,9 @@
 
 namespace moldau::runtime::real {
 
-// What one mounted file system can do; learnt by trying. Shared by its files, on all shards.
+// The capabilities of a mounted file system, discovered by probing. Shared by its files across all shards.
 struct MountTraits {
-  bool in_memory = false;               // tmpfs: a read never waits
+  bool in_memory = false;               // tmpfs: reads never block
   std::atomic<bool> read_nowait{true};  // preadv2(RWF_NOWAIT) works
   std::atomic<bool> write_nowait{true};
 };
@@ -37,22 +37,21 @@ class DiskFile final : public File {
   [[nodiscard]] std::optional<FileStamp> stamp() const override;
   [[nodiscard]] int native_handle() const override { return descriptor_.get(); }
 
-  // Reads what is in the page cache without waiting: the number of bytes (0: the end), or minus an errno, -EAGAIN when
-  // nothing at `position` is cached.
+  // Non-blocking read from the page cache. Returns the number of bytes read (0 at EOF) or a negated errno: -EAGAIN if
+  // the data at `position` is not cached.
   [[nodiscard]] ssize_t read_cached(uint64_t position, MutableByteView into) const;
-  // How many pages of this range are in the page cache; null if the system does not say.
+  // Returns the number of cached pages in this range, or null if the kernel cannot report it.
   [[nodiscard]] std::optional<uint64_t> cached_pages(uint64_t position, uint64_t size_bytes) const;
-  // Whether sendfile of this range would not wait for the disk.
+  // Whether sendfile can send this range without blocking on disk I/O.
   [[nodiscard]] bool is_cached(uint64_t position, uint64_t size_bytes) const;
-  // Reads a range into the page cache on an I/O thread, where the disk may make it wait. Errors are left to who reads
-  // it next.
+  // Loads a range into the page cache on an I/O thread. Errors are ignored; the next reader will encounter them.
   [[nodiscard]] task<> bring_into_cache(uint64_t position, uint64_t size_bytes);
 
  private:
   task<io_result<size_t>> read_past_cache(uint64_t position, MutableByteView into);
   task<io_result<size_t>> read_rest(uint64_t position, MutableByteView into, size_t done);
   task<io_result<>> write_rest(uint64_t position, std::span<const ByteView> parts, size_t done);
-  // Writes the bytes after the first `done`; adds to `done`; gives 0 or an errno.
+  // Writes `parts`, skipping the first `done` bytes, and advances `done`. Returns 0 or an errno.
   [[nodiscard]] int write_some(uint64_t position, std::span<const ByteView> parts, size_t& done, bool nowait) const;
   [[nodiscard]] std::unexpected<IoError> error(int number, const char* operation) const;
 
@@ -62,7 +61,7 @@ class DiskFile final : public File {
   MountTraits& mount_;
 };
 
-// Fills `into` as far as the file goes, waiting for the disk: the number of bytes, or minus an errno.
-[[nodiscard]] ssize_t read_blocking(int descriptor, uint64_t position, MutableByteView into);
+// Blocking read until `buffer` is full or EOF. Returns the number of bytes read or a negated errno.
+[[nodiscard]] ssize_t pread_fully(int descriptor, uint64_t position, MutableByteView into);
 
 }  // namespace moldau::runtime::real

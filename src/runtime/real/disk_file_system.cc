@@ -43,7 +43,7 @@ int open_flags(OpenMode mode) {
     case OpenMode::truncate:
       return O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC;
   }
-  MOLDAU_UNREACHABLE("an open mode that does not exist");
+  MOLDAU_UNREACHABLE("invalid open mode");
 }
 
 int make_directories(const std::string& path) {
@@ -56,8 +56,8 @@ int make_directories(const std::string& path) {
   return S_ISDIR(found.st_mode) ? 0 : ENOTDIR;
 }
 
-// How long a flush of a directory waits for a descriptor: what was renamed must outlast a power cut, and whoever
-// renamed it cannot go back.
+// A directory sync retries when file descriptors run out: the preceding rename must survive a power loss, and the
+// caller cannot roll it back.
 constexpr int descriptor_tries = 100;
 constexpr std::chrono::milliseconds descriptor_pause{50};
 
@@ -74,15 +74,16 @@ bool DiskFileSystem::note_too_many_open(int error) {
   if (has_said_too_many_open_.exchange(true)) return true;
   if (error == EMFILE)
     log_error(
-        "too many open files: the limit is {}. Raise it (`ulimit -n`, LimitNOFILE= of a systemd unit) and start the "
-        "node again; until then it closes idle files, and requests that find no descriptor fail and can be retried",
+        "too many open files: the limit is {}. Raise it (`ulimit -n`, or LimitNOFILE= in the systemd unit) and restart "
+        "the node; until then, it closes idle files, and requests that cannot get a file descriptor fail and can be "
+        "retried",
         open_file_limit());
   else
     log_error("too many open files on this machine: raise fs.file-max with `sysctl`; until then some requests fail");
   return true;
 }
 
-// On an I/O thread.
+// Runs on an I/O thread.
 int DiskFileSystem::sync_directory_now(const std::string& path, const char*& operation) {
   operation = "open";
   Descriptor directory;
@@ -108,7 +109,7 @@ MountTraits& DiskFileSystem::mount_of(int descriptor, dev_t device) {
   return *mount;
 }
 
-// A file that is there is opened at once; to make or empty one takes the file system longer than a shard may wait.
+// Existing files are opened inline; creating or truncating a file would block the shard for too long.
 task<io_result<FilePtr>> DiskFileSystem::open(std::string path, OpenMode mode) {
   if (mode == OpenMode::create_new || mode == OpenMode::truncate) return open_off_shard(std::move(path), mode);
   const int descriptor = ::open(path.c_str(), open_flags(mode) & ~O_CREAT);
@@ -135,14 +136,15 @@ io_result<FilePtr> DiskFileSystem::opened(int number, int open_error, std::strin
   struct stat status{};
   if (fstat(descriptor.get(), &status) != 0) return fail(IoError{errno, "stat", std::move(path)});
   if (S_ISDIR(status.st_mode)) return fail(IoError{EISDIR, "open", std::move(path)});
-  // Apache Kafka and older versions have left such files readable for all. Another owner's stay as they are.
+  // Apache Kafka and older Moldau versions left these files world-readable. Files owned by another user are left
+  // unchanged.
   if ((status.st_mode & 0077) != 0 && is_private_(path)) (void)fchmod(descriptor.get(), 0600);
   MountTraits& mount = mount_of(descriptor.get(), status.st_dev);
   return std::make_shared<DiskFile>(std::move(path), std::move(descriptor), pool_, mount);
 }
 
 static io_result<Bytes> read_foreign_now(const std::string& path, uint64_t limit_bytes) {
-  // Without O_NONBLOCK, opening a pipe waits for its writer.
+  // Without O_NONBLOCK, opening a FIFO blocks until it has a writer.
   const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (!file.valid()) return fail(IoError{errno, "open", path});
   struct stat status{};
@@ -241,7 +243,8 @@ task<io_result<>> DiskFileSystem::set_modified_ms(std::string path, int64_t modi
   const int64_t milliseconds = ((modified_ms % 1000) + 1000) % 1000;
   const timespec modified{.tv_sec = (modified_ms - milliseconds) / 1000, .tv_nsec = milliseconds * 1'000'000};
   const timespec times[2] = {{.tv_sec = 0, .tv_nsec = UTIME_OMIT}, modified};
-  if (utimensat(AT_FDCWD, path.c_str(), times, 0) != 0) return failed(errno, "set the time of", std::move(path));
+  if (utimensat(AT_FDCWD, path.c_str(), times, 0) != 0)
+    return failed(errno, "set the modification time of", std::move(path));
   return ready(io_result<>{});
 }
 
@@ -254,12 +257,12 @@ task<io_result<DiskSpace>> DiskFileSystem::space(std::string path) {
                                               .free_bytes = static_cast<uint64_t>(about.f_bavail) * about.f_frsize}));
 }
 
-// The device and inode of what is there, and the names of what is not.
+// Returns the device and inode of the longest existing prefix, followed by the missing path components.
 task<io_result<std::string>> DiskFileSystem::identity(std::string path) {
   std::error_code error;
   std::filesystem::path there = std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
   if (error) return failed<std::string>(error.value(), "resolve", std::move(path));
-  if (!there.has_filename() && there.has_relative_path()) there = there.parent_path();  // a slash at the end
+  if (!there.has_filename() && there.has_relative_path()) there = there.parent_path();  // trailing slash
   std::string missing;
   struct stat found{};
   while (stat(there.c_str(), &found) != 0) {

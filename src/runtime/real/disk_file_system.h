@@ -1,5 +1,6 @@
-// The file system of Linux. Opening, listing and status are done in the caller's turn (their metadata is cached);
-// removing, renaming and directory flushes, which may wait for a journal, on I/O threads. Usable from every shard.
+// The Linux FileSystem implementation. Opening an existing file, listing and stat run inline, since that metadata is
+// cached. File creation, removal, renames and directory syncs may block on the file system journal, so they run on I/O
+// threads. Usable from any shard.
 #pragma once
 
 #include <sys/types.h>
@@ -33,25 +34,25 @@ class DiskFileSystem final : public FileSystem {
 
  private:
   task<io_result<FilePtr>> open_off_shard(std::string path, OpenMode mode);
-  // What came of an open: a descriptor, or below 0 with its errno.
+  // Converts the result of open(2): a descriptor, or a negative value and its errno.
   io_result<FilePtr> opened(int descriptor, int error, std::string path);
   MountTraits& mount_of(int descriptor, dev_t device);
   int sync_directory_now(const std::string& path, const char*& operation);
-  // Says once what to do about `error`, if it is EMFILE or ENFILE; gives whether it is.
+  // Returns whether `error` is EMFILE or ENFILE, and logs advice the first time it is.
   bool note_too_many_open(int error);
 
   IoPool& pool_;
   bool (*is_private_)(std::string_view path);
   std::atomic<bool> has_said_too_many_open_{false};
   std::mutex mounts_mutex_;
-  std::map<dev_t, std::unique_ptr<MountTraits>> mounts_;  // guarded by mounts_mutex_; entries stay
+  std::map<dev_t, std::unique_ptr<MountTraits>> mounts_;  // guarded by mounts_mutex_; entries are never removed
 };
 
-// RLIMIT_NOFILE as it is now.
+// The current RLIMIT_NOFILE soft limit.
 [[nodiscard]] size_t open_file_limit();
 
-// A POSIX record lock on the whole file, as Java's FileChannel.tryLock takes it, so that Moldau and Apache Kafka
-// respect each other's. The process's own second lock on a file is refused too. EWOULDBLOCK if it is held.
+// Acquires a POSIX record lock on the entire file, like Java's FileChannel.tryLock, so that Moldau and Apache Kafka
+// exclude each other. Fails with EWOULDBLOCK if the lock is already held, even by this process.
 [[nodiscard]] io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path);
 
 }  // namespace moldau::runtime::real

@@ -19,7 +19,7 @@ task<std::string> text_of(FileSystem& files, std::string path) {
   co_return std::string(as_text(*contents));
 }
 
-TEST(DiskFile, writes_parts_one_after_the_other_and_reads_them_back) {
+TEST(DiskFile, writes_parts_consecutively_and_reads_them_back) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
@@ -28,7 +28,7 @@ TEST(DiskFile, writes_parts_one_after_the_other_and_reads_them_back) {
     EXPECT_TRUE(co_await file->write_at(3, parts));
     EXPECT_EQ(*co_await file->size(), 15u);
     Bytes back(64);
-    EXPECT_EQ(*co_await file->read_at(3, back), 12u);  // as far as the file goes
+    EXPECT_EQ(*co_await file->read_at(3, back), 12u);  // short read at EOF
     EXPECT_EQ(as_text(ByteView(back).first(12)), "hello, world");
     EXPECT_EQ(*co_await file->read_at(15, back), 0u);
     Bytes waited(64);
@@ -41,7 +41,7 @@ TEST(DiskFile, writes_parts_one_after_the_other_and_reads_them_back) {
   });
 }
 
-TEST(DiskFile, takes_more_parts_than_one_call_of_the_system) {
+TEST(DiskFile, writes_more_parts_than_fit_in_one_syscall) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
@@ -54,7 +54,7 @@ TEST(DiskFile, takes_more_parts_than_one_call_of_the_system) {
   });
 }
 
-TEST(DiskFile, large_transfers_take_the_way_through_an_io_thread) {
+TEST(DiskFile, large_transfers_use_an_io_thread) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     const FilePtr file = *co_await environment.files().open(directory / "a", OpenMode::create);
@@ -73,7 +73,7 @@ TEST(DiskFile, large_transfers_take_the_way_through_an_io_thread) {
   });
 }
 
-TEST(DiskFile, a_read_that_is_made_once_leaves_the_page_cache_as_it_was) {
+TEST(DiskFile, read_once_does_not_pollute_page_cache) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     const FilePtr file = *co_await environment.files().open(directory / "a", OpenMode::create);
@@ -83,7 +83,7 @@ TEST(DiskFile, a_read_that_is_made_once_leaves_the_page_cache_as_it_was) {
     EXPECT_TRUE(co_await file->sync());
     const auto& disk_file = dynamic_cast<const DiskFile&>(*file);
     EXPECT_EQ(posix_fadvise(file->native_handle(), 0, 0, POSIX_FADV_DONTNEED), 0);
-    const bool can_tell = disk_file.cached_pages(0, contents.size()) == 0;  // not in memory, and the system says so
+    const bool can_tell = disk_file.cached_pages(0, contents.size()) == 0;  // not tmpfs, and cachestat is available
     Bytes back(256 << 10);
     EXPECT_EQ(*co_await file->read_once_at(0, back), back.size());
     EXPECT_TRUE(equal(back, ByteView(contents).first(back.size())));
@@ -95,7 +95,7 @@ TEST(DiskFile, a_read_that_is_made_once_leaves_the_page_cache_as_it_was) {
   });
 }
 
-// A file of sevens that has left the page cache.
+// Creates a file filled with the byte 7 and evicts it from the page cache.
 task<FilePtr> make_cold_file(Environment& environment, std::string path, size_t size_bytes) {
   FilePtr file = *co_await environment.files().open(path, OpenMode::create);
   const Bytes contents(size_bytes, std::byte{7});
@@ -106,10 +106,10 @@ task<FilePtr> make_cold_file(Environment& environment, std::string path, size_t 
   co_return file;
 }
 
-// False where files lie in memory, and where the system does not say.
+// False on tmpfs, or if cachestat is unavailable.
 bool can_be_cold(const DiskFile& file) { return file.cached_pages(0, 1) == 0; }
 
-TEST(DiskFile, what_is_brought_in_is_in_the_page_cache_as_far_as_the_file_goes) {
+TEST(DiskFile, prefetch_caches_range_up_to_eof) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     constexpr size_t size = 1 << 20;
@@ -124,10 +124,10 @@ TEST(DiskFile, what_is_brought_in_is_in_the_page_cache_as_far_as_the_file_goes) 
   });
 }
 
-TEST(DiskFile, a_page_that_is_being_read_is_not_in_the_page_cache_yet) {
+TEST(DiskFile, page_with_read_in_flight_is_not_cached) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
-    constexpr uint64_t range = 256 << 10;  // what one call sends
+    constexpr uint64_t range = 256 << 10;  // the size of one sendfile call
     constexpr uint64_t size = 128 * range;
     const FilePtr file = co_await make_cold_file(environment, directory / "a", size);
     const auto& disk_file = dynamic_cast<const DiskFile&>(*file);
@@ -142,7 +142,7 @@ TEST(DiskFile, a_page_that_is_being_read_is_not_in_the_page_cache_yet) {
   });
 }
 
-TEST(DiskFile, reads_what_has_left_the_page_cache) {
+TEST(DiskFile, reads_data_evicted_from_page_cache) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     const Bytes contents(200'000, std::byte{7});
@@ -153,7 +153,7 @@ TEST(DiskFile, reads_what_has_left_the_page_cache) {
   });
 }
 
-TEST(DiskFileSystem, opens_as_the_mode_says) {
+TEST(DiskFileSystem, honors_open_modes) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
@@ -172,7 +172,7 @@ TEST(DiskFileSystem, opens_as_the_mode_says) {
   });
 }
 
-TEST(DiskFileSystem, keeps_files_with_secrets_from_others) {
+TEST(DiskFileSystem, restricts_private_files_to_owner) {
   namespace fs = std::filesystem;
   TemporaryDirectory directory;
   const auto environment =
@@ -191,7 +191,7 @@ TEST(DiskFileSystem, keeps_files_with_secrets_from_others) {
   });
 }
 
-TEST(DiskFile, errors_name_the_operation_the_path_and_the_number) {
+TEST(DiskFile, errors_include_operation_path_and_errno) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
@@ -209,7 +209,7 @@ TEST(DiskFile, errors_name_the_operation_the_path_and_the_number) {
   });
 }
 
-TEST(DiskFileSystem, lists_renames_removes_and_tells_status) {
+TEST(DiskFileSystem, lists_renames_removes_and_stats) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
@@ -234,7 +234,7 @@ TEST(DiskFileSystem, lists_renames_removes_and_tells_status) {
   });
 }
 
-TEST(DiskFileSystem, knows_one_directory_by_all_its_names) {
+TEST(DiskFileSystem, equivalent_paths_have_same_identity) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
@@ -246,7 +246,7 @@ TEST(DiskFileSystem, knows_one_directory_by_all_its_names) {
     EXPECT_EQ(*co_await files.identity(directory / "./other/../there"), there);
     EXPECT_EQ(*co_await files.identity(directory / "link"), there);
     EXPECT_NE(*co_await files.identity(directory / "other"), there);
-    // What is not there yet.
+    // Paths that do not exist yet.
     EXPECT_EQ(*co_await files.identity(directory / "link/new/data/"),
               *co_await files.identity(directory / "there/new/./data"));
     EXPECT_NE(*co_await files.identity(directory / "there/new"), *co_await files.identity(directory / "other/new"));
@@ -254,7 +254,7 @@ TEST(DiskFileSystem, knows_one_directory_by_all_its_names) {
   });
 }
 
-TEST(FileLock, keeps_others_out_until_it_goes) {
+TEST(FileLock, excludes_others_until_released) {
   TemporaryDirectory directory;
   run_in_environment(1, [&](Environment& environment) -> task<void> {
     FileSystem& files = environment.files();
@@ -275,14 +275,14 @@ TEST(FileLock, keeps_others_out_until_it_goes) {
       EXPECT_TRUE(held);
       EXPECT_FALSE(other_process_can_lock());
       EXPECT_EQ((co_await files.lock(directory / ".lock")).error().error_number, EWOULDBLOCK);
-      EXPECT_FALSE(other_process_can_lock());  // the refused attempt has not dropped the first lock
+      EXPECT_FALSE(other_process_can_lock());  // the failed attempt did not release the first lock
     }
     EXPECT_TRUE(other_process_can_lock());
     EXPECT_TRUE(co_await files.lock(directory / ".lock"));
   });
 }
 
-TEST(DiskFile, a_foreign_file_must_be_a_regular_one_so_that_reading_it_ends) {
+TEST(DiskFile, read_external_requires_a_regular_file) {
   TemporaryDirectory directory;
   ASSERT_EQ(mkfifo((directory / "pipe").c_str(), 0600), 0);
   run_in_environment(1, [&](Environment& environment) -> task<void> {

@@ -48,7 +48,7 @@ struct RandomState {
   }
 };
 
-// Binds the calling thread to the n-th CPU in `allowed`, modulo their number.
+// Pins the calling thread to the n-th CPU in `allowed`, modulo the CPU count.
 void pin_to(const cpu_set_t& allowed, int n) {
   const int count = CPU_COUNT(&allowed);
   if (count == 0) return;
@@ -63,7 +63,7 @@ void pin_to(const cpu_set_t& allowed, int n) {
   }
 }
 
-// One for each shard; more where there is memory for them, so that a few long jobs do not hold up the short ones.
+// One thread per shard, or more if memory allows, so that a few long jobs do not block the short ones.
 int compute_threads(const RealOptions& options) {
   const MemoryPlan plan = MemoryPlan::of(options.memory_limit_bytes, static_cast<size_t>(options.shards));
   const size_t affordable = options.memory_limit_bytes / 12 / plan.max_batch_bytes;
@@ -105,9 +105,8 @@ class LinuxEnvironment final : public RealEnvironment {
     clock_gettime(CLOCK_REALTIME, &now);
     return now.tv_sec * 1000 + now.tv_nsec / 1'000'000;
   }
-  // Setting the clock by hand makes the kernel forget that it was synchronized (STA_UNSYNC), until a time service says
-  // so again. What the kernel reports is of no use to a process that is shown another time than the kernel's
-  // (libfaketime).
+  // Setting the clock manually marks it unsynchronized (STA_UNSYNC) until a time service clears the flag. The kernel's
+  // status does not apply to a process that sees a different time than the kernel does (libfaketime).
   [[nodiscard]] bool is_clock_synchronized() const override {
     timex report{};
     const int state = adjtimex(&report);

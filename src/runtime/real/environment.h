@@ -15,20 +15,20 @@ namespace moldau::runtime {
 
 struct RealOptions {
   int shards = 1;
-  bool shares_threads = false;  // whether shards with little load run on one thread (shard_threads.h)
+  bool shares_threads = false;  // whether lightly loaded shards share a thread (shard_threads.h)
   bool pin = false;             // bind shard i to the i-th CPU available to this process
   int io_threads = 8;           // maximum; threads start when first needed
   size_t memory_limit_bytes = size_t{16} << 30;
   // Called on shard 0 for each SIGTERM, SIGINT and SIGHUP. If empty, the signals keep their default effect.
   std::function<void(int signal)> on_signal;
-  // Which files may hold secrets: only their owner may read them. Others follow the umask.
+  // Selects files that may contain secrets and must be readable only by their owner. Other files follow the umask.
   bool (*is_private)(std::string_view path) = [](std::string_view) { return false; };
 };
 
 class RealEnvironment : public Environment {
  public:
-  // Turns the calling thread into shard 0, runs the task that `main` returns there, then stops all shards and returns.
-  // `main` must first end everything that it started: connections, listeners, scopes. Call it once.
+  // Turns the calling thread into shard 0, runs the task returned by `main` on it, then stops all shards and returns.
+  // `main` must first shut down everything that it started: connections, listeners and scopes. Call only once.
   virtual void run(std::move_only_function<task<void>()> main) = 0;
 };
 

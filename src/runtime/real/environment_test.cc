@@ -30,7 +30,7 @@ TEST(RealEnvironment, runs_main_on_shard_0_and_returns_when_it_has_ended) {
 
 task<std::thread::id> thread_of_shard() { co_return std::this_thread::get_id(); }
 
-TEST(RealEnvironment, gives_every_shard_a_thread_of_its_own) {
+TEST(RealEnvironment, runs_each_shard_on_its_own_thread) {
   std::set<std::thread::id> threads;
   run_in_environment(4, [&](Environment& environment) -> task<void> {
     for (Shard* shard : environment.shards()) threads.insert(co_await call_on(*shard, thread_of_shard));
@@ -65,11 +65,11 @@ task<void> meet(Environment& environment, std::atomic<int>& arrived, int all) {
   });
 }
 
-// The same holds when a thread is already waiting for work: it can take only one of the jobs.
-TEST(RealEnvironment, jobs_handed_to_the_pool_in_one_turn_run_concurrently) {
+// This must also hold when a pool thread is already idle, since it can pick up only one of the jobs.
+TEST(RealEnvironment, jobs_submitted_in_one_turn_run_concurrently) {
   run_in_environment(4, [&](Environment& environment) -> task<void> {
     co_await environment.run_off_shard([] {});
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));  // until the pool's thread waits again
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));  // until the pool thread is idle again
     std::atomic<int> arrived{0};
     Scope jobs;
     for (int i = 0; i < 4; ++i) jobs.spawn(meet(environment, arrived, 4));
@@ -77,13 +77,13 @@ TEST(RealEnvironment, jobs_handed_to_the_pool_in_one_turn_run_concurrently) {
   });
 }
 
-TEST(RealEnvironment, runs_no_more_computations_at_once_than_it_has_memory_for) {
+TEST(RealEnvironment, memory_limit_bounds_concurrent_compute_jobs) {
   std::atomic<int> running{0};
   run_in_environment(2, [&](Environment& environment) -> task<void> {
     Scope jobs;
     for (int i = 0; i < 20; ++i)
       jobs.spawn(environment.run_off_shard([&running] {
-        EXPECT_LE(++running, 5) << "16 GiB, and 768 MiB for each";
+        EXPECT_LE(++running, 5) << "a 16 GiB limit allows five compute threads";
         std::this_thread::sleep_for(std::chrono::milliseconds(2));
         --running;
       }));
@@ -100,7 +100,7 @@ task<void> pass_around(Environment& environment, int rounds, std::vector<int>& c
   co_await environment.shards()[0]->enter();
 }
 
-TEST(RealEnvironment, tasks_that_hop_between_shards_share_nothing_unsynchronised) {
+TEST(RealEnvironment, tasks_hop_between_shards_without_data_races) {
   std::vector<int> counts(4, 0);
   run_in_environment(4, [&](Environment& environment) -> task<void> {
     Scope scope;
@@ -110,7 +110,7 @@ TEST(RealEnvironment, tasks_that_hop_between_shards_share_nothing_unsynchronised
   EXPECT_EQ(counts, (std::vector<int>{5000, 5000, 5000, 5000}));
 }
 
-TEST(RealEnvironment, posts_of_one_thread_run_in_order) {
+TEST(RealEnvironment, jobs_posted_from_one_thread_run_in_order) {
   std::vector<int> seen;
   run_in_environment(2, [&](Environment& environment) -> task<void> {
     Shard& other = *environment.shards()[1];
@@ -122,7 +122,7 @@ TEST(RealEnvironment, posts_of_one_thread_run_in_order) {
   });
 }
 
-TEST(RealEnvironment, a_timer_never_fires_early_and_a_cancelled_one_never) {
+TEST(RealEnvironment, timers_do_not_fire_early_or_after_cancellation) {
   run_in_environment(1, [&](Environment&) -> task<void> {
     Shard& shard = Shard::current();
     bool cancelled_fired = false;
@@ -144,7 +144,7 @@ TEST(RealEnvironment, a_signal_wait_ends_at_its_deadline_or_when_notified) {
   });
 }
 
-TEST(RealEnvironment, heavy_work_leaves_the_shard_and_comes_back_to_it) {
+TEST(RealEnvironment, run_off_shard_uses_worker_thread_and_resumes_on_shard) {
   run_in_environment(2, [&](Environment& environment) -> task<void> {
     const auto home = std::this_thread::get_id();
     std::thread::id worker;
@@ -154,8 +154,8 @@ TEST(RealEnvironment, heavy_work_leaves_the_shard_and_comes_back_to_it) {
   });
 }
 
-// Gives the stop signals their default actions for a test, whatever this process inherited: nohup and shells ignore
-// some.
+// Resets the shutdown signals to their default dispositions during a test, because nohup and shells ignore some of
+// them.
 class DefaultSignals {
  public:
   DefaultSignals() {
@@ -172,7 +172,7 @@ class DefaultSignals {
   std::map<int, sighandler_t> handlers_{{SIGTERM, SIG_DFL}, {SIGINT, SIG_DFL}, {SIGHUP, SIG_DFL}};
 };
 
-TEST(RealEnvironment, hands_stop_signals_to_shard_0) {
+TEST(RealEnvironment, delivers_shutdown_signals_to_shard_0) {
   const DefaultSignals signals;
   std::vector<int> came;
   Signal* arrived = nullptr;
@@ -213,7 +213,7 @@ TEST(RealEnvironment, a_signal_that_was_ignored_before_stays_ignored) {
   EXPECT_EQ(came, (std::vector<int>{SIGTERM}));
 }
 
-TEST(RealEnvironment, uses_no_cpu_while_it_waits) {
+TEST(RealEnvironment, uses_no_cpu_while_idle) {
   rusage before{};
   rusage after{};
   run_in_environment(4, [&](Environment& environment) -> task<void> {

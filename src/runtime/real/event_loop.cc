@@ -42,7 +42,7 @@ void record_events(const epoll_event* events, int count) {
 
 }  // namespace
 
-// Level-triggered, because one call may not take all of a guest's events.
+// Level-triggered, because one call may not drain all events of an attached shard.
 bool EventLoop::add_guest(EventShard& guest) {
   epoll_event event{.events = EPOLLIN, .data = {.ptr = static_cast<Pollable*>(&guests_.emplace_back(guest))}};
   if (epoll_ctl(home_.epoll_.get(), EPOLL_CTL_ADD, guest.epoll_.get(), &event) != 0) {
@@ -88,8 +88,8 @@ void EventLoop::run_turn(int64_t deadline_us) {
     report_long_turn(now_us_ - started_us);
 }
 
-// What a round posts runs in the next one, whatever the order of the shards. So the appends of one request happen in
-// the same round, and the fetches that they wake find them all. False: there was no work.
+// Jobs posted during a round run in the next round, regardless of shard order. All appends of a request therefore
+// happen in the same round, and the fetches that they wake see all of them. Returns false if there was no work.
 bool EventLoop::run_round() {
   for (EventShard* shard : shards_) shard->take_posted();
   bool has_worked = false;
@@ -120,8 +120,8 @@ void EventLoop::report_long_turn(int64_t took_us) {
   ++long_turns_;
   if (now_us_ < next_complaint_us_) return;
   next_complaint_us_ = now_us_ + complaint_interval_us;
-  log_warning("a turn of shard {} took {} ms; {} turns so far took over {} ms", home_.index(), took_us / 1000,
-              long_turns_, long_turn_us / 1000);
+  log_warning("an event loop turn on shard {} took {} ms; {} turns so far took over {} ms", home_.index(),
+              took_us / 1000, long_turns_, long_turn_us / 1000);
 }
 
 }  // namespace moldau::runtime::real

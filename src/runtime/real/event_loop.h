@@ -1,10 +1,11 @@
-// EventLoop: runs one shard on a thread, and any number of others as its guests.
+// EventLoop: runs a thread's primary shard, plus any number of attached shards.
 //
-// Each turn runs due timers, then rounds in which every shard runs what is ready or was posted. Between turns the
-// thread waits in the epoll set of its own shard, which contains those of the guests. So an idle loop uses no CPU, a
-// message between its shards costs no system call, and a guest moves without touching its connections.
+// Each turn runs expired timers, followed by rounds in which every shard runs its ready and posted jobs. Between turns,
+// the thread waits on the primary shard's epoll set, in which the epoll sets of the attached shards are nested. As a
+// result, an idle loop uses no CPU, messages between its shards need no system call, and a shard can migrate without
+// re-registering its connections.
 //
-// Used on one thread, except busy_us().
+// Not thread-safe, except for busy_us().
 #pragma once
 
 #include <atomic>
@@ -19,17 +20,17 @@ class EventLoop {
  public:
   explicit EventLoop(EventShard& home) : home_(home), shards_{&home} {}
 
-  // No other loop may run the guest. False: the kernel has refused.
+  // No other loop may be running the shard. Returns false if epoll_ctl fails.
   [[nodiscard]] bool add_guest(EventShard& guest);
   void remove_guest(EventShard& guest);
 
   // Waits until there is work, but not beyond `deadline_us`, and runs a turn.
   void run_turn(int64_t deadline_us = INT64_MAX);
-  // Whether its own shard was stopped and has no work left.
+  // Whether the primary shard has been stopped and has no work left.
   [[nodiscard]] bool is_stopped() const;
   // When the last turn ended.
   [[nodiscard]] int64_t now_us() const { return now_us_; }
-  // The duration of all turns so far, with the one in progress. From any thread.
+  // Total duration of all turns so far, including the current one. Thread-safe.
   [[nodiscard]] int64_t busy_us(int64_t now_us) const;
 
  private:
@@ -44,10 +45,10 @@ class EventLoop {
   void report_long_turn(int64_t took_us);
 
   EventShard& home_;
-  std::vector<EventShard*> shards_;  // `home_` and the guests
+  std::vector<EventShard*> shards_;  // `primary_` and the attached shards
   std::list<Guest> guests_;
   int64_t now_us_ = monotonic_us();
-  // Between turns, their total duration. During a turn, that minus the time of its start, which is negative.
+  // Between turns: the total busy time. During a turn: that total minus the turn's start time, which is negative.
   std::atomic<int64_t> busy_us_{0};
   int64_t next_complaint_us_ = 0;
   uint64_t long_turns_ = 0;

@@ -40,19 +40,19 @@ class EventShard final : public Shard {
   TimerId call_at(int64_t deadline_us, Job job) override { return timers_.add(deadline_us, std::move(job)); }
   void cancel(TimerId timer) override { timers_.cancel(timer); }
 
-  // Lets its loop end once no work is ready. From any thread.
+  // Makes the shard's loop exit once no work is ready. Thread-safe.
   void stop();
 
-  // Registers a descriptor, edge-triggered, until it is closed or forget() is called. Returns false and sets errno on
+  // Registers a descriptor, edge-triggered, until it is closed or unwatch() is called. Returns false and sets errno on
   // error.
   [[nodiscard]] bool watch(int descriptor, uint32_t events, Pollable& pollable);
   void forget(int descriptor);
 
-  // Whether this turn has used up its share of time.
+  // Whether this turn has used up its time slice.
   [[nodiscard]] bool is_turn_over(int64_t share_us = turn_us) const { return read_clock_us() - now_us_ >= share_us; }
   static constexpr int64_t turn_us = 1000;
-  // Limits long sends, which last as long as the peer keeps reading, and the time between two polls: a new event waits
-  // little longer than this.
+  // Bounds long sends, which would otherwise continue as long as the peer keeps reading, and the interval between
+  // polls. A new event waits at most slightly longer than this.
   static constexpr int64_t send_turn_us = 100;
 
   // Memory for the current turn only: never keep it across a suspension.
@@ -80,7 +80,7 @@ class EventShard final : public Shard {
   std::vector<Ready> running_;
   std::unique_ptr<std::byte[]> scratch_;
 
-  // Shared with other threads, so on a cache line of its own.
+  // Shared with other threads, so kept on a separate cache line.
   alignas(64) std::mutex posted_mutex_;
   std::vector<Job> posted_;  // guarded by posted_mutex_
   std::atomic<bool> has_posted_{false};

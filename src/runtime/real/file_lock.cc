@@ -12,8 +12,8 @@ namespace moldau::runtime::real {
 
 namespace {
 
-// Record locks belong to the process: they do not keep its own second asker out, and go when any descriptor of the file
-// is closed. So the process remembers what it has locked, and opens no file that is in this list.
+// POSIX record locks are per process: they do not exclude a second caller in the same process, and closing any
+// descriptor of the file releases them. So we track the files that we have locked and never reopen them.
 using FileId = std::pair<dev_t, ino_t>;
 std::mutex locked_mutex;
 std::set<FileId>& locked_files() {
@@ -41,7 +41,7 @@ io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path) {
   const auto failed = [&](int number) { return fail(IoError{number, "lock", path}); };
   const std::lock_guard guard(locked_mutex);
   struct stat status{};
-  // Looked at by name first: opening and closing a file that this process has locked would lose the lock.
+  // Check by path first: opening and closing a file that this process has locked would release the lock.
   if (stat(path.c_str(), &status) == 0 && locked_files().contains({status.st_dev, status.st_ino}))
     return failed(EWOULDBLOCK);
   Descriptor descriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
@@ -50,7 +50,7 @@ io_result<std::unique_ptr<FileLock>> lock_file(const std::string& path) {
   whole.l_type = F_WRLCK;
   whole.l_whence = SEEK_SET;
   if (fcntl(descriptor.get(), F_SETLK, &whole) != 0) return failed(errno == EACCES ? EWOULDBLOCK : errno);
-  // The holder before may have removed the file: then the next process would lock another one.
+  // The previous holder may have unlinked the file, in which case the next process would lock a different inode.
   struct stat named{};
   if (stat(path.c_str(), &named) != 0 || named.st_ino != status.st_ino || named.st_dev != status.st_dev)
     return failed(EWOULDBLOCK);

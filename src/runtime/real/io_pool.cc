@@ -66,10 +66,10 @@ void IoPool::serve() {
       work->run(*work);
       lock.lock();
       --lane->running;
-      // This thread may turn to an earlier lane; then another one must take the place that it leaves.
+      // This thread may switch to a higher-priority lane, so wake another thread to fill the freed slot.
       if (lane->queued > 0 && idle_ > 0) ready_.notify_one();
     } else if (stopping_) {
-      return;  // the threads that are working now will take what remains in their lanes
+      return;  // the busy threads will drain their lanes
     } else {
       ++idle_;
       ready_.wait(lock);

@@ -1,10 +1,10 @@
 // IoPool: a few threads for operations that would block a shard: cold reads, flushes, name resolution, heavy
 // computation.
 //
-// `co_await on_io_thread(pool, lane, f)` runs f on one of them, then continues on the caller's shard with its value. f
-// lives in the caller's frame and may use the caller's data. Flushes may occupy all I/O threads but one, so that fsync
-// on a slow disk does not delay reads. Computations have a limit of their own, which also bounds their memory. Threads
-// start when first needed.
+// `co_await on_io_thread(pool, lane, f)` runs f on a pool thread, then resumes on the caller's shard with its result. f
+// lives in the caller's frame and may use the caller's data. Flushes may occupy all but one of the I/O threads, so that
+// fsync on a slow disk does not delay reads. Compute jobs have a separate limit, which also bounds their memory use.
+// Threads start on demand.
 #pragma once
 
 #include <array>
@@ -33,7 +33,7 @@ class IoPool {
   };
   // `work` must stay valid until a pool thread has called its `run`.
   void submit(Work& work, Lane lane);
-  // Completes all submitted work, then ends the threads.
+  // Completes all submitted work, then joins the threads.
   void stop();
 
  private:
@@ -52,7 +52,7 @@ class IoPool {
   const int threads_limit_;
   std::mutex mutex_;
   std::condition_variable ready_;
-  std::array<Queue, 3> lanes_;  // by Lane; an earlier one goes first
+  std::array<Queue, 3> lanes_;  // indexed by Lane, in priority order
   int idle_ = 0;
   bool stopping_ = false;
   std::vector<std::thread> threads_;

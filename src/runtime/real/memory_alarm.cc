@@ -12,7 +12,7 @@
 
 namespace moldau::runtime::real {
 
-// Without mapped files (proc(5)); SIZE_MAX if unknown.
+// Resident set size excluding mapped files (proc(5)); SIZE_MAX if unknown.
 static size_t resident_bytes() {
   size_t total_pages = 0;
   size_t resident_pages = 0;
@@ -21,14 +21,14 @@ static size_t resident_bytes() {
   return (resident_pages - shared_pages) * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
-// Without what is free for reuse. Slow, because it visits every free block.
+// Allocated bytes, excluding free blocks. Slow, because it walks the free lists.
 static size_t heap_bytes() {
   const struct mallinfo2 heap = mallinfo2();
   return heap.uordblks + heap.hblkhd;
 }
 
-// Free memory serves only its own thread, and only blocks that fit. So whole free pages go back to the kernel, and the
-// rest counts as used where it exceeds `slack_bytes`.
+// Accounts for fragmentation: a free block can be reused only by its own thread, and only for allocations that fit. So
+// completely free pages are returned to the kernel, and any remainder above `slack_bytes` counts as used.
 static size_t used_bytes(size_t resident, size_t slack_bytes) {
   const size_t heap = heap_bytes();  // 0 with another allocator
   if (heap == 0 || resident == SIZE_MAX || resident < heap + slack_bytes / 2) return heap;
@@ -54,7 +54,7 @@ AlarmLevel MemoryAlarm::level() {
   const size_t resident = resident_bytes();
   AlarmLevel level = level_of(resident);
   if (level != AlarmLevel::none) {
-    // Measuring takes at most a twentieth of one thread's time, unless the process grows fast.
+    // Spend at most 5% of one thread's time measuring, unless the process is growing quickly.
     const bool has_grown = resident - std::min(resident, measured_at_resident_bytes_) > thresholds_bytes_[0] / 32;
     if (began_us < next_measurement_us_ && !has_grown) return level_;
     level = std::min(level, level_of(used_bytes(resident, thresholds_bytes_[0] / 4)));

@@ -1,6 +1,6 @@
-// MemoryAlarm: tells which thresholds the heap of this process has outgrown. See Environment::memory_alarm().
+// MemoryAlarm: reports which thresholds the process heap has exceeded. See Environment::memory_alarm().
 //
-// Nothing runs in the background: whoever asks measures, unless that was done a moment ago. Thread-safe.
+// There is no background thread: the caller measures the heap unless a recent measurement exists. Thread-safe.
 #pragma once
 
 #include <array>
@@ -17,7 +17,7 @@ class MemoryAlarm {
  public:
   explicit MemoryAlarm(const std::array<size_t, 3>& thresholds_bytes) : thresholds_bytes_(thresholds_bytes) {}
 
-  // A level stays until a 32nd of its threshold is free. Logs each change.
+  // Applies hysteresis: a level clears only once usage is 1/32 below its threshold. Logs each change.
   [[nodiscard]] AlarmLevel level();
 
  private:
@@ -26,7 +26,7 @@ class MemoryAlarm {
   const std::array<size_t, 3> thresholds_bytes_;
   std::atomic<int64_t> next_check_us_{0};
   std::atomic<AlarmLevel> level_{AlarmLevel::none};
-  std::mutex measuring_;  // guards the rest
+  std::mutex measuring_;  // guards the following
   int64_t next_measurement_us_ = 0;
   size_t measured_at_resident_bytes_ = 0;
 };

@@ -27,7 +27,7 @@ void apply_cgroup(const std::filesystem::path& group, ResourceLimits& limits) {
     limits.cpus = std::min(limits.cpus, static_cast<size_t>((quota_us + period_us - 1) / period_us));
 }
 
-// The group of this process in the hierarchy that has this controller; "" for the hierarchy of version 2.
+// Returns this process's cgroup in the hierarchy of `controller`; pass "" for the cgroup v2 hierarchy.
 std::string own_cgroup(const std::string& root, const std::string& controller) {
   std::ifstream lines(root + "/proc/self/cgroup");
   for (std::string id, controllers, path;

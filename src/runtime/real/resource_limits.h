@@ -1,5 +1,5 @@
-// The memory and the CPUs that this process may use: the least of what the machine has and what its control groups
-// allow (cgroups(7), versions 1 and 2). Containers and systemd's MemoryMax= and CPUQuota= set these.
+// The memory and CPUs available to this process: the minimum of the machine's resources and its cgroup limits (v1 and
+// v2; see cgroups(7)). Containers and systemd's MemoryMax= and CPUQuota= set these limits.
 #pragma once
 
 #include <cstddef>
@@ -15,8 +15,8 @@ struct ResourceLimits {
 
 [[nodiscard]] ResourceLimits read_resource_limits();
 
-// Only those of the control groups, with all their ancestors; SIZE_MAX where there is none or it cannot be read.
-// `root` is put before every path, for tests.
+// Returns only the cgroup limits, including those of ancestor cgroups; SIZE_MAX if unset or unreadable. `root` is a
+// path prefix for tests.
 [[nodiscard]] ResourceLimits read_cgroup_limits(const std::string& root = "");
 
 }  // namespace moldau::runtime

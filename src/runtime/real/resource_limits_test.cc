@@ -23,7 +23,7 @@ ResourceLimits limits_with(const std::map<std::string, std::string>& files) {
   return limits;
 }
 
-TEST(ResourceLimits, are_the_least_of_a_group_and_its_ancestors_in_version_2) {
+TEST(ResourceLimits, use_minimum_of_v2_cgroup_and_ancestors) {
   const ResourceLimits limits =
       limits_with({{"/proc/self/cgroup", "0::/system.slice/moldau.service"},
                    {"/proc/self/mountinfo", "30 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw"},
@@ -36,7 +36,7 @@ TEST(ResourceLimits, are_the_least_of_a_group_and_its_ancestors_in_version_2) {
   EXPECT_EQ(limits.cpus, 2U);
 }
 
-TEST(ResourceLimits, are_found_where_a_container_sees_only_its_own_group_of_version_1) {
+TEST(ResourceLimits, read_v1_cgroup_inside_container) {
   const ResourceLimits limits =
       limits_with({{"/proc/self/cgroup", "5:cpuset:/\n4:memory:/docker/a\n3:cpu,cpuacct:/docker/a"},
                    {"/proc/self/mountinfo",
@@ -49,13 +49,13 @@ TEST(ResourceLimits, are_found_where_a_container_sees_only_its_own_group_of_vers
   EXPECT_EQ(limits.cpus, 1U);
 }
 
-TEST(ResourceLimits, are_none_without_control_groups) {
+TEST(ResourceLimits, are_unlimited_without_cgroups) {
   const ResourceLimits limits = limits_with({});
   EXPECT_EQ(limits.memory_bytes, SIZE_MAX);
   EXPECT_EQ(limits.cpus, SIZE_MAX);
 }
 
-TEST(MemoryPlan, gives_a_node_with_little_memory_few_shards) {
+TEST(MemoryPlan, memory_limit_caps_default_shard_count) {
   EXPECT_EQ(MemoryPlan::default_shards(128 << 20, 64), 1U);
   EXPECT_EQ(MemoryPlan::default_shards(512 << 20, 64), 2U);
   EXPECT_EQ(MemoryPlan::default_shards(size_t{64} << 30, 8), 8U);

@@ -8,7 +8,7 @@
 
 namespace moldau::runtime::real {
 
-// A merged thread has less load than its parts had, so the gap between these two limits prevents oscillation.
+// Merging reduces the combined load, so the gap between these two thresholds prevents oscillation.
 static constexpr double max_merged_load = 0.6;
 static constexpr double overload = 0.85;
 static constexpr int64_t merge_interval_us = 500'000;
@@ -72,8 +72,8 @@ void ShardThreads::stop() {
   for (const auto& shard : shards_) shard->stop();
 }
 
-// Releases the shards that this thread should no longer run, and takes those that others have released for it. Parks
-// the thread until it has its own. Returns the version that it has followed.
+// Releases shards that are no longer assigned to this thread, and acquires assigned shards that other threads have
+// released. Parks the thread until it holds its own shard. Returns the assignment version that was applied.
 uint64_t ShardThreads::hand_over(size_t index) {
   EventLoop& loop = threads_[index].loop;
   std::unique_lock lock(mutex_);
@@ -115,17 +115,17 @@ void ShardThreads::merge(int64_t now_us) {
 void ShardThreads::evict_guests(size_t index) {
   const std::lock_guard lock(mutex_);
   if (std::ranges::count(assigned_, index) < 2) return;
-  log_debug("the thread of shard {} is overloaded; other shards return to their own threads", index);
+  log_debug("the thread of shard {} is overloaded; moving the other shards back to their own threads", index);
   for (size_t shard = 0; shard < shards_.size(); ++shard)
     if (assigned_[shard] == index) assigned_[shard] = shard;
-  // The loads up to now are those of another assignment.
+  // Discard the load measured under the previous assignment.
   const int64_t now_us = monotonic_us();
   for (Thread& thread : threads_) thread.for_merging.take(thread.loop, now_us);
   next_merge_us_ = now_us + merge_interval_us;
   announce();
 }
 
-// A thread is either parked or runs its own shard.
+// Wakes every thread: each is either parked or running its own shard.
 void ShardThreads::announce() {
   ++version_;
   changed_.notify_all();

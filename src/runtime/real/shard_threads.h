@@ -1,8 +1,8 @@
-// ShardThreads: decides which thread runs each shard, and hands shards over.
+// ShardThreads: assigns shards to threads and migrates them.
 //
-// Every shard has a thread. But waking a thread costs more than serving a small request, so shards with little load
-// share one while the others are parked. A thread that is overloaded returns all its guests to their own threads at
-// once. Shards move between turns only. See docs/internals/shards.md.
+// Every shard has a thread, but waking a thread costs more than serving a small request. Lightly loaded shards
+// therefore share one thread while the other threads are parked. An overloaded thread immediately returns all attached
+// shards to their own threads. Shards migrate only between turns. See docs/internals/shards.md.
 #pragma once
 
 #include <atomic>
@@ -17,8 +17,9 @@
 
 namespace moldau::runtime::real {
 
-// Merges threads whose loads add up to at most `max_load`. `threads[shard]` runs that shard, and `loads[thread]` is the
-// share of the time for which a thread was busy. Returns the new `threads`. A thread that runs any shard runs its own.
+// Merges threads whose loads add up to at most `max_load`. `threads[shard]` is the thread that runs a shard, and
+// `loads[thread]` is the fraction of time that a thread was busy. Returns the new assignment. An active thread always
+// runs its own shard.
 [[nodiscard]] std::vector<size_t> merge_threads(std::span<const size_t> threads, std::span<const double> loads,
                                                 double max_load);
 
@@ -27,13 +28,13 @@ class ShardThreads {
   // Without `may_share`, each shard stays on its own thread.
   ShardThreads(const std::vector<std::unique_ptr<EventShard>>& shards, bool may_share);
 
-  // The body of the thread of this shard. Returns after stop(), once the shard has no work left.
+  // The main function of the thread for shard `index`. Returns after stop(), once the shard has no work left.
   void run(size_t index);
-  // From any thread.
+  // Thread-safe.
   void stop();
 
  private:
-  // Measures the load of a loop from one call of take() to the next.
+  // Measures the load of a loop between consecutive calls to sample().
   struct LoadMeter {
     int64_t since_us = monotonic_us();
     int64_t busy_us = 0;
@@ -58,7 +59,7 @@ class ShardThreads {
   std::condition_variable changed_;
   std::mutex mutex_;              // guards the following
   std::vector<size_t> assigned_;  // by shard: the thread that should run it
-  std::vector<size_t> running_;   // by shard: the thread that does, or nobody
+  std::vector<size_t> running_;   // by shard: the thread that is running it, or no_thread
   bool may_share_;
 };
 

@@ -11,14 +11,14 @@
 namespace moldau::runtime::real {
 namespace {
 
-TEST(ShardThreads, merge_as_far_as_their_loads_allow) {
+TEST(ShardThreads, merge_up_to_max_load) {
   using Threads = std::vector<size_t>;
   EXPECT_EQ(merge_threads(Threads{0, 1, 2, 3}, std::vector{0.1, 0.1, 0.1, 0.1}, 0.6), (Threads{0, 0, 0, 0}));
   EXPECT_EQ(merge_threads(Threads{0, 1, 2, 3}, std::vector{0.9, 0.3, 0.4, 0.2}, 0.6), (Threads{0, 1, 2, 1}));
   EXPECT_EQ(merge_threads(Threads{0, 1, 1, 3}, std::vector{0.2, 0.3, 0.0, 0.2}, 0.6), (Threads{0, 0, 0, 3}));
 }
 
-// Visits every shard, which needs its timers and its messages, until they run on `count` threads.
+// Polls every shard, exercising its timers and messages, until the shards run on `count` threads.
 task<void> await_thread_count(Environment& environment, size_t count) {
   for (std::set<pid_t> threads; threads.size() != count;) {
     threads.clear();
@@ -43,13 +43,13 @@ task<void> alternate_load(Environment& environment) {
     bool is_busy = true;
     Scope load;
     load.spawn(keep_shard_busy(is_busy));
-    co_await await_thread_count(environment, 2);  // the idle ones have left, and have merged again
+    co_await await_thread_count(environment, 2);  // the idle shards were evicted and have merged again
     is_busy = false;
     co_await load.join();
   }
 }
 
-TEST(ShardThreads, idle_shards_share_a_thread_and_leave_it_to_a_busy_one) {
+TEST(ShardThreads, idle_shards_share_a_thread_and_migrate_off_a_busy_one) {
   const auto environment = make_real_environment({.shards = 4, .shares_threads = true});
   environment->run([&] { return alternate_load(*environment); });
 }

@@ -34,7 +34,8 @@ SignalWatch::SignalWatch(EventShard& shard, std::function<void(int signal)> on_s
     : shard_(shard), on_signal_(std::move(on_signal)) {
   const sigset_t set = stop_signals();
   descriptor_ = Descriptor(signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC));
-  MOLDAU_ASSERT_MSG(descriptor_.valid() && shard.watch(descriptor_.get(), EPOLLIN, *this), "no signalfd");
+  MOLDAU_ASSERT_MSG(descriptor_.valid() && shard.watch(descriptor_.get(), EPOLLIN, *this),
+                    "cannot create or register a signalfd");
 }
 
 void SignalWatch::on_events(uint32_t) {

@@ -1,5 +1,5 @@
-// Delivers the signals that ask a process to stop (SIGTERM, SIGINT, SIGHUP) to a shard, through a signalfd. Signals
-// that were ignored when the process started stay ignored, such as SIGHUP under nohup.
+// Delivers shutdown signals (SIGTERM, SIGINT, SIGHUP) to a shard through a signalfd. Signals that were ignored at
+// startup, such as SIGHUP under nohup, stay ignored.
 #pragma once
 
 #include <functional>

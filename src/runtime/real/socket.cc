@@ -97,8 +97,8 @@ ssize_t Socket::receive(MutableByteView into) {
       if (errno == EAGAIN) readable_ = ended_;
       return -errno;
     }
-    // A short read has emptied the socket, and later data triggers a new edge. The end of the stream triggers none if
-    // it arrived together with this data.
+    // A short read has drained the socket, and new data will trigger a new edge. EOF will not, if it arrived together
+    // with this data.
     if (static_cast<size_t>(n) < into.size()) readable_ = ended_;
     return n;
   }
@@ -202,7 +202,7 @@ Socket::Step Socket::send_gathered(Cursor& cursor) {
     const uint64_t position = part.file_position + offset;
     ssize_t n = disk_file(part).read_cached(position, into);
     if (n != static_cast<ssize_t>(size) && cursor.may_wait && i == cursor.part)
-      n = read_blocking(part.file->native_handle(), position, into);
+      n = pread_fully(part.file->native_handle(), position, into);
     if (n == static_cast<ssize_t>(size)) {
       vectors[count++] = {into.data(), into.size()};
       scratch = scratch.subspan(size);

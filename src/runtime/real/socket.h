@@ -50,7 +50,7 @@ class Socket final : public Connection, private Pollable {
       std::coroutine_handle<>& slot;
       [[nodiscard]] bool await_ready() const { return false; }
       void await_suspend(std::coroutine_handle<> caller) const {
-        MOLDAU_ASSERT_MSG(!slot, "two tasks read, or two write, one connection");
+        MOLDAU_ASSERT_MSG(!slot, "concurrent reads or concurrent writes on one connection");
         slot = caller;
       }
       void await_resume() const {}
@@ -67,7 +67,7 @@ class Socket final : public Connection, private Pollable {
   bool ended_ = false;    // closed or reset by the peer: no further events will come
   bool writable_ = true;
   bool closed_ = false;
-  int error_ = 0;  // of the current write
+  int error_ = 0;  // errno of the current write
   std::coroutine_handle<> reader_;
   std::coroutine_handle<> writer_;
   Address peer_;

@@ -18,7 +18,7 @@ constexpr int64_t pause_us = 100'000;
 // Connections accepted per turn, so that a burst does not occupy the shard.
 constexpr int accept_at_once = 64;
 
-// Shared with all shards: the listener may be closed while connections are on their way to them.
+// Shared with all shards: the listener may be closed while connections are still being dispatched to them.
 struct Serving {
   Network::Serve serve;
   std::atomic<bool> closed{false};
@@ -83,7 +83,7 @@ class SocketListener final : public Listener, private Pollable {
         complain(errno);
         accept_again_in(pause_us);
         return;
-      }  // other errors, such as ECONNABORTED, concern a single connection
+      }  // other errors, such as ECONNABORTED, affect only one connection
     }
     accept_again_in(0);
   }
@@ -91,7 +91,7 @@ class SocketListener final : public Listener, private Pollable {
   void take(Descriptor accepted, Address peer) {
     std::shared_ptr<void> ticket;
     if (admission_ != nullptr && (ticket = admission_->admit(peer)) == nullptr)
-      return;  // refused: closes the descriptor
+      return;  // rejected: closes the descriptor
     EventShard& target = *shards_[next_++ % shards_.size()];
     target.post([&target, serving = serving_, accepted = std::move(accepted), peer = std::move(peer),
                  ticket = std::move(ticket)]() mutable {
@@ -106,7 +106,7 @@ class SocketListener final : public Listener, private Pollable {
   void complain(int number) {
     if (home_.now_us() < next_complaint_us_) return;
     next_complaint_us_ = home_.now_us() + 10'000'000;
-    log_warning("{}; new connections wait until others are closed (raise the limit of open files, ulimit -n)",
+    log_warning("{}; new connections must wait until others are closed (raise the open file limit, ulimit -n)",
                 IoError{number, "accept on", address_.to_string()}.message());
   }
 

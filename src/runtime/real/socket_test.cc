@@ -74,7 +74,7 @@ std::string pattern(size_t size) {
   return text;
 }
 
-TEST(Socket, carries_bytes_both_ways_and_reports_the_end) {
+TEST(Socket, transfers_bytes_both_ways_and_reports_eof) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     Pair pair = co_await connect_pair(environment);
     EXPECT_EQ(pair.client->peer(), pair.server->local());
@@ -175,7 +175,7 @@ TEST(Socket, closing_cancels_pending_operations) {
   });
 }
 
-TEST(Socket, writing_to_a_closed_peer_fails_without_a_signal) {
+TEST(Socket, writing_to_a_closed_peer_fails_without_sigpipe) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     Pair pair = co_await connect_pair(environment);
     pair.client.reset();
@@ -188,7 +188,7 @@ TEST(Socket, writing_to_a_closed_peer_fails_without_a_signal) {
   });
 }
 
-TEST(SocketNetwork, reports_a_refused_connect_and_resolves_names) {
+TEST(SocketNetwork, reports_connection_refused_and_resolves_hostnames) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     uint16_t port = 0;
     {
@@ -206,7 +206,7 @@ TEST(SocketNetwork, reports_a_refused_connect_and_resolves_names) {
   });
 }
 
-TEST(SocketNetwork, a_port_in_use_is_refused_and_every_interface_includes_both_families) {
+TEST(SocketNetwork, wildcard_listener_is_dual_stack_and_bind_conflict_fails) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     const auto ignore = [](ConnectionPtr) {};
     const auto everywhere = environment.network().listen({"", 0}, ignore);
@@ -217,7 +217,7 @@ TEST(SocketNetwork, a_port_in_use_is_refused_and_every_interface_includes_both_f
   });
 }
 
-// Admits a limited number of connections at a time, and refuses some peers.
+// Admits a limited number of concurrent connections, and can be made to reject peers.
 struct Doorkeeper final : Admission {
   int places = 1;
   bool likes = true;
@@ -253,14 +253,14 @@ TEST(SocketNetwork, admission_delays_connections_and_a_ticket_is_released_with_i
     EXPECT_EQ(accepted.size(), 1u) << "only one connection is admitted";
     accepted.clear();
     co_await came.wait();
-    EXPECT_EQ(accepted.size(), 1u) << "the place is free again";
+    EXPECT_EQ(accepted.size(), 1u) << "the slot is free again";
     doorkeeper.likes = false;
     doorkeeper.places = 1;
     const auto third = co_await environment.network().connect(listener->address(), 5000);
     listener->look_again();
     std::byte one[1];
     const auto ended = co_await (*third)->read(one);
-    EXPECT_TRUE(!ended || *ended == 0) << "closed at once";
+    EXPECT_TRUE(!ended || *ended == 0) << "closed immediately";
     EXPECT_EQ(accepted.size(), 1u);
     accepted.clear();
   });
@@ -311,7 +311,7 @@ TEST(SocketNetwork, spreads_connections_over_the_shards) {
       connections.push_back(*co_await environment.network().connect(listener->address(), 5000));
     for (const ConnectionPtr& connection : connections) {
       std::byte one[1];
-      EXPECT_EQ(*co_await connection->read(one), 0u);  // the server drops each at once
+      EXPECT_EQ(*co_await connection->read(one), 0u);  // the server closes each connection immediately
     }
     for (const auto& count : counts.of_shard) EXPECT_EQ(count, 10);
   });
@@ -379,7 +379,7 @@ task<void> talk_much(Environment& environment, Address server) {
 }
 
 // Each shard connects to an echo server on all shards, to give ThreadSanitizer something to check.
-TEST(SocketNetwork, four_shards_talk_to_four_shards) {
+TEST(SocketNetwork, echoes_concurrently_across_four_shards) {
   run_in_environment(4, [](Environment& environment) -> task<void> {
     std::atomic<int> open{0};
     std::vector<std::unique_ptr<Scope>> scopes(4);
@@ -399,7 +399,7 @@ TEST(SocketNetwork, four_shards_talk_to_four_shards) {
   });
 }
 
-// Including the one that this function uses, which is the lowest free one.
+// Returns the highest open descriptor, including the one that this function itself opens (the lowest free one).
 int highest_descriptor() {
   int highest = -1;
   for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd"))

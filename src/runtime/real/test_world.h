@@ -1,4 +1,4 @@
-// Test support for runtime/real: runs a coroutine in an environment of its own; provides a temporary directory.
+// Test support for runtime/real: runs a coroutine in a fresh environment, and provides a temporary directory.
 #pragma once
 
 #include <gtest/gtest.h>

@@ -10,7 +10,7 @@
 namespace moldau::runtime::real {
 namespace {
 
-// The functions of libcurl that are used here, with the types of its header.
+// The dynamically loaded libcurl functions, with types taken from its header.
 struct Curl {
   decltype(&curl_global_init) global_init = nullptr;
   decltype(&curl_easy_init) easy_init = nullptr;
@@ -21,7 +21,7 @@ struct Curl {
   decltype(&curl_easy_strerror) easy_strerror = nullptr;
   decltype(&curl_slist_append) slist_append = nullptr;
   decltype(&curl_slist_free_all) slist_free_all = nullptr;
-  std::string problem;  // why it cannot be used
+  std::string problem;  // empty if libcurl is usable
 
   Curl() {
     void* library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
@@ -31,7 +31,8 @@ struct Curl {
     }
     const auto find = [&](auto& function, const char* name) {
       function = reinterpret_cast<std::remove_reference_t<decltype(function)>>(dlsym(library, name));
-      if (function == nullptr) problem = fmt::format("libcurl has no function {}; install another version", name);
+      if (function == nullptr)
+        problem = fmt::format("symbol {} not found in libcurl; install a different version", name);
     };
     find(global_init, "curl_global_init");
     find(easy_init, "curl_easy_init");
@@ -42,7 +43,7 @@ struct Curl {
     find(easy_strerror, "curl_easy_strerror");
     find(slist_append, "curl_slist_append");
     find(slist_free_all, "curl_slist_free_all");
-    if (problem.empty() && global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) problem = "libcurl cannot be initialized";
+    if (problem.empty() && global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) problem = "cannot initialize libcurl";
   }
 };
 
@@ -74,7 +75,7 @@ result<WebAnswer, std::string> perform(const WebRequest& request) {
   const Curl& curl = loaded_curl();
   if (!curl.problem.empty()) return fail(std::string(curl.problem));
   const std::unique_ptr<CURL, decltype(curl.easy_cleanup)> handle(curl.easy_init(), curl.easy_cleanup);
-  if (!handle) return fail(std::string("libcurl has no memory"));
+  if (!handle) return fail(std::string("libcurl is out of memory"));
   const auto set = [&](CURLoption option, auto value) { (void)curl.easy_setopt(handle.get(), option, value); };
 
   Transfer transfer{.request = request, .answer = {}};
@@ -97,7 +98,7 @@ result<WebAnswer, std::string> perform(const WebRequest& request) {
   if (request.form) {
     set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request.form->size()));
     set(CURLOPT_POSTFIELDS, request.form->c_str());
-  } else {  // a form may hold secrets, and goes nowhere else
+  } else {  // only GETs follow redirects, because a POST body may contain secrets
     set(CURLOPT_FOLLOWLOCATION, 1L);
     set(CURLOPT_MAXREDIRS, 5L);
     set(CURLOPT_REDIR_PROTOCOLS_STR, request.url.starts_with("https:") ? "https" : "http,https");
@@ -110,7 +111,7 @@ result<WebAnswer, std::string> perform(const WebRequest& request) {
   }
 
   const CURLcode code = curl.easy_perform(handle.get());
-  if (transfer.is_too_large) return fail(fmt::format("the answer has more than {} bytes", request.max_answer_bytes));
+  if (transfer.is_too_large) return fail(fmt::format("the response exceeds {} bytes", request.max_answer_bytes));
   if (code != CURLE_OK) return fail(std::string(reason[0] != '\0' ? reason.data() : curl.easy_strerror(code)));
   long status = 0;
   (void)curl.easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status);

@@ -1,6 +1,7 @@
-// WebClient: fetches documents with libcurl, on threads of its own, because nothing else may wait behind a slow server.
+// WebClient: an HTTP client based on libcurl. It uses dedicated threads, so that a slow server cannot block other work.
 //
-// libcurl and its thirty libraries are loaded for the first request: most nodes have none, and start sooner without.
+// libcurl and its thirty dependencies are loaded lazily, on the first request: most nodes never send one, and start
+// faster without them.
 #pragma once
 
 #include <string>

@@ -9,7 +9,7 @@
 namespace moldau::runtime::real {
 namespace {
 
-// A web server that answers each request with the same text, and keeps what it was asked.
+// An HTTP server that returns a fixed response and records the last request.
 struct ScriptedWeb {
   explicit ScriptedWeb(Environment& environment, std::string text) : answer(std::move(text)) {
     setenv("no_proxy", "*", 1);
@@ -57,7 +57,7 @@ TEST(WebClient, limits_size_time_and_protocols) {
   run_in_environment(1, [](Environment& environment) -> task<void> {
     ScriptedWeb large(environment, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nkeys");
     EXPECT_EQ((co_await environment.fetch({.url = large.url(), .max_answer_bytes = 3})).error(),
-              "the answer has more than 3 bytes");
+              "the response exceeds 3 bytes");
     ScriptedWeb silent(environment, "");
     EXPECT_FALSE(co_await environment.fetch({.url = silent.url(), .timeout_ms = 20}));
     const auto stop = std::make_shared<std::atomic<bool>>(true);

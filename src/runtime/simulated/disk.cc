@@ -33,8 +33,7 @@ void change(Inode& directory, Inode::Change change) {
   directory.changes.push_back(std::move(change));
 }
 
-// Adds every inode that can be reached, by what is seen and by what is kept, once; in an order that does not depend on
-// where they are in memory.
+// Collects each inode reachable through cached or durable entries once, in an order independent of memory addresses.
 void collect(const InodePtr& from, std::set<const Inode*>& met, std::vector<Inode*>& found) {
   if (!met.insert(from.get()).second) return;
   found.push_back(from.get());
@@ -44,7 +43,7 @@ void collect(const InodePtr& from, std::set<const Inode*>& met, std::vector<Inod
     if (each.inode) collect(each.inode, met, found);
 }
 
-// Which part of what was not synced survives a crash: all, nothing, or each piece by a toss.
+// Picks the probability that an unsynced sector survives a crash: 0, 1, or a random value in between.
 double survival(Random& random) {
   switch (random.below(4)) {
     case 0:
@@ -245,7 +244,7 @@ int Disk::write(Inode& file, uint64_t position, ByteView bytes, int64_t now_ms) 
   if (bytes.empty()) return error;
   const uint64_t written_end = position + bytes.size();
   if (written_end > file.seen.size()) {
-    file.dirty.add_bytes(file.seen.size(), written_end);  // a hole in between counts as zeros written
+    file.dirty.add_bytes(file.seen.size(), written_end);  // a hole counts as written zeros
     file.seen.resize(written_end);
   }
   std::copy(bytes.begin(), bytes.end(), file.seen.begin() + static_cast<ptrdiff_t>(position));
@@ -274,7 +273,7 @@ SyncUnderWay& Disk::begin_sync(Inode& file) {
   return sync;
 }
 
-// A sync waits for what those before it have under way, so that one of them that ends later has nothing left to do.
+// A sync also waits for the writeback of earlier in-flight syncs, which become no-ops if they complete later.
 void Disk::end_sync(Inode& file, SyncUnderWay& sync) {
   for (SyncUnderWay& each : file.syncs) {
     if (each.least_size_bytes < file.kept.size()) file.kept.resize(each.least_size_bytes);
@@ -289,7 +288,7 @@ void Disk::end_sync(Inode& file, SyncUnderWay& sync) {
 }
 
 void Disk::fail_sync(Inode& file, SyncUnderWay& sync) {
-  // The size is metadata and went through the journal; the pages did not, and nobody remembers that.
+  // The size is journaled metadata, so it persists. The pages do not, and they are no longer marked dirty.
   if (sync.least_size_bytes < file.kept.size()) file.kept.resize(sync.least_size_bytes);
   if (sync.size_bytes > file.kept.size()) file.kept.resize(sync.size_bytes);
   file.syncs.remove_if([&](const SyncUnderWay& each) { return &each == &sync; });
@@ -301,7 +300,8 @@ void Disk::crash(Random& random) {
   collect(root_, met, inodes);
   for (Inode* inode : inodes)
     if (!inode->is_directory) crash_file(*inode, random);
-  std::vector<InodePtr> owned{root_};  // directories only lose entries of their own, so each is still there in its turn
+  // top-down: a directory only loses its own entries, so queued directories stay linked.
+  std::vector<InodePtr> owned{root_};
   for (size_t i = 0; i < owned.size(); ++i) {
     crash_directory(*owned[i], random);
     for (const auto& [name, inner] : owned[i]->entries)

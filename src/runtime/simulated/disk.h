@@ -1,14 +1,14 @@
-// A disk and its page cache, with the effects of a power cut. Plain state without time or tasks (SimulatedFiles adds
-// those).
+// A simulated disk and page cache that model the effects of a power loss. Plain state without time or tasks
+// (SimulatedFiles adds those).
 //
-// A file has its bytes as programs see them and its bytes as the medium holds them; sync moves the difference. A crash
-// keeps what was synced and, of the rest, any choice of 512-byte sectors and any size on the way; a truncation that was
-// not synced may be undone, with everything after it. A directory's changes since its last sync survive as any prefix
-// of them; a rename within a directory is one change. (A rename from one directory to another is two.) A failed sync
-// leaves its pages looking clean: they stay readable until the crash, and no later sync writes them (as Linux does, see
-// Rebello et al., "Can applications recover from fsync failures?", 2020).
+// Each file has cached contents, which programs see, and durable contents; a sync flushes the difference. A crash
+// preserves synced data, an arbitrary subset of the unsynced 512-byte sectors, and any intermediate file size. An
+// unsynced truncation may be rolled back, along with all later changes. Any prefix of a directory's unsynced changes
+// may survive; a rename within a directory is one change, and a rename across directories is two. A failed sync marks
+// its pages clean: they stay readable until the next crash, but no later sync writes them (as on Linux; see Rebello et
+// al., "Can applications recover from fsync failures?", 2020).
 //
-// Owned by a Node and kept across its crashes. Paths: `a/b` and `/a/b` are the same.
+// Owned by a Node and preserved across its crashes. The paths `a/b` and `/a/b` are equivalent.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@
 
 namespace moldau::runtime::simulated {
 
-// What a file's sync covers: what had been written when it began.
+// An in-flight sync. It covers only the data written before it started.
 struct SyncUnderWay {
   SectorSet sectors;
   uint64_t size_bytes = 0;
@@ -38,14 +38,14 @@ struct Inode {
   int64_t modified_ms = 0;
   int64_t changed_ms = 0;
 
-  // Of a file:
-  Bytes seen;                     // what reads give
-  Bytes kept;                     // what the medium holds
-  SectorSet dirty;                // in `seen` and maybe not in `kept`
-  uint64_t least_size_bytes = 0;  // since the last sync began: below kept.size() a truncation waits
+  // Files only:
+  Bytes seen;                     // contents visible to reads
+  Bytes kept;                     // contents on stable storage
+  SectorSet dirty;                // sectors of `cached` that may differ from `durable`
+  uint64_t least_size_bytes = 0;  // since the last sync started; below durable.size() if a truncation is pending
   std::list<SyncUnderWay> syncs;
 
-  // Of a directory:
+  // Directories only:
   using Entries = std::map<std::string, std::shared_ptr<Inode>>;
   struct Change {
     std::string removed;  // empty: none
@@ -54,7 +54,7 @@ struct Inode {
   };
   Entries entries;
   Entries kept_entries;
-  std::vector<Change> changes;  // from kept_entries to entries
+  std::vector<Change> changes;  // applied to entries, but not yet to durable_entries
 };
 using InodePtr = std::shared_ptr<Inode>;
 
@@ -62,7 +62,7 @@ class Disk {
  public:
   Disk();
 
-  // Each gives 0 or an errno.
+  // These return 0 or an errno.
   int open(const std::string& path, OpenMode mode, int64_t now_ms, InodePtr& opened);
   int rename(const std::string& from, const std::string& to);
   int remove(const std::string& path);
@@ -74,34 +74,34 @@ class Disk {
   int find(const std::string& path, InodePtr& found) const;
 
   [[nodiscard]] static size_t read(const Inode& file, uint64_t position, MutableByteView into);
-  // ENOSPC after as many bytes as fit.
+  // If the disk fills up, writes as many bytes as fit and returns ENOSPC.
   int write(Inode& file, uint64_t position, ByteView bytes, int64_t now_ms);
   int truncate(Inode& file, uint64_t size_bytes, int64_t now_ms);
 
-  // A sync begins, and later ends well or badly; `sync` does both at once.
+  // A sync begins and later completes or fails; `sync` begins and completes one in a single step.
   [[nodiscard]] static SyncUnderWay& begin_sync(Inode& file);
   static void end_sync(Inode& file, SyncUnderWay& sync);
   static void fail_sync(Inode& file, SyncUnderWay& sync);
   static void sync(Inode& file) { end_sync(file, begin_sync(file)); }
 
-  // Every file that has a name, in the order of the names.
+  // All linked files, in path order.
   [[nodiscard]] std::vector<InodePtr> every_file() const;
   void sync_all_directories();
 
-  // The power goes: of what was not synced, `random` decides.
+  // Simulates a power loss; `random` decides which unsynced data survives.
   void crash(Random& random);
 
-  // The running process ends, the page cache stays: its locks go, its syncs under way come to nothing.
+  // Simulates a process exit: the page cache survives, locks are released, and in-flight syncs are abandoned.
   void end_of_process();
 
-  // Turns one bit over, in the page cache and on the medium.
+  // Flips one bit, both in the page cache and on stable storage.
   void flip_bit(const std::string& path, uint64_t byte, int bit);
-  // Every file below `path`, sorted.
+  // The paths of all files under `path`, sorted.
   [[nodiscard]] std::vector<std::string> files(const std::string& path = "") const;
 
   uint64_t capacity_bytes = UINT64_MAX;
-  // truncate() makes a file grow to this size at most. Files are not sparse here, and the indexes of a metadata log
-  // would take 40 MB of memory for each process.
+  // The maximum size to which truncate() extends a file. Simulated files are not sparse, so the metadata log's indexes
+  // would otherwise take 40 MB of memory per process.
   uint64_t preallocation_max_bytes = UINT64_MAX;
   [[nodiscard]] uint64_t used_bytes() const;
   [[nodiscard]] uint64_t free_bytes() const;
@@ -110,7 +110,7 @@ class Disk {
   std::set<const Inode*> locked;
 
  private:
-  // The directory that holds the last name of `path`.
+  // Splits `path` into its parent directory and its last component.
   int parent_of(const std::string& path, InodePtr& parent, std::string& name) const;
 
   InodePtr root_;

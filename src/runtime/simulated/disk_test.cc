@@ -20,7 +20,7 @@ std::string text_of(const Disk& disk, const std::string& path) {
   if (disk.find(path, file) != 0) return "(none)";
   return std::string(as_text(file->seen));
 }
-// Runs `body(disk)` and crashes, with many seeds; gives the texts that `path` then had.
+// Runs `body(disk)` followed by a crash, with many seeds; returns the distinct resulting contents of `path`.
 template <class Body>
 std::set<std::string> after_crashes(const std::string& path, Body body) {
   std::set<std::string> texts;
@@ -34,7 +34,7 @@ std::set<std::string> after_crashes(const std::string& path, Body body) {
   return texts;
 }
 
-TEST(SectorSet, joins_ranges_that_touch) {
+TEST(SectorSet, merges_adjacent_ranges) {
   SectorSet set;
   set.add_bytes(0, 1);
   set.add_bytes(1024, 1025);
@@ -48,7 +48,7 @@ TEST(SectorSet, joins_ranges_that_touch) {
   EXPECT_EQ(ranges, 1);
 }
 
-TEST(Disk, what_was_synced_survives_every_crash) {
+TEST(Disk, synced_data_survives_every_crash) {
   EXPECT_EQ(after_crashes("d/f",
                           [](Disk& disk) {
                             disk.create_directories("d");
@@ -61,7 +61,7 @@ TEST(Disk, what_was_synced_survives_every_crash) {
             (std::set<std::string>{"hello"}));
 }
 
-TEST(Disk, a_sync_that_ends_after_a_later_one_takes_nothing_away) {
+TEST(Disk, out_of_order_sync_completion_loses_no_data) {
   EXPECT_EQ(after_crashes("f",
                           [](Disk& disk) {
                             const InodePtr file = make(disk, "f");
@@ -76,7 +76,7 @@ TEST(Disk, a_sync_that_ends_after_a_later_one_takes_nothing_away) {
             (std::set<std::string>{"one two"}));
 }
 
-TEST(Disk, a_file_is_lost_without_a_sync_of_its_directory_or_of_that_ones_parent) {
+TEST(Disk, file_may_be_lost_unless_all_ancestor_directories_are_synced) {
   for (const bool sync_parent : {false, true}) {
     const auto texts = after_crashes("d/f", [&](Disk& disk) {
       disk.create_directories("d");
@@ -108,7 +108,7 @@ TEST(Disk, unsynced_writes_are_lost_kept_or_torn_at_512_bytes) {
       EXPECT_EQ(text.substr(sector, 512), std::string(512, text[sector]));
 }
 
-TEST(Disk, an_append_that_was_not_synced_ends_anywhere_with_zeros_where_nothing_was_written) {
+TEST(Disk, unsynced_append_may_be_truncated_or_zero_filled) {
   const auto texts = after_crashes("f", [&](Disk& disk) {
     const InodePtr file = make(disk, "f");
     write(disk, file, 0, std::string(100, 'a'));
@@ -152,7 +152,7 @@ TEST(Disk, a_synced_truncation_is_kept_even_when_the_file_grew_again) {
   EXPECT_EQ(texts, (std::set<std::string>{"xxxxnew"}));
 }
 
-TEST(Disk, a_rename_that_was_not_synced_leaves_the_old_or_the_new_file_whole) {
+TEST(Disk, unsynced_rename_leaves_old_or_new_file_intact) {
   const auto prepare = [](Disk& disk) {
     const InodePtr old_file = make(disk, "f");
     write(disk, old_file, 0, "old");
@@ -172,7 +172,7 @@ TEST(Disk, a_rename_that_was_not_synced_leaves_the_old_or_the_new_file_whole) {
             (std::set<std::string>{"new"}));
 }
 
-TEST(Disk, a_removed_file_may_come_back) {
+TEST(Disk, unsynced_removal_may_be_undone) {
   EXPECT_EQ(after_crashes("f",
                           [](Disk& disk) {
                             const InodePtr file = make(disk, "f");
@@ -184,7 +184,7 @@ TEST(Disk, a_removed_file_may_come_back) {
             (std::set<std::string>{"(none)", "here"}));
 }
 
-TEST(Disk, a_failed_sync_loses_its_pages_though_they_read_back_until_the_crash) {
+TEST(Disk, failed_sync_loses_pages_that_stay_readable_until_crash) {
   const auto texts = after_crashes("f", [](Disk& disk) {
     const InodePtr file = make(disk, "f");
     write(disk, file, 0, "old");
@@ -193,12 +193,12 @@ TEST(Disk, a_failed_sync_loses_its_pages_though_they_read_back_until_the_crash) 
     write(disk, file, 0, "new");
     Disk::fail_sync(*file, Disk::begin_sync(*file));
     EXPECT_EQ(text_of(disk, "f"), "new");
-    Disk::sync(*file);  // succeeds and means nothing
+    Disk::sync(*file);  // succeeds, but flushes nothing
   });
   EXPECT_EQ(texts, (std::set<std::string>{"old"}));
 }
 
-TEST(Disk, a_sync_covers_only_what_was_written_when_it_began) {
+TEST(Disk, sync_covers_only_earlier_writes) {
   const auto texts = after_crashes("f", [](Disk& disk) {
     const InodePtr file = make(disk, "f");
     disk.sync_directory("/");
@@ -211,7 +211,7 @@ TEST(Disk, a_sync_covers_only_what_was_written_when_it_began) {
   EXPECT_TRUE(texts.contains(std::string(512, 'a')));
 }
 
-TEST(Disk, a_crash_during_a_sync_may_lose_what_it_was_writing) {
+TEST(Disk, crash_during_sync_may_lose_in_flight_data) {
   const auto texts = after_crashes("f", [](Disk& disk) {
     const InodePtr file = make(disk, "f");
     disk.sync_directory("/");
@@ -222,7 +222,7 @@ TEST(Disk, a_crash_during_a_sync_may_lose_what_it_was_writing) {
   EXPECT_TRUE(texts.contains("text"));
 }
 
-TEST(Disk, the_page_cache_survives_the_end_of_the_process_but_not_the_next_crash) {
+TEST(Disk, page_cache_survives_process_exit_but_not_power_loss) {
   const auto texts = after_crashes("f", [](Disk& disk) {
     const InodePtr file = make(disk, "f");
     disk.sync_directory("/");
@@ -236,7 +236,7 @@ TEST(Disk, the_page_cache_survives_the_end_of_the_process_but_not_the_next_crash
   EXPECT_TRUE(texts.contains(""));
 }
 
-TEST(Disk, a_full_disk_takes_what_fits_and_has_room_again_after_a_removal) {
+TEST(Disk, full_disk_causes_short_write_and_removal_frees_space) {
   Disk disk;
   disk.capacity_bytes = 1000;
   const InodePtr other = make(disk, "other");
@@ -249,7 +249,7 @@ TEST(Disk, a_full_disk_takes_what_fits_and_has_room_again_after_a_removal) {
   write(disk, file, 400, std::string(500, 'y'));
 }
 
-TEST(Disk, flips_a_bit_in_cache_and_on_the_medium) {
+TEST(Disk, bit_flip_affects_cached_and_durable_contents) {
   EXPECT_EQ(after_crashes("f",
                           [](Disk& disk) {
                             const InodePtr file = make(disk, "f");
@@ -262,7 +262,7 @@ TEST(Disk, flips_a_bit_in_cache_and_on_the_medium) {
             (std::set<std::string>{"aca"}));
 }
 
-TEST(Disk, names_behave_as_in_posix) {
+TEST(Disk, path_operations_follow_posix_semantics) {
   Disk disk;
   InodePtr inode;
   EXPECT_EQ(disk.open("/a/f", OpenMode::create, 0, inode), ENOENT);

@@ -1,9 +1,9 @@
 // ProcessFrames: the coroutine frames of one simulated process, for the leak checker.
 //
-// A killed process is never destroyed, and many of its frames are reachable only through each other: a coroutine that
-// waits for a connection is known only to that connection. The process's environment holds this list and stays in the
-// graveyard, so the frames of a killed process count as reachable. A process that ends by itself takes its list with
-// it, so its leaks are found. Builds without AddressSanitizer keep no list.
+// A killed process is never destroyed, and many of its frames are reachable only through each other: a coroutine
+// waiting on a connection is referenced only by that connection. The process's environment holds this list and stays in
+// the graveyard, so the frames of a killed process count as reachable. A process that exits normally destroys its list,
+// so its leaks are still detected. Builds without AddressSanitizer keep no list.
 #pragma once
 
 #include "runtime/frame_memory.h"
@@ -24,8 +24,8 @@ class ProcessFrames {
     }
   }
   // Frames allocated between enter() and leave() belong to this process.
-  void enter() { internal::frames_of_process = &head_; }
-  void leave() { internal::frames_of_process = nullptr; }
+  void enter() { internal::current_process_frames = &head_; }
+  void leave() { internal::current_process_frames = nullptr; }
 
  private:
   internal::FrameLink head_;

@@ -1,4 +1,4 @@
-// The random numbers of a simulated world: one sequence per seed, the same on every machine and build.
+// The simulator's deterministic random number generator: a seed yields the same sequence on every machine and build.
 #pragma once
 
 #include <bit>
@@ -39,7 +39,7 @@ class Random {
     return probability > 0 && static_cast<double>(next() >> 11) * 0x1.0p-53 < probability;
   }
 
-  // Spreads the bits of a number over all 64 (splitmix64).
+  // The splitmix64 mixing function.
   static uint64_t mix(uint64_t value) {
     value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9ULL;
     value = (value ^ (value >> 27)) * 0x94D049BB133111EBULL;

@@ -53,7 +53,7 @@ class SectorSet {
     ranges_.emplace_hint(next, first, end);
   }
 
-  std::map<uint64_t, uint64_t> ranges_;  // first sector -> one past the last; disjoint, not touching
+  std::map<uint64_t, uint64_t> ranges_;  // first sector -> one past the last; disjoint and non-adjacent
 };
 
 }  // namespace moldau::runtime::simulated

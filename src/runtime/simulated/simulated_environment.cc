@@ -8,7 +8,7 @@
 namespace moldau::runtime::simulated {
 
 namespace {
-constexpr int64_t epoch_ms = 1'767'225'600'000;  // 2026-01-01: the start of every world's wall clocks
+constexpr int64_t epoch_ms = 1'767'225'600'000;  // 2026-01-01: the initial wall-clock time of every world
 }
 
 SimulatedShard& current_shard() { return static_cast<SimulatedShard&>(Shard::current()); }

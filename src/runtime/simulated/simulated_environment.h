@@ -67,7 +67,7 @@ class SimulatedEnvironment final : public Environment {
   [[nodiscard]] World& world() const { return world_; }
   [[nodiscard]] Node& node() const { return node_; }
   [[nodiscard]] uint64_t life() const { return life_; }
-  // All shards; the quorum's is last.
+  // All shards; the quorum shard is last.
   [[nodiscard]] const std::vector<std::unique_ptr<SimulatedShard>>& simulated_shards() const {
     return simulated_shards_;
   }
@@ -98,7 +98,7 @@ class SimulatedEnvironment final : public Environment {
 // The shard that is running.
 [[nodiscard]] SimulatedShard& current_shard();
 
-// `co_await later(delay_us)` suspends the caller for this long, on the same shard.
+// `co_await suspend_for_us(delay_us)` suspends the caller for this long, on the same shard.
 [[nodiscard]] inline auto later(int64_t delay_us) {
   struct Awaiter {
     int64_t delay_us;

@@ -9,7 +9,7 @@ namespace moldau::runtime::simulated {
 
 namespace {
 
-// How long the next operation takes; 0: it finishes in the caller's turn.
+// Picks the latency of the next operation; 0 means that it completes inline.
 int64_t choose_delay(SimulatedEnvironment& environment) {
   const DiskFaults& faults = environment.node().disk_faults;
   Random& random = environment.world().random();
@@ -26,7 +26,7 @@ io_result<> outcome_of(int number, const char* operation, const std::string& sub
   return {};
 }
 
-// Gives `outcome` now or later. What an operation on names does, it does at once; only the answer may take its time.
+// Returns `outcome` after a delay. Directory operations take effect immediately; only their completion is delayed.
 template <class T>
 task<io_result<T>> give_later(io_result<T> outcome, int64_t delay_us) {
   co_await later(delay_us);
@@ -87,7 +87,7 @@ task<io_result<>> SimulatedFiles::create_directories(std::string path) {
 }
 
 task<io_result<>> SimulatedFiles::sync_directory(std::string path) {
-  // At the end of its time: a crash in between finds it not done.
+  // The sync takes effect only after the delay, so that a crash can interrupt it.
   co_await later(choose_delay(environment_) + 1);
   if (environment_.world().random().chance(environment_.node().disk_faults.no_descriptor))
     co_return failed(EMFILE, "open", path);
@@ -111,8 +111,8 @@ task<io_result<FileStatus>> SimulatedFiles::status(std::string path) {
 }
 
 task<io_result<>> SimulatedFiles::set_modified_ms(std::string path, int64_t modified_ms) {
-  return give(environment_,
-              outcome_of(environment_.node().disk.set_modified_ms(path, modified_ms), "set the time of", path));
+  return give(environment_, outcome_of(environment_.node().disk.set_modified_ms(path, modified_ms),
+                                       "set the modification time of", path));
 }
 
 task<io_result<std::unique_ptr<FileLock>>> SimulatedFiles::lock(std::string path) {
@@ -170,15 +170,15 @@ io_result<> SimulatedFile::write_now(uint64_t position, std::span<const ByteView
     }
     if (breaks && world.random().chance(0.5)) break;
   }
-  world.trace(breaks ? "write breaks" : "write", path_, start, (position - start) << 32 | crc);
+  world.trace(breaks ? "torn write" : "write", path_, start, (position - start) << 32 | crc);
   return outcome_of(breaks ? EIO : 0, "write", path_);
 }
 
 task<io_result<>> SimulatedFile::write_at(uint64_t position, std::span<const ByteView> parts) {
   const int64_t delay_us = choose_delay(environment_);
   if (delay_us == 0) return ready(write_now(position, parts));
-  // The bytes reach the page cache at the beginning or at the end of the operation, or some at either; a crash in
-  // between tells.
+  // The bytes reach the page cache at the start of the operation, at its end, or partly at each. A crash in between
+  // exposes the difference.
   Random& random = environment_.world().random();
   if (random.chance(0.4)) return answer_later(write_now(position, parts), delay_us);
   if (random.chance(0.3)) write_some_now(position, parts);
@@ -191,7 +191,7 @@ void SimulatedFile::write_some_now(uint64_t position, std::span<const ByteView> 
   size_t size = 0;
   for (const ByteView part : parts) size += part.size();
   uint64_t left = environment_.world().random().below(size + 1);
-  environment_.world().trace("write in part", path_, position, left);
+  environment_.world().trace("partial write", path_, position, left);
   for (ByteView part : parts) {
     part = part.first(std::min<size_t>(part.size(), left));
     if (node.disk.write(*inode_, position, part, environment_.wall_clock_ms()) != 0) return;
@@ -230,7 +230,8 @@ task<io_result<>> SimulatedFile::sync() {
   co_return outcome_of(fails ? EIO : 0, "fsync", path_);
 }
 
-// Directories too: what they hold when it ends is kept, which is no less than what they held when it began.
+// Also syncs directories. It persists their state at completion, which includes all changes made before the sync
+// started.
 task<io_result<>> SimulatedFile::sync_file_system() {
   Disk& disk = environment_.node().disk;
   std::vector<std::pair<InodePtr, SyncUnderWay*>> under_way;
@@ -240,7 +241,7 @@ task<io_result<>> SimulatedFile::sync_file_system() {
   }
   co_await later(choose_delay(environment_) + environment_.node().disk_faults.sync_us + 1);
   const bool fails = draw_failed_sync();
-  environment_.world().trace(fails ? "sync of all fails" : "sync of all", path_, under_way.size());
+  environment_.world().trace(fails ? "syncfs fails" : "syncfs", path_, under_way.size());
   for (const auto& [file, sync] : under_way) {
     if (fails)
       Disk::fail_sync(*file, *sync);

@@ -1,5 +1,5 @@
-// The files of one simulated process, over its node's Disk. Each operation takes effect in the caller's turn or later,
-// as the dice say.
+// The file system of one simulated process, backed by its node's Disk. Each operation randomly completes either inline
+// or after a delay.
 #pragma once
 
 #include "runtime/file.h"

@@ -12,7 +12,7 @@ namespace {
 
 constexpr uint64_t segment_bytes_max = 16 * 1024;
 
-// Passes waiting connections to their shards, as far as Admission allows. Runs on the listener's shard.
+// Dispatches queued connections to their shards while Admission allows it. Runs on the listener's shard.
 void take_waiting(const std::shared_ptr<ListenerState>& listener) {
   while (!listener->closed && !listener->waiting.empty()) {
     if (const int64_t wait_us = listener->admission == nullptr ? 0 : listener->admission->wait_us(); wait_us > 0) {
@@ -52,7 +52,7 @@ auto wait_in(std::coroutine_handle<>& slot) {
     std::coroutine_handle<>& slot;
     [[nodiscard]] bool await_ready() const { return false; }
     void await_suspend(std::coroutine_handle<> caller) const {
-      MOLDAU_ASSERT_MSG(!slot, "two tasks read, or two write, one connection");
+      MOLDAU_ASSERT_MSG(!slot, "concurrent reads or concurrent writes on one connection");
       slot = caller;
     }
     void await_resume() const {}
@@ -60,7 +60,7 @@ auto wait_in(std::coroutine_handle<>& slot) {
   return Awaiter{slot};
 }
 
-// Announces a new connection to the server's process, on the shard chosen for it.
+// Delivers a new connection to the server process, on its assigned shard.
 void hand_over(World& world, const LinkPtr& link, const std::shared_ptr<ListenerState>& listener) {
   SimulatedEnvironment* const server = world.environment_of(listener->life);
   if (server == nullptr) return;

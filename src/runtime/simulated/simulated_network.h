@@ -17,7 +17,7 @@ class SimulatedNetwork final : public Network {
   task<io_result<std::unique_ptr<Connection>>> connect(Address address, int64_t timeout_ms) override;
 
  private:
-  // Replaces an empty host, localhost, 127.0.0.1 and wildcard addresses by this node's own host.
+  // Replaces an empty host, localhost, 127.0.0.1 and wildcard addresses with this node's host.
   [[nodiscard]] Address resolve(Address address) const;
 
   SimulatedEnvironment& environment_;
@@ -38,10 +38,10 @@ class SimulatedConnection final : public Connection {
  private:
   [[nodiscard]] Side& own() const { return link_->sides[static_cast<size_t>(side_)]; }
   [[nodiscard]] Side& other() const { return link_->sides[static_cast<size_t>(1 - side_)]; }
-  // The number of bytes that the window still accepts.
+  // The free space in the send window.
   [[nodiscard]] uint64_t room_bytes() const;
   [[nodiscard]] int state() const;  // 0, or the errno with which every further operation fails
-  // Copies bytes of `part`, starting at `offset`, until `into` is full. Returns 0 if the file is too short.
+  // Copies bytes of `part`, starting at `offset`, until `buffer` is full. Returns 0 if the file is too short.
   [[nodiscard]] static size_t copy_part(const OutputPart& part, uint64_t offset, MutableByteView into);
   [[nodiscard]] std::unexpected<IoError> error(int number, const char* operation) const;
 

@@ -67,7 +67,7 @@ LinkPtr Wire::connect(uint64_t client_life, SimulatedShard& client_shard, const 
   SimulatedEnvironment* const server = world_.environment_of(listener.life);
   MOLDAU_ASSERT(server != nullptr);
   const auto& shards = server->simulated_shards();
-  const size_t serving = server->shards().size();  // the quorum's shard takes no connections
+  const size_t serving = server->shards().size();  // the quorum shard handles no connections
   const auto link = std::make_shared<Link>();
   link->id = next_link_++;
   const Address client_address{client_host, next_port_++};

@@ -33,7 +33,7 @@ struct NetworkFaults {
   double short_read = 0.3;             // a read returns fewer bytes than have arrived
   double reset = 0;                    // a segment breaks its connection
   double refuse = 0;                   // a connect is refused although there is a listener
-  double off = 0.5;                    // a node without a process is off: its machine refuses nothing, but is silent
+  double off = 0.5;                    // a stopped node is powered off, so a connect times out instead of being refused
   uint64_t window_bytes = 128 * 1024;  // bytes in flight or unread, per direction
 };
 
@@ -45,9 +45,9 @@ struct Side {
   SimulatedShard* shard = nullptr;
   bool closed = false;  // by its owner, or because the owner's process ended
   int error = 0;        // an error has arrived: every operation fails with it
-  bool ended = false;   // the peer's end of stream has arrived
+  bool ended = false;   // EOF has arrived from the peer
   Bytes arrived;
-  size_t taken = 0;  // bytes of `arrived` already read
+  size_t taken = 0;  // bytes of `received` already read
   struct Segment {
     int64_t due_us;
     Bytes bytes;  // empty: end of stream
@@ -87,7 +87,7 @@ class Wire {
   explicit Wire(World& world) : world_(world) {}
 
   NetworkFaults faults;
-  // Gives the traffic from one host to another a latency and resets of its own, until it is healed.
+  // Overrides the latency and reset probability for traffic from one host to another, until it is healed.
   void set_faults(const std::string& from, const std::string& to, const NetworkFaults& own) {
     own_faults_.insert_or_assign({from, to}, own);
   }
@@ -98,14 +98,15 @@ class Wire {
     block(a, b);
     block(b, a);
   }
-  // Removes the block and the own faults of one direction.
+  // Removes the block and the fault overrides of one direction.
   void heal(const std::string& from, const std::string& to);
-  // Removes those of all.
+  // Removes all blocks and fault overrides.
   void heal();
   [[nodiscard]] bool is_blocked(const std::string& from, const std::string& to) const {
     return blocked_.contains({from, to});
   }
-  // New connections from one host to another reach `instead`, as with an outdated DNS entry, until direct_right().
+  // Routes new connections from one host to another to `actual` instead, like a stale DNS entry, until
+  // clear_misdirections().
   void misdirect(const std::string& from, const std::string& to, const std::string& instead) {
     misdirected_.insert_or_assign({from, to}, instead);
   }
@@ -114,7 +115,7 @@ class Wire {
     const auto found = misdirected_.find({from, to});
     return found == misdirected_.end() ? to : found->second;
   }
-  // Breaks all connections of `host`; returns their number.
+  // Breaks all connections of `host`; returns how many there were.
   int break_connections(const std::string& host);
   [[nodiscard]] size_t connections() const { return links_.size(); }
 
@@ -128,7 +129,7 @@ class Wire {
   void send(const LinkPtr& link, int from_side, Bytes bytes);
   void close(const LinkPtr& link, int side);
   void break_link(const LinkPtr& link);
-  // `side` has read data: lets its peer send more.
+  // Called when `side` has read data; lets its peer send more.
   void tell_room(const LinkPtr& link, int side);
   // Closes all connections and listeners of a process that has ended.
   void end_of(uint64_t life);

@@ -31,7 +31,7 @@ World::~World() {
 }
 
 Node& World::add_node(std::string host, int shards) {
-  MOLDAU_ASSERT_MSG(node_of(host) == nullptr, "two nodes with one address");
+  MOLDAU_ASSERT_MSG(node_of(host) == nullptr, "duplicate node address");
   nodes_.push_back(std::unique_ptr<Node>(new Node(std::move(host), shards)));
   return *nodes_.back();
 }
@@ -48,7 +48,7 @@ SimulatedEnvironment* World::environment_of(uint64_t life) const {
 }
 
 void World::boot(Node& node, Main main) {
-  MOLDAU_ASSERT_MSG(!node.is_running(), "the node is running already");
+  MOLDAU_ASSERT_MSG(!node.is_running(), "the node is already running");
   const uint64_t life = next_life_++;
   ++node.boots_;
   trace("boot", node.host, life);
@@ -62,7 +62,7 @@ void World::boot(Node& node, Main main) {
 void World::end(Node& node) {
   SimulatedEnvironment* const environment = std::exchange(node.environment_, nullptr);
   MOLDAU_ASSERT_MSG(environment != nullptr, "the node is not running");
-  MOLDAU_ASSERT_MSG(Shard::current_or_null() == nullptr, "end a node only from outside all shards");
+  MOLDAU_ASSERT_MSG(Shard::current_or_null() == nullptr, "a node can be terminated only from outside all shards");
   const uint64_t life = environment->life();
   wire_.end_of(life);
   graveyard().push_back(std::move(running_[life]));

@@ -6,9 +6,9 @@
 // segment takes, whether an operation completes immediately, and which unsynced data a crash leaves. Each event updates
 // a running hash, so two runs from one seed have the same hash at every step.
 //
-// A crash stops a node between two turns. None of its code runs again, not even destructors, just as in a power cut.
-// Its environment, with all frames and objects that belong to it, moves to a graveyard that is never freed. A program
-// that crashes many nodes should therefore run each world in a process of its own.
+// A crash stops a node between two turns. None of its code runs again, not even destructors, just as in a power loss.
+// Its environment, with all its frames and objects, moves to a graveyard that is never freed. A program that crashes
+// many nodes should therefore run each world in a separate process.
 #pragma once
 
 #include <functional>
@@ -34,16 +34,16 @@ struct DiskFaults {
   int64_t latency_us_max = 1000;
   double slow = 0.002;
   int64_t slow_us_max = 200'000;
-  int64_t sync_us = 0;       // what each sync of a file takes in addition
+  int64_t sync_us = 0;       // additional latency of each file sync
   double no_descriptor = 0;  // EMFILE from opening a file or syncing a directory, which then has no effect
   double read_error = 0;     // EIO
   double write_error = 0;    // EIO, after writing some of the bytes
   double written_back = 0;   // the kernel writes the file back right after a write, without a sync
-  double sync_error = 0;     // EIO; the dirty data never reaches the medium
+  double sync_error = 0;     // EIO; the dirty data never reaches stable storage
   int fail_next_syncs = 0;   // number of syncs that will fail, starting now
 };
 
-// A machine: the state that survives the end of its process.
+// A machine: the state that outlives its process.
 class Node {
  public:
   const std::string host;  // its only address
@@ -54,14 +54,14 @@ class Node {
   bool is_clock_synchronized = false;  // as the system reports it
   AlarmLevel memory_alarm = AlarmLevel::none;
   size_t memory_limit_bytes = size_t{16} << 30;  // as the system reports it
-  // Answers for every web server; null: none can be reached.
+  // Handles all outgoing HTTP requests; if null, they fail.
   std::function<result<WebAnswer, std::string>(const WebRequest&)> web;
 
   [[nodiscard]] bool is_running() const { return environment_ != nullptr; }
   // Null while it is not running.
   [[nodiscard]] SimulatedEnvironment* environment() const { return environment_; }
   [[nodiscard]] int boots() const { return boots_; }
-  // When the machine started, in the world's time. A power cut restarts it.
+  // When the machine was powered on, in simulated time. Reset by a power loss.
   [[nodiscard]] int64_t powered_since_us() const { return powered_since_us_; }
 
  private:
@@ -91,7 +91,7 @@ class World {
   void crash(Node& node);
   // Kills the process only: the page cache survives.
   void kill(Node& node);
-  // Crashes the node if it is running, and puts an empty disk into it.
+  // Crashes the node if it is running, and replaces its disk with an empty one.
   void replace_disk(Node& node);
   // Stops the node for this long, like SIGSTOP or a stalled machine. The network continues.
   void pause(Node& node, int64_t duration_us);
@@ -103,7 +103,7 @@ class World {
   void run_for(int64_t duration_us);
 
   [[nodiscard]] int64_t now_us() const { return now_us_; }
-  // The node whose code is running now, or null: for the log.
+  // The node whose code is currently running, or null. Used for logging.
   [[nodiscard]] const Node* current_node() const { return current_node_; }
   [[nodiscard]] Wire& wire() { return wire_; }
   [[nodiscard]] Random& random() { return random_; }
@@ -117,16 +117,16 @@ class World {
   void set_trace_sink(std::function<void(std::string)> sink) { trace_sink_ = std::move(sink); }
 
   // For tests that measure the node's work; these make a run depend on more than the seed.
-  std::function<int64_t()> turn_us;          // how long the current turn has taken; null: no time
-  std::function<void(Job& work)> off_shard;  // runs what a shard hands to another thread; null: just runs it
+  std::function<int64_t()> turn_us;          // elapsed time of the current turn; null: zero
+  std::function<void(Job& work)> off_shard;  // wraps each run_off_shard job; null: runs it directly
   int64_t off_shard_ms = 0;                  // how long such a job takes
 
-  // For the parts of the world: adds to the trace.
+  // For simulator components: adds an event to the trace.
   void trace(std::string_view what, std::string_view subject, uint64_t a = 0, uint64_t b = 0);
-  // For the parts of the world: schedules a job for the environment with this life (0: none). The job is dropped if
-  // that environment has ended.
+  // For simulator components: schedules a job for the process with this incarnation (0: none). The job is dropped if
+  // that process has exited.
   void schedule(int64_t delay_us, uint64_t life, Job job);
-  // The running environment with this life, or null.
+  // The running environment with this incarnation, or null.
   [[nodiscard]] SimulatedEnvironment* environment_of(uint64_t life) const;
   [[nodiscard]] Node* node_of(std::string_view host) const;
 
@@ -156,7 +156,7 @@ class World {
   std::function<void(std::string)> trace_sink_;
   std::vector<Event> queue_;  // a heap
   std::vector<std::unique_ptr<Node>> nodes_;
-  std::map<uint64_t, std::unique_ptr<SimulatedEnvironment>> running_;  // by life
+  std::map<uint64_t, std::unique_ptr<SimulatedEnvironment>> running_;  // by incarnation
   Wire wire_;
 };
 

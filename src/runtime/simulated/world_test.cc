@@ -99,7 +99,7 @@ struct Talk {
   int done = 0;
   int errors = 0;
 };
-task<void> talk(Environment& environment, Talk& talk, int rounds, size_t size) {
+task<void> echo_client(Environment& environment, Talk& talk, int rounds, size_t size) {
   for (int i = 0; i < rounds; ++i) {
     auto connection = co_await environment.network().connect(server_address, 3000);
     if (!connection) {
@@ -126,14 +126,14 @@ Result run_talk(uint64_t seed, double reset = 0) {
   Node& client = world.add_node("client", 2);
   world.boot(server, echo_server);
   Result result{};
-  world.boot(client, [&](Environment& environment) { return talk(environment, result.talk, 30, 3000); });
+  world.boot(client, [&](Environment& environment) { return echo_client(environment, result.talk, 30, 3000); });
   EXPECT_TRUE(world.run_until([&] { return !client.is_running(); }, 600 * second_us));
   result.hash = world.trace_hash();
   result.events = world.events();
   return result;
 }
 
-TEST(World, connections_carry_bytes_in_order_whatever_the_delays) {
+TEST(World, connections_preserve_byte_order_despite_delays) {
   for (uint64_t seed = 0; seed < 20; ++seed) {
     const Result result = run_talk(seed);
     EXPECT_EQ(result.talk.done, 30);
@@ -141,7 +141,7 @@ TEST(World, connections_carry_bytes_in_order_whatever_the_delays) {
   }
 }
 
-TEST(World, one_seed_gives_one_trace_and_another_seed_another) {
+TEST(World, trace_is_determined_by_seed) {
   for (uint64_t seed = 0; seed < 10; ++seed) {
     const Result first = run_talk(seed, 0.01);
     const Result again = run_talk(seed, 0.01);
@@ -226,7 +226,7 @@ TEST(World, a_large_write_waits_for_a_slow_reader) {
   EXPECT_EQ(got, size_t{1} << 20);
 }
 
-TEST(World, connecting_is_refused_times_out_or_finds_no_host) {
+TEST(World, connect_reports_refused_unreachable_and_timed_out) {
   World world(1);
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
@@ -244,7 +244,7 @@ TEST(World, connecting_is_refused_times_out_or_finds_no_host) {
   EXPECT_EQ(errors, (std::vector<int>{ECONNREFUSED, EHOSTUNREACH, ETIMEDOUT}));
 }
 
-TEST(World, a_partition_holds_bytes_back_until_it_heals) {
+TEST(World, network_partition_delays_bytes_until_healed) {
   World world(2);
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
@@ -262,7 +262,7 @@ TEST(World, a_partition_holds_bytes_back_until_it_heals) {
   EXPECT_GT(answered_us, 20 * second_us);
 }
 
-TEST(World, directions_heal_one_by_one) {
+TEST(World, directions_heal_independently) {
   World world(3);
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
@@ -341,12 +341,12 @@ TEST(World, after_a_crash_peers_see_a_reset_and_the_next_boot_serves_again) {
   }
 }
 
-// Its destructor would leave a mark if a crash ran it.
+// Counts destructor calls, to verify that a crash runs none.
 struct Mark {
-  int* made;
-  ~Mark() { ++*made; }
+  int* count;
+  ~Mark() { ++*count; }
 };
-TEST(World, a_crash_runs_no_destructor_and_nothing_of_the_dead_process) {
+TEST(World, crash_runs_no_destructors_or_pending_jobs) {
   World world(3);
   Node& node = world.add_node("node", 2);
   int destroyed = 0;
@@ -405,7 +405,7 @@ TEST(World, files_survive_a_kill_but_unsynced_ones_may_not_survive_a_crash) {
   EXPECT_LT(lost, 40);
 }
 
-TEST(World, disks_fail_as_they_are_told) {
+TEST(World, injects_configured_disk_faults) {
   World world(4);
   Node& node = world.add_node("node");
   world.boot(node, [&](Environment& environment) -> task<void> {
@@ -465,7 +465,7 @@ TEST(World, a_replaced_disk_is_empty) {
   }
 }
 
-TEST(World, knows_whose_code_runs) {
+TEST(World, tracks_current_node) {
   World world(10);
   std::vector<const Node*> running;
   for (const char* host : {"a", "b"}) {
@@ -479,7 +479,7 @@ TEST(World, knows_whose_code_runs) {
   EXPECT_EQ(world.current_node(), nullptr);
 }
 
-TEST(World, operations_on_files_finish_at_once_or_later) {
+TEST(World, file_operations_complete_inline_or_later) {
   World world(6);
   Node& node = world.add_node("node");
   int at_once = 0;
@@ -497,7 +497,7 @@ TEST(World, operations_on_files_finish_at_once_or_later) {
   EXPECT_GT(later_on, 20);
 }
 
-TEST(World, a_paused_node_stands_still_and_clocks_jump) {
+TEST(World, paused_node_stalls_and_wall_clock_can_jump) {
   World world(7);
   Node& node = world.add_node("node");
   std::vector<int64_t> ticks_us;
@@ -521,7 +521,7 @@ TEST(World, a_paused_node_stands_still_and_clocks_jump) {
   EXPECT_LT(wall_ms.back(), wall_ms.front());
 }
 
-TEST(World, files_go_out_over_connections) {
+TEST(World, sends_file_ranges_over_connections) {
   World world(8);
   Node& server = world.add_node("server");
   Node& client = world.add_node("client");
