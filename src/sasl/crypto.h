@@ -1,4 +1,5 @@
-// The few functions of OpenSSL's libcrypto that the mechanisms share. A failure of libcrypto itself is an assertion.
+// Wrappers for the OpenSSL libcrypto functions that the SASL mechanisms share. A libcrypto failure triggers an
+// assertion.
 #pragma once
 
 #include <optional>
@@ -16,10 +17,10 @@ enum class Digest : uint8_t { sha256, sha512 };
 [[nodiscard]] Bytes hmac(Digest digest, ByteView key, ByteView data);
 [[nodiscard]] Bytes pbkdf2(Digest digest, std::string_view password, ByteView salt, int32_t iterations);
 
-// Takes the same time whatever differs, except for the lengths.
+// The running time depends only on the lengths, not on the contents.
 [[nodiscard]] bool equal_in_constant_time(ByteView a, ByteView b);
 
-// Fit for secrets.
+// Cryptographically secure.
 [[nodiscard]] Bytes secure_random(size_t count);
 
 }  // namespace moldau::sasl

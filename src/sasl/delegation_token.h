@@ -1,5 +1,5 @@
-// The secret of a delegation token (KIP-48). It follows from the token's id and delegation.token.secret.key, so that no
-// node has to store it.
+// A delegation token's HMAC (KIP-48). It is derived from the token id and delegation.token.secret.key, so no node has
+// to store it.
 #pragma once
 
 #include <string>
@@ -14,7 +14,7 @@ namespace moldau::sasl {
   return hmac(Digest::sha512, as_bytes(secret_key), as_bytes(token_id));
 }
 
-// With which a client logs in: as the token's id, by SCRAM.
+// The token's SCRAM password. The username is the token id.
 [[nodiscard]] inline std::string token_password(std::string_view secret_key, std::string_view token_id) {
   return to_base64(token_hmac(secret_key, token_id));
 }

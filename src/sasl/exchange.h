@@ -1,8 +1,8 @@
-// SASL exchanges (RFC 4422), one object for each authentication: bytes in, bytes out, no I/O.
+// SASL exchanges (RFC 4422), one object per authentication: bytes in, bytes out, no I/O.
 //
-// A server calls step() with each message of the client until it gets an identity or a failure. A client calls step()
-// with an empty challenge first, and then with each answer of the server until it is done. The last answer is sent
-// unless it is empty.
+// A server calls step() with each client response until it gets an identity or a failure. A client calls step() with an
+// empty challenge first, and then with each server challenge until it is done. The final response is sent unless it is
+// empty.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +14,15 @@
 
 namespace moldau::sasl {
 
-// Who a client has proved to be.
+// A client's authenticated identity.
 struct Identity {
-  std::string user;                      // the name of its principal
-  std::optional<int64_t> expires_at_ms;  // when the credential ends, by the wall clock
-  bool is_by_token = false;              // by a delegation token (KIP-48)
+  std::string user;                      // principal name
+  std::optional<int64_t> expires_at_ms;  // credential expiry, in wall-clock time
+  bool is_by_token = false;              // authenticated with a delegation token (KIP-48)
   std::string token_id = {};
 };
 
-// Neither text may contain a secret, and `for_client` must not help a stranger to guess users.
+// Neither message may contain a secret, and `client_message` must not enable user enumeration.
 struct Failure {
   std::string for_client;
   std::string for_log;
@@ -37,19 +37,19 @@ class ServerExchange {
  public:
   virtual ~ServerExchange() = default;
   [[nodiscard]] virtual result<ServerStep, Failure> step(ByteView from_client) = 0;
-  // Whether step() may wait for a file or compute for milliseconds, so that it must not run on a shard.
+  // Whether step() may block on file I/O or compute for milliseconds, and so must not run on a shard.
   [[nodiscard]] virtual bool may_block() const { return false; }
 };
 
 struct ClientStep {
   Bytes answer;
-  bool is_done = false;  // the client is convinced of the server, and expects no further challenge
+  bool is_done = false;  // the exchange is complete, and the client expects no further challenge
 };
 
 class ClientExchange {
  public:
   virtual ~ClientExchange() = default;
-  // The error is a sentence for the user.
+  // The error is a user-facing message.
   [[nodiscard]] virtual result<ClientStep, std::string> step(ByteView challenge) = 0;
   [[nodiscard]] virtual bool may_block() const { return false; }
 };

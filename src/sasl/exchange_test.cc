@@ -1,4 +1,4 @@
-// Clients and servers of the password mechanisms, against each other.
+// Runs the SCRAM and PLAIN clients against their servers.
 #include <gmock/gmock.h>
 
 #include "sasl/plain.h"
@@ -9,7 +9,7 @@ namespace {
 
 using testing::HasSubstr;
 
-// Runs a whole exchange. The error is what the server logs, or what the client says of the server.
+// Runs a complete exchange. The error is the server's log message or the client's error.
 result<Identity, std::string> run(ClientExchange& client, ServerExchange& server) {
   Bytes challenge;
   std::optional<Identity> identity;
@@ -23,7 +23,8 @@ result<Identity, std::string> run(ClientExchange& client, ServerExchange& server
     if (said->is_done) break;
     challenge = std::move(answered->answer);
   }
-  return identity ? result<Identity, std::string>(*identity) : fail(std::string("the server wants more"));
+  return identity ? result<Identity, std::string>(*identity)
+                  : fail(std::string("the server did not complete the exchange"));
 }
 
 ScramServer::FindUser only(ScramMechanism mechanism, std::string_view user, std::string_view password,
@@ -40,7 +41,7 @@ ScramServer::FindUser only(ScramMechanism mechanism, std::string_view user, std:
 class Scram : public testing::TestWithParam<ScramMechanism> {};
 INSTANTIATE_TEST_SUITE_P(Both, Scram, testing::Values(ScramMechanism::sha256, ScramMechanism::sha512));
 
-TEST_P(Scram, the_right_password_proves_who_the_client_is) {
+TEST_P(Scram, correct_password_authenticates_the_client) {
   for (const std::string user : {"alice", "a,b=c", "günther"}) {
     ScramServer server(GetParam(), only(GetParam(), user, "pass word"), {"secret"});
     ScramClient client(GetParam(), user, "pass word");
@@ -66,7 +67,7 @@ TEST_P(Scram, a_wrong_password_and_an_unknown_user_look_the_same_to_the_client) 
   EXPECT_EQ(told[0], told[1]);
 }
 
-// A stranger who asks twice must not see the salt change, which no real user's does.
+// A real user's salt is stable, so a salt that changed between attempts would reveal an unknown user.
 TEST(ScramServer, an_unknown_user_keeps_its_salt) {
   const auto salt = [](const std::string& user) {
     ScramServer server(ScramMechanism::sha256, [](const auto&, bool) { return std::nullopt; }, {"secret"});
@@ -78,7 +79,7 @@ TEST(ScramServer, an_unknown_user_keeps_its_salt) {
   EXPECT_NE(salt("mallory"), salt("eve"));
 }
 
-TEST(ScramServer, takes_a_tokens_id_only_from_a_client_that_says_so) {
+TEST(ScramServer, token_id_requires_the_tokenauth_extension) {
   const auto find = [](const std::string& name, bool is_token) {
     auto user = only(ScramMechanism::sha256, "id", "hmac")(name, false);
     if (!is_token || !user) return std::optional<ScramUser>();
@@ -90,10 +91,10 @@ TEST(ScramServer, takes_a_tokens_id_only_from_a_client_that_says_so) {
   EXPECT_EQ(run(client, server)->user, "owner");
   ScramServer again(ScramMechanism::sha256, find, {"secret"});
   ScramClient plain(ScramMechanism::sha256, "id", "hmac");
-  EXPECT_THAT(run(plain, again).error(), HasSubstr("there is no user id"));
+  EXPECT_THAT(run(plain, again).error(), HasSubstr("unknown user id"));
 }
 
-TEST(ScramServer, refuses_what_is_no_scram) {
+TEST(ScramServer, rejects_malformed_messages) {
   const auto says = [](std::string_view first, std::string_view last) {
     ScramServer server(ScramMechanism::sha256, only(ScramMechanism::sha256, "u", "p"), {"secret"});
     const auto answer = server.step(as_bytes(first));
@@ -102,14 +103,14 @@ TEST(ScramServer, refuses_what_is_no_scram) {
     return end ? std::string("accepted") : end.error().for_log;
   };
   for (const auto* first : {"", "y,,n=u,r=a", "p=x,,n=u,r=a", "n,,n=u", "n,,n=,r=a", "n,,n=u,r=", "n,,r=a,n=u", "n,,,"})
-    EXPECT_EQ(says(first, ""), "the first message is malformed") << first;
-  EXPECT_EQ(says("n,a=root,n=u,r=a", ""), "the client asks to act for another user");
-  EXPECT_EQ(says("n,,n=u,r=a", "c=biws,r=a,p=AA=="), "the final message has another nonce");
-  EXPECT_EQ(says("n,,n=u,r=a", "c=biws,r=a"), "the final message is malformed");
+    EXPECT_EQ(says(first, ""), "malformed client-first message") << first;
+  EXPECT_EQ(says("n,a=root,n=u,r=a", ""), "the authorization id differs from the username");
+  EXPECT_EQ(says("n,,n=u,r=a", "c=biws,r=a,p=AA=="), "nonce mismatch in the client-final message");
+  EXPECT_EQ(says("n,,n=u,r=a", "c=biws,r=a"), "malformed client-final message");
   EXPECT_EQ(says(std::string(10'000, 'n'), ""), "the message is too long");
 }
 
-TEST(ScramClient, does_not_trust_a_server_that_lacks_the_keys) {
+TEST(ScramClient, rejects_invalid_server_signature_and_low_iteration_count) {
   ScramClient client(ScramMechanism::sha256, "u", "p");
   const std::string first(as_text(client.step({})->answer));
   const std::string nonce = first.substr(first.find("r=") + 2);
@@ -119,7 +120,7 @@ TEST(ScramClient, does_not_trust_a_server_that_lacks_the_keys) {
   ScramClient weak(ScramMechanism::sha256, "u", "p");
   const std::string again(as_text(weak.step({})->answer));
   EXPECT_THAT(weak.step(to_bytes("r=" + again.substr(again.find("r=") + 2) + "x,s=AAAA,i=1")).error(),
-              HasSubstr("asks for 1 SCRAM iterations"));
+              HasSubstr("requested 1 SCRAM iterations"));
 }
 
 TEST(Plain, checks_name_and_password) {

@@ -10,7 +10,7 @@
 namespace moldau::sasl {
 namespace {
 
-// The last messages begin with a set of security layers and the largest message for them (RFC 4752, section 3.1).
+// The final messages start with a security layer bit mask and a maximum buffer size (RFC 4752, section 3.1).
 constexpr std::byte no_security_layer{1};
 constexpr size_t layer_message_bytes = 4;
 
@@ -19,7 +19,7 @@ Failure gssapi_failure(std::string for_log) {
           std::move(for_log)};
 }
 
-// Where the library looks for keys and tickets. The texts must live as long as this.
+// Tells the library where to find keys and tickets. The strings must outlive this object.
 class CredentialStore {
  public:
   void add(const char* key, const char* value) { elements_[set_.count++] = {key, value}; }
@@ -100,12 +100,14 @@ class GssapiServer final : public ServerExchange {
     const auto choice = context_.unwrap(token);
     if (!choice) return fail(gssapi_failure(choice.error()));
     if (choice->size() < layer_message_bytes || choice->front() != no_security_layer)
-      return fail(gssapi_failure("the client wants Kerberos to protect the connection; Kafka has TLS for that"));
+      return fail(
+          gssapi_failure("the client requested a GSSAPI security layer, which is not supported; use TLS instead"));
     const auto principal = client_.text();
     if (!principal) return fail(gssapi_failure(principal.error()));
-    // The name for which the client wants to act follows, and is ignored as in Kafka.
+    // The rest is the authorization id, which is ignored, as in Kafka.
     auto user = acceptor_->names.short_name(*principal);
-    if (!user) return fail(gssapi_failure("principal " + *principal + " has no user name: " + user.error()));
+    if (!user)
+      return fail(gssapi_failure("principal " + *principal + " cannot be mapped to a user name: " + user.error()));
     return ServerStep{{}, Identity{.user = std::move(*user), .expires_at_ms = std::nullopt}};
   }
 
@@ -141,7 +143,7 @@ class GssapiClient final : public ClientExchange {
  private:
   enum class State { begins, establishes, established, chosen };
 
-  // Later connections find the tickets in the memory of the process.
+  // With a keytab, tickets go into an in-memory cache that later connections reuse.
   result<void, std::string> log_in() {
     if (!gss().problem.empty()) return fail(std::string(gss().problem));
     const std::string cache =
@@ -150,9 +152,9 @@ class GssapiClient final : public ClientExchange {
     if (!login_.keytab.empty()) store.add("client_keytab", login_.keytab.c_str());
     if (!cache.empty()) store.add("ccache", cache.c_str());
     if (auto acquired = acquire(credential_, login_.principal, GSS_C_INITIATE, store); !acquired)
-      return fail("Kerberos has no ticket for this client: " + acquired.error());
+      return fail("Kerberos login failed for this client: " + acquired.error());
     if (auto imported = target_.import(server_, host_based_service_name()); !imported)
-      return fail("'" + server_ + "' is not the name of a Kerberos service: " + imported.error());
+      return fail("'" + server_ + "' is not a valid Kerberos service name: " + imported.error());
     return {};
   }
 
@@ -164,16 +166,17 @@ class GssapiClient final : public ClientExchange {
         gss().init_sec_context(&minor, credential_.get(), context_.address(), target_.get(), krb5_mechanism(),
                                GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG | GSS_C_INTEG_FLAG, 0, GSS_C_NO_CHANNEL_BINDINGS,
                                challenge.empty() ? GSS_C_NO_BUFFER : &input, nullptr, answer.get(), nullptr, nullptr);
-    if (GSS_ERROR(major)) return fail("Kerberos refuses to log in to " + server_ + ": " + gss_reason(major, minor));
+    if (GSS_ERROR(major))
+      return fail("Kerberos authentication failed for service " + server_ + ": " + gss_reason(major, minor));
     if (major == GSS_S_COMPLETE) state_ = State::established;
     return ClientStep{.answer = to_bytes(answer.bytes()), .is_done = false};
   }
 
   result<ClientStep, std::string> choose_layer(ByteView challenge) {
     const auto offer = context_.unwrap(challenge);
-    if (!offer) return fail("the server's last message is wrong: " + offer.error());
+    if (!offer) return fail("invalid final GSSAPI message from the server: " + offer.error());
     if (offer->size() != layer_message_bytes || (offer->front() & no_security_layer) == std::byte{0})
-      return fail(std::string("the server insists on protecting the connection by Kerberos; Kafka has TLS for that"));
+      return fail(std::string("the server requires a GSSAPI security layer, which is not supported; use TLS instead"));
     MOLDAU_TRY(auto choice, context_.wrap(std::array{no_security_layer, std::byte{0}, std::byte{0}, std::byte{0}}));
     state_ = State::chosen;
     return ClientStep{.answer = std::move(choice), .is_done = false};
@@ -215,8 +218,8 @@ result<std::shared_ptr<const GssapiAcceptor>, std::string> make_gssapi_acceptor(
   const auto acceptor = std::make_shared<Acceptor>(std::move(*names));
   CredentialStore store;
   store.add("keytab", login.keytab.c_str());
-  // Whoever repeats another's first message cannot go on without the key of its ticket, so nothing needs to be noted on
-  // disk for each login.
+  // No replay cache is needed, which saves a disk write per authentication: an attacker who replays the first message
+  // cannot complete the exchange without the ticket's session key.
   store.add("rcache", "none:");
   if (auto acquired = acquire(acceptor->key, login.principal, GSS_C_ACCEPT, store); !acquired)
     return fail("keyTab " + login.keytab + " cannot be used for " +

@@ -1,8 +1,8 @@
-// GSSAPI (RFC 4752) with Kerberos, as Kafka uses it: it proves who both sides are. The connection is protected by TLS
-// or not at all, never by Kerberos.
+// SASL GSSAPI (RFC 4752) with Kerberos. As in Kafka, it is used only for mutual authentication. No security layer is
+// negotiated: only TLS can protect the connection.
 //
-// Both sides read files, and a client asks the KDC: step() may block. krb5.conf is the system's, or the one that the
-// variable KRB5_CONFIG names.
+// step() may block, because both sides read files and the client contacts the KDC. Uses the system's krb5.conf, unless
+// KRB5_CONFIG is set.
 #pragma once
 
 #include <memory>
@@ -20,20 +20,20 @@ inline constexpr std::string_view gssapi_mechanism = "GSSAPI";
 // The options of Krb5LoginModule in sasl.jaas.config.
 struct KerberosLogin {
   std::string principal;     // "kafka/host.example.com@REALM"; empty: any in the keytab, or the ticket cache's
-  std::string keytab;        // a path; empty: the client has a ticket cache
-  std::string ticket_cache;  // likewise; empty: the user's
+  std::string keytab;        // a path; empty: the client uses a ticket cache
+  std::string ticket_cache;  // a path; empty: the user's default cache
 };
 struct LoginModule;
 // The error names the option that is missing.
 [[nodiscard]] result<KerberosLogin, std::string> read_kerberos_login(const LoginModule& module, bool is_server);
 
-// A node's key. One serves all its connections.
+// A node's acceptor credential, shared by all its connections.
 class GssapiAcceptor {
  public:
   virtual ~GssapiAcceptor() = default;
   [[nodiscard]] virtual std::unique_ptr<ServerExchange> begin() const = 0;
 };
-// `rules` are those of sasl.kerberos.principal.to.local.rules. Reads the keytab; errors name what to change.
+// `rules` comes from sasl.kerberos.principal.to.local.rules. Reads the keytab; errors identify the setting to fix.
 [[nodiscard]] result<std::shared_ptr<const GssapiAcceptor>, std::string> make_gssapi_acceptor(
     const KerberosLogin& login, const std::vector<std::string>& rules);
 

@@ -14,7 +14,7 @@ void find_function(void* library, const char* name, Function& function, std::str
   if (function == nullptr) problem = std::string("the Kerberos library has no function ") + name;
 }
 
-// The realm that krb5.conf gives to names without one. Empty if there is none.
+// The default realm from krb5.conf; empty if there is none.
 std::string read_default_realm(std::string& problem) {
   void* library = dlopen("libkrb5.so.3", RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr) return {};

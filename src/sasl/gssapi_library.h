@@ -1,6 +1,7 @@
-// The system's Kerberos library, loaded when the first configuration names GSSAPI: other nodes start sooner without it.
+// The system's Kerberos library, loaded lazily when GSSAPI is first configured, so that nodes that do not use it start
+// faster.
 //
-// The types are those of MIT's headers; the functions are reached through `gss().name`.
+// The types come from the MIT Kerberos headers; the functions are called through `gss().name`.
 #pragma once
 
 #include <gssapi/gssapi.h>
@@ -26,22 +27,22 @@ struct GssapiLibrary {
   decltype(&gss_release_name) release_name = nullptr;
   decltype(&gss_unwrap) unwrap = nullptr;
   decltype(&gss_wrap) wrap = nullptr;
-  std::string default_realm;  // of krb5.conf; may be empty
-  std::string problem;        // why it cannot be used; empty: it can
+  std::string default_realm;  // from krb5.conf; may be empty
+  std::string problem;        // why the library is unusable; empty if it loaded
 };
 
-// Call `gssapi_problem` before anything else. The first call reads files.
+// Check `load_error` before calling any function. The first call loads the library and reads files.
 [[nodiscard]] const GssapiLibrary& gss();
 
-// What went wrong, in the library's words.
+// Returns the library's message for a status code pair.
 [[nodiscard]] std::string gss_reason(OM_uint32 major, OM_uint32 minor);
 
-// Standard names of GSSAPI. The library has them as variables, which cannot be had without linking it.
+// Standard GSSAPI OIDs. The library exports them as variables, which would require linking against it.
 [[nodiscard]] gss_OID krb5_mechanism();
 [[nodiscard]] gss_OID krb5_principal_name();
 [[nodiscard]] gss_OID host_based_service_name();
 
-// Owners of what the library hands out.
+// RAII wrappers for objects that the library allocates.
 class GssBuffer {
  public:
   GssBuffer() = default;
@@ -84,7 +85,7 @@ class GssCredential {
   gss_cred_id_t credential_ = nullptr;
 };
 
-// A connection's half of an authentication.
+// One side's GSS security context.
 class GssContext {
  public:
   GssContext() = default;
@@ -92,7 +93,7 @@ class GssContext {
   GssContext& operator=(const GssContext&) = delete;
   ~GssContext();
   [[nodiscard]] gss_ctx_id_t* address() { return &context_; }
-  // Protects a message against change, but does not hide it.
+  // Provides integrity protection, but not confidentiality.
   [[nodiscard]] result<Bytes, std::string> wrap(ByteView message);
   [[nodiscard]] result<Bytes, std::string> unwrap(ByteView message);
 

@@ -1,4 +1,4 @@
-// These tests run a KDC of their own (tests/programs/kdc), with a port chosen by the kernel.
+// These tests run their own KDC (tests/programs/kdc) on an ephemeral port.
 #include "sasl/gssapi.h"
 
 #include <gtest/gtest.h>
@@ -20,7 +20,7 @@ extern "C" const char* __lsan_default_suppressions() { return "leak:libkrb5.so";
 namespace moldau::sasl {
 namespace {
 
-// The socket stays open, so that the kernel gives the port to nobody else. The KDC can still listen on it.
+// The socket stays open, so that the kernel does not reassign the port. The KDC can still listen on it.
 int reserve_port() {
   const int socket_fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const int on = 1;
@@ -58,7 +58,7 @@ struct Gssapi : testing::Test {
     return {.principal = principal, .keytab = folder + "/" + keytab + ".keytab", .ticket_cache = {}};
   }
 
-  // Lets both sides talk until the server knows the client, or one of them refuses.
+  // Runs the exchange until the client is authenticated or either side fails.
   static result<Identity, std::string> talk(ServerExchange& server, ClientExchange& client) {
     ServerStep answer;
     for (int messages = 0; messages < 10; ++messages) {
@@ -69,11 +69,11 @@ struct Gssapi : testing::Test {
       if (!next) return fail("server: " + next.error().for_log);
       answer = std::move(*next);
     }
-    return fail(std::string("they talk forever"));
+    return fail(std::string("the exchange did not terminate"));
   }
 };
 
-TEST_F(Gssapi, proves_who_the_client_is) {
+TEST_F(Gssapi, authenticates_the_client) {
   const auto acceptor = make_gssapi_acceptor(login("kafka/localhost", "kafka.localhost"), {"DEFAULT"});
   ASSERT_TRUE(acceptor) << acceptor.error();
   for (int time = 0; time < 2; ++time) {
@@ -85,7 +85,7 @@ TEST_F(Gssapi, proves_who_the_client_is) {
   }
 }
 
-TEST_F(Gssapi, names_users_by_the_rules) {
+TEST_F(Gssapi, applies_principal_to_local_rules) {
   const auto acceptor =
       make_gssapi_acceptor(login("", "kafka.localhost"), {"RULE:[2:$1-$2]/U", "RULE:[1:$1](bob)", "DEFAULT"});
   ASSERT_TRUE(acceptor) << acceptor.error();
@@ -97,11 +97,11 @@ TEST_F(Gssapi, names_users_by_the_rules) {
   const auto strict = make_gssapi_acceptor(login("", "kafka.localhost"), {"RULE:[1:$1](bob)"});
   const auto alice = make_gssapi_client(login("alice", "alice"), "kafka", "localhost");
   EXPECT_EQ(talk(*(*strict)->begin(), *alice).error(),
-            "server: principal alice@MOLDAU.TEST has no user name: no rule of sasl.kerberos.principal.to.local.rules "
-            "applies to it");
+            "server: principal alice@MOLDAU.TEST cannot be mapped to a user name: no rule in "
+            "sasl.kerberos.principal.to.local.rules matches");
 }
 
-TEST_F(Gssapi, refuses_other_keys_and_garbage) {
+TEST_F(Gssapi, rejects_wrong_keys_and_garbage) {
   const auto acceptor = make_gssapi_acceptor(login("kafka/localhost", "kafka.localhost"), {"DEFAULT"});
   ASSERT_TRUE(acceptor) << acceptor.error();
   const auto client = make_gssapi_client(login("alice", "alice"), "kafka", "other");
@@ -115,13 +115,13 @@ TEST_F(Gssapi, refuses_other_keys_and_garbage) {
   EXPECT_TRUE(stranger->step({}).error().starts_with("Kerberos"));
 }
 
-TEST_F(Gssapi, needs_the_key_of_its_principal) {
+TEST_F(Gssapi, acceptor_requires_a_keytab_entry_for_its_principal) {
   EXPECT_TRUE(make_gssapi_acceptor(login("kafka/localhost", "missing"), {"DEFAULT"}).error().starts_with("keyTab /"));
   EXPECT_TRUE(make_gssapi_acceptor(login("kafka/third", "alice"), {"DEFAULT"}).error().contains("kafka/third"));
   EXPECT_TRUE(make_gssapi_acceptor(login("", "alice"), {"x"}).error().starts_with("sasl.kerberos.principal"));
 }
 
-TEST(KerberosLogin, is_read_from_the_options_of_java) {
+TEST(KerberosLogin, is_read_from_jaas_options) {
   const auto read = [](const std::string& options, bool is_server) {
     return read_kerberos_login(
         *parse_jaas_config("com.sun.security.auth.module.Krb5LoginModule required " + options + ";"), is_server);

@@ -8,7 +8,7 @@
 namespace moldau::sasl {
 namespace {
 
-enum class JaasTokenKind { end, word, other };  // a quoted text is a word too
+enum class JaasTokenKind { end, word, other };  // a quoted string also counts as a word
 
 struct JaasToken {
   JaasTokenKind kind = JaasTokenKind::end;
@@ -21,7 +21,7 @@ struct JaasToken {
 
 bool is_octal(char c) { return c >= '0' && c <= '7'; }
 
-// Java lets no word begin with a digit, a dot or a minus: it reads a number there, which is never a valid value.
+// In Java a word cannot start with a digit, dot or minus sign: these start a number, which is never a valid value.
 bool may_begin_word(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '$' ||
          static_cast<unsigned char>(c) >= 0x80;
@@ -60,7 +60,7 @@ class JaasTokenizer {
       } else if (text_.substr(at_).starts_with("/*")) {
         const auto end = text_.find("*/", at_ + 2);
         at_ = end == std::string_view::npos ? text_.size() : end + 2;
-      } else if (text_[at_] == '/') {  // one is enough
+      } else if (text_[at_] == '/') {  // a single slash starts a line comment
         while (!at_end() && !at_line_end()) ++at_;
       } else {
         return;
@@ -68,7 +68,7 @@ class JaasTokenizer {
     }
   }
 
-  // Ends at the same quote, or with the line.
+  // Ends at the matching quote or at the end of the line.
   std::string quoted() {
     std::string word;
     const char quote = text_[at_++];
@@ -94,7 +94,7 @@ class JaasTokenizer {
     word.push_back(named == std::string_view::npos ? c : characters[named]);
   }
 
-  // Up to \377, a character of ISO 8859-1.
+  // An ISO 8859-1 character, up to \377.
   void append_octal(std::string& word) {
     const std::size_t digits = text_[at_] <= '3' ? 3 : 2;
     unsigned code = 0;
@@ -118,13 +118,14 @@ std::optional<ControlFlag> control_flag(std::string_view word) {
 }
 
 std::unexpected<std::string> expected_at(const JaasToken& token, std::string_view what) {
-  const auto place = token.kind == JaasTokenKind::end ? "its end" : "character " + std::to_string(token.begins_at + 1);
+  const auto place =
+      token.kind == JaasTokenKind::end ? "end of input" : "character " + std::to_string(token.begins_at + 1);
   return fail("expected " + std::string(what) + " at " + place +
-              "; write: LOGIN_MODULE required NAME=\"VALUE\" NAME=\"VALUE\";");
+              "; syntax: LOGIN_MODULE required NAME=\"VALUE\" NAME=\"VALUE\";");
 }
 
 result<LoginModule, std::string> parse_login_module(JaasToken name, JaasTokenizer& tokens) {
-  if (name.kind != JaasTokenKind::word) return expected_at(name, "the name of a login module");
+  if (name.kind != JaasTokenKind::word) return expected_at(name, "a login module name");
   LoginModule module{.name = std::move(name.word)};
 
   const auto flag = tokens.next();
@@ -169,7 +170,7 @@ result<std::vector<LoginModule>, std::string> parse_login_modules(std::string_vi
 
 result<LoginModule, std::string> parse_jaas_config(std::string_view text) {
   MOLDAU_TRY(auto modules, parse_login_modules(text));
-  if (modules.size() > 1) return fail("has " + std::to_string(modules.size()) + " login modules; keep one");
+  if (modules.size() > 1) return fail("has " + std::to_string(modules.size()) + " login modules; only one is allowed");
   return std::move(modules.front());
 }
 

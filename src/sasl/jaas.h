@@ -1,8 +1,8 @@
-// The value of sasl.jaas.config: which login module a mechanism uses, and with which options.
+// Parses sasl.jaas.config (KIP-85), which specifies a mechanism's login module and its options.
 //
 //   org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret";
 //
-// Words, quotes, escapes and comments are those of Java's StreamTokenizer, with which Kafka reads it.
+// Words, quotes, escapes and comments follow Java's StreamTokenizer, which Kafka uses to parse it.
 #pragma once
 
 #include <map>
@@ -18,19 +18,19 @@ namespace moldau::sasl {
 enum class ControlFlag { required, requisite, sufficient, optional };
 
 struct LoginModule {
-  std::string name;  // of a Java class
+  std::string name;  // Java class name
   ControlFlag control_flag = ControlFlag::required;
   std::map<std::string, std::string, std::less<>> options;  // may hold secrets
 
   [[nodiscard]] std::optional<std::string_view> option(std::string_view key) const;
-  // "org.apache.kafka.common.security.plain.PlainLoginModule" is a "PlainLoginModule".
+  // Compares the simple class name, such as "PlainLoginModule", ignoring the package.
   [[nodiscard]] bool is(std::string_view class_name) const;
 };
 
-// All modules, at least one. The error is a sentence that quotes nothing of `text`, because any part may be a secret.
+// Parses one or more modules. Errors never quote `text`, because any part of it may be a secret.
 [[nodiscard]] result<std::vector<LoginModule>, std::string> parse_login_modules(std::string_view text);
 
-// The only module: Kafka takes no more than one from sasl.jaas.config.
+// Parses exactly one module, as Kafka requires for sasl.jaas.config.
 [[nodiscard]] result<LoginModule, std::string> parse_jaas_config(std::string_view text);
 
 }  // namespace moldau::sasl

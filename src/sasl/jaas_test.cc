@@ -12,7 +12,7 @@ namespace {
 
 std::string jaas_of_hex(std::string_view hex) { return std::string(as_text(from_hex(hex))); }
 
-TEST(Jaas, names_module_flag_and_options) {
+TEST(Jaas, parses_module_flag_and_options) {
   const auto module = parse_jaas_config(
       "org.apache.kafka.common.security.plain.PlainLoginModule Requisite username=\"alice\" user_bob='b o b';");
   ASSERT_TRUE(module) << module.error();
@@ -25,7 +25,7 @@ TEST(Jaas, names_module_flag_and_options) {
   EXPECT_EQ(module->option("password"), std::nullopt);
 }
 
-TEST(Jaas, is_read_as_kafka_reads_it) {
+TEST(Jaas, parsing_matches_kafka) {
   std::ifstream file(MOLDAU_SOURCE_DIR "/src/sasl/testdata/jaas.txt");
   ASSERT_TRUE(file);
   int cases = 0;
@@ -58,10 +58,10 @@ TEST(Jaas, may_list_several_modules) {
   EXPECT_EQ(modules->back().control_flag, ControlFlag::optional);
 }
 
-TEST(Jaas, error_says_where_but_quotes_nothing) {
+TEST(Jaas, error_has_position_but_does_not_quote_input) {
   const auto read = parse_jaas_config("Module required password=half secret;");
   ASSERT_FALSE(read);
-  EXPECT_TRUE(read.error().starts_with("expected `=` at character 37; write: ")) << read.error();
+  EXPECT_TRUE(read.error().starts_with("expected `=` at character 37; syntax: ")) << read.error();
   EXPECT_EQ(read.error().find("secret"), std::string::npos);
 }
 

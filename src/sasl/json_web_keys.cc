@@ -45,7 +45,7 @@ const Curve* find_curve(std::string_view name) {
   return found == curves.end() ? nullptr : found;
 }
 
-// RFC 7518, section 3.3; jose4j, with which Kafka verifies, refuses shorter ones too.
+// RFC 7518, section 3.3. jose4j, which Kafka uses, also rejects shorter keys.
 constexpr int min_rsa_bits = 2048;
 
 using BigNumber = std::unique_ptr<BIGNUM, OpensslFree<BN_free>>;
@@ -69,7 +69,7 @@ std::shared_ptr<void> public_key(const char* type, OSSL_PARAM_BLD* builder) {
   return {key, [](void* owned) { EVP_PKEY_free(static_cast<EVP_PKEY*>(owned)); }};
 }
 
-// Tokens hold the two numbers of a signature side by side (RFC 7518, section 3.4); OpenSSL wants them in DER.
+// JWS encodes an ECDSA signature as R and S concatenated (RFC 7518, section 3.4); OpenSSL expects DER.
 std::optional<std::vector<unsigned char>> ecdsa_der(ByteView signature, std::string_view curve) {
   const std::size_t half = find_curve(curve)->coordinate_bytes;
   if (signature.size() != 2 * half) return std::nullopt;
@@ -105,7 +105,7 @@ bool JsonWebKey::suits(const SignatureAlgorithm& algorithm) const {
 bool JsonWebKey::verifies(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const {
   MOLDAU_ASSERT(suits(algorithm));
   const std::unique_ptr<EVP_MD_CTX, OpensslFree<EVP_MD_CTX_free>> context(EVP_MD_CTX_new());
-  EVP_PKEY_CTX* options = nullptr;  // belongs to `context`
+  EVP_PKEY_CTX* options = nullptr;  // owned by `context`
   if (!context || EVP_DigestVerifyInit_ex(context.get(), &options, algorithm.digest, nullptr, nullptr,
                                           static_cast<EVP_PKEY*>(key_.get()), nullptr) <= 0)
     return false;
@@ -124,7 +124,7 @@ bool JsonWebKey::verifies(const SignatureAlgorithm& algorithm, ByteView message,
 
 class JsonWebKeyReader {
  public:
-  // Nothing if the key is of another type, for another use, or too short.
+  // Returns nullopt if the key has an unsupported type, is not for signatures, or is too short.
   static std::optional<JsonWebKey> read(const boost::json::object& json) {
     const auto use = text_member(json, "use");
     if (!use.empty() && use != "sig") return std::nullopt;
@@ -162,7 +162,7 @@ class JsonWebKeyReader {
     const auto y = from_base64url(text_member(json, "y"));
     if (!curve || !x || !y || x->size() != curve->coordinate_bytes || y->size() != curve->coordinate_bytes)
       return nullptr;
-    std::vector<std::byte> point{std::byte{4}};  // neither coordinate is compressed
+    std::vector<std::byte> point{std::byte{4}};  // uncompressed point format
     point.insert(point.end(), x->begin(), x->end());
     point.insert(point.end(), y->begin(), y->end());
     const ParameterBuilder builder(OSSL_PARAM_BLD_new());
@@ -180,13 +180,13 @@ result<JsonWebKeys, std::string> parse_json_web_keys(std::string_view json) {
   const auto* object = document.if_object();
   const auto* member = object ? object->if_contains("keys") : nullptr;
   const auto* listed = member ? member->if_array() : nullptr;
-  if (!listed) return fail(std::string("is not a JSON Web Key Set, which has an array `keys`"));
+  if (!listed) return fail(std::string("is not a JSON Web Key Set: it has no `keys` array"));
   JsonWebKeys keys;
   for (const auto& entry : *listed)
     if (const auto* description = entry.if_object())
       if (auto key = JsonWebKeyReader::read(*description)) keys.push_back(std::move(*key));
   if (keys.empty())
-    return fail(std::string("has no key that verifies signatures: RSA of at least 2048 bits, or P-256, P-384, P-521"));
+    return fail(std::string("has no usable signature key (RSA of at least 2048 bits, P-256, P-384 or P-521)"));
   return keys;
 }
 

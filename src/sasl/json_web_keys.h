@@ -1,7 +1,7 @@
-// The public keys with which an identity provider signs its tokens: a JSON Web Key Set (RFC 7517).
+// A JSON Web Key Set (JWKS, RFC 7517): the public keys that verify an identity provider's tokens.
 //
-// Immutable, so that every shard may use it. Only RSA and elliptic curves: whoever verifies with a shared secret could
-// also sign.
+// Immutable, so any shard may use it. Only RSA and elliptic curve keys are supported, because a verifier with a
+// symmetric key could also forge tokens.
 #pragma once
 
 #include <memory>
@@ -15,7 +15,7 @@
 
 namespace moldau::sasl {
 
-// How a token is signed: the `alg` of its header (RFC 7518).
+// A token's signature algorithm: its `alg` header (RFC 7518).
 enum class SignatureScheme { rsa_pkcs1, rsa_pss, ecdsa };
 struct SignatureAlgorithm {
   std::string_view name;
@@ -23,27 +23,27 @@ struct SignatureAlgorithm {
   const char* digest;
   std::string_view curve;  // for ecdsa
 };
-// Null for `none`, for shared secrets, and for what nobody knows.
+// Null for `none`, HMAC algorithms and unknown names.
 [[nodiscard]] const SignatureAlgorithm* find_signature_algorithm(std::string_view name);
 
 class JsonWebKey {
  public:
   [[nodiscard]] const std::optional<std::string>& id() const { return id_; }
   [[nodiscard]] bool suits(const SignatureAlgorithm& algorithm) const;
-  // `algorithm` must suit the key.
+  // The key must support `algorithm`.
   [[nodiscard]] bool verifies(const SignatureAlgorithm& algorithm, ByteView message, ByteView signature) const;
 
  private:
   friend class JsonWebKeyReader;
   std::optional<std::string> id_;
-  std::string only_algorithm_;  // empty: any that fits its type
+  std::string only_algorithm_;  // empty: any algorithm for this key type
   std::string curve_;           // empty: an RSA key
   std::shared_ptr<void> key_;   // OpenSSL's EVP_PKEY
 };
 
 using JsonWebKeys = std::vector<JsonWebKey>;
 
-// Leaves out keys that cannot verify tokens. The error is a sentence without a subject: "is not JSON".
+// Skips keys that cannot verify tokens. The error is a message without its subject, such as "is not JSON".
 [[nodiscard]] result<JsonWebKeys, std::string> parse_json_web_keys(std::string_view json);
 
 }  // namespace moldau::sasl

@@ -16,7 +16,7 @@ namespace {
 
 std::unexpected<JwtError> refuse(std::string reason) { return fail(JwtError{std::move(reason), std::nullopt}); }
 
-// Foreign text for a log line.
+// Truncates and sanitizes an untrusted string for logging.
 std::string quoted_claim(std::string_view text) {
   constexpr std::size_t longest = 100;
   return "'" + printable(text.substr(0, longest)) + (text.size() > longest ? "...'" : "'");
@@ -39,7 +39,8 @@ std::optional<std::string_view> text_claim(const boost::json::object& claims, st
   return text_of(value->get_string());
 }
 
-// Seconds since 1970, perhaps with a fraction. Nothing if the claim is missing or no such number.
+// Converts a NumericDate (possibly fractional seconds since the epoch). Returns nullopt if the claim is missing or
+// invalid.
 std::optional<int64_t> time_claim_ms(const boost::json::object& claims, std::string_view name) {
   constexpr double latest_seconds = 1e12;  // far beyond any clock, and safe to multiply
   const auto* value = claims.if_contains(name);
@@ -60,7 +61,7 @@ bool names_one_of(const boost::json::object& claims, std::string_view name, cons
 
 bool is_blank_text(std::string_view text) { return text.find_first_not_of(" \t\r\n") == std::string_view::npos; }
 
-// The scope may be missing; otherwise it is a text or a list of different ones.
+// The scope is optional. A string must not be blank, and an array must contain distinct, non-blank strings.
 bool has_valid_scope(const boost::json::object& claims, std::string_view name) {
   const auto* value = claims.if_contains(name);
   if (!value) return true;
@@ -78,29 +79,29 @@ bool has_valid_scope(const boost::json::object& claims, std::string_view name) {
 result<void, JwtError> check_times(const boost::json::object& claims, const JwtRules& rules, int64_t now_ms) {
   const auto expires = time_claim_ms(claims, "exp");
   const auto issued = time_claim_ms(claims, "iat");
-  if (!expires) return refuse("it has no expiration time (exp)");
-  if (!issued) return refuse("it does not say when it was issued (iat)");
-  if (now_ms - rules.clock_skew_ms >= *expires) return refuse("it expired at " + instant_text(*expires));
-  if (*expires < *issued) return refuse("it expires (exp) before it was issued (iat)");
+  if (!expires) return refuse("missing or invalid exp claim");
+  if (!issued) return refuse("missing or invalid iat claim");
+  if (now_ms - rules.clock_skew_ms >= *expires) return refuse("expired at " + instant_text(*expires));
+  if (*expires < *issued) return refuse("exp claim is earlier than iat");
   if (!claims.contains("nbf")) return {};
   const auto begins = time_claim_ms(claims, "nbf");
-  if (!begins) return refuse("its begin (nbf) is not a time");
-  if (*expires < *begins) return refuse("it expires (exp) before it begins (nbf)");
-  if (now_ms + rules.clock_skew_ms < *begins) return refuse("it is not valid before " + instant_text(*begins));
+  if (!begins) return refuse("invalid nbf claim");
+  if (*expires < *begins) return refuse("exp claim is earlier than nbf");
+  if (now_ms + rules.clock_skew_ms < *begins) return refuse("not valid before " + instant_text(*begins));
   return {};
 }
 
 result<VerifiedJwt, JwtError> check_claims(const boost::json::object& claims, const JwtRules& rules, int64_t now_ms) {
   MOLDAU_CHECK(check_times(claims, rules, now_ms));
   if (rules.expected_issuer && text_claim(claims, "iss") != *rules.expected_issuer)
-    return refuse("its issuer (iss) is " + quoted_claim(text_claim(claims, "iss").value_or("")) +
-                  ", not sasl.oauthbearer.expected.issuer");
+    return refuse("issuer (iss) " + quoted_claim(text_claim(claims, "iss").value_or("")) +
+                  " does not match sasl.oauthbearer.expected.issuer");
   if (!rules.expected_audiences.empty() && !names_one_of(claims, "aud", rules.expected_audiences))
-    return refuse("its audience (aud) names none of sasl.oauthbearer.expected.audience");
+    return refuse("audience (aud) does not match sasl.oauthbearer.expected.audience");
   if (!has_valid_scope(claims, rules.scope_claim))
-    return refuse("its scope, the claim " + quoted_claim(rules.scope_claim) + ", is empty or names one twice");
+    return refuse("scope claim " + quoted_claim(rules.scope_claim) + " has an empty or duplicate value");
   auto subject = text_claim(claims, rules.subject_claim).value_or("");
-  if (is_blank_text(subject)) return refuse("it names no user in the claim " + quoted_claim(rules.subject_claim));
+  if (is_blank_text(subject)) return refuse("missing or empty subject claim " + quoted_claim(rules.subject_claim));
   subject.remove_prefix(subject.find_first_not_of(" \t\r\n"));
   subject = subject.substr(0, subject.find_last_not_of(" \t\r\n") + 1);
   return VerifiedJwt{std::string(subject), *time_claim_ms(claims, "exp")};
@@ -113,17 +114,17 @@ result<VerifiedJwt, JwtError> verify_jwt(std::string_view token, const JsonWebKe
   const auto header_end = token.find('.');
   const auto claims_end = token.find('.', header_end + 1);
   if (header_end == std::string_view::npos || claims_end == std::string_view::npos)
-    return refuse("it is not a JSON Web Token: it lacks a header, claims or a signature");
+    return refuse("malformed JWT: missing header, claims or signature");
   const auto header = decoded_object(token.substr(0, header_end));
   const auto signature = from_base64url(token.substr(claims_end + 1));
-  if (!header || !signature) return refuse("it is not a JSON Web Token: its header or signature cannot be read");
-  if (header->contains("crit")) return refuse("its header has extensions (crit) that are not known");
+  if (!header || !signature) return refuse("malformed JWT: cannot decode the header or signature");
+  if (header->contains("crit")) return refuse("unsupported critical header extensions (crit)");
 
   const auto algorithm_name = text_claim(*header, "alg").value_or("");
   const auto* algorithm = find_signature_algorithm(algorithm_name);
   if (!algorithm)
-    return refuse("its signature algorithm " + quoted_claim(algorithm_name) +
-                  " is none of RS, PS, ES with 256, 384, 512");
+    return refuse("unsupported signature algorithm " + quoted_claim(algorithm_name) +
+                  "; expected RS, PS or ES with 256, 384 or 512");
   const auto key_id = text_claim(*header, "kid");
   bool is_key_known = false;
   const bool is_signed = std::ranges::any_of(keys, [&](const JsonWebKey& key) {
@@ -132,11 +133,11 @@ result<VerifiedJwt, JwtError> verify_jwt(std::string_view token, const JsonWebKe
     return key.verifies(*algorithm, as_bytes(token.substr(0, claims_end)), *signature);
   });
   if (!is_key_known && key_id)
-    return fail(JwtError{"the identity provider has no key " + quoted_claim(*key_id), std::string(*key_id)});
-  if (!is_signed) return refuse("its signature is wrong");
+    return fail(JwtError{"the JWKS has no key with id " + quoted_claim(*key_id), std::string(*key_id)});
+  if (!is_signed) return refuse("invalid signature");
 
   const auto claims = decoded_object(token.substr(header_end + 1, claims_end - header_end - 1));
-  if (!claims) return refuse("its claims cannot be read");
+  if (!claims) return refuse("malformed JWT: cannot decode the claims");
   return check_claims(*claims, rules, now_ms);
 }
 

@@ -1,6 +1,7 @@
-// Verifies a JSON Web Token (RFC 7519) with an identity provider's keys, by the rules of Kafka's BrokerJwtValidator.
+// Verifies a JSON Web Token (RFC 7519) against an identity provider's keys, following Kafka's BrokerJwtValidator.
 //
-// It must be signed with one of the keys, never with a shared secret or not at all, and must have `exp` and `iat`.
+// The token must be signed with one of the keys and have `exp` and `iat` claims. Unsigned and HMAC-signed tokens are
+// rejected.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +15,11 @@
 
 namespace moldau::sasl {
 
-// From the keys sasl.oauthbearer.*.
+// From the sasl.oauthbearer.* configs.
 struct JwtRules {
-  std::optional<std::string> expected_issuer;   // empty: any, if allow.unverified.issuer permits that
-  std::vector<std::string> expected_audiences;  // one is enough; empty: any, likewise
-  std::string subject_claim = "sub";            // names the user
+  std::optional<std::string> expected_issuer;   // null: any (allow.unverified.issuer)
+  std::vector<std::string> expected_audiences;  // one must match; empty: any (allow.unverified.audience)
+  std::string subject_claim = "sub";            // the claim with the principal name
   std::string scope_claim = "scope";
   int64_t clock_skew_ms = 30'000;
 };

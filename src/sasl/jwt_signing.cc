@@ -20,11 +20,11 @@ using PrivateKey = std::unique_ptr<EVP_PKEY, OpensslFree<EVP_PKEY_free>>;
 PrivateKey read_private_key(std::string_view pem, const std::string& passphrase) {
   const std::unique_ptr<BIO, OpensslFree<BIO_free>> text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   if (!text) return nullptr;
-  // OpenSSL takes the last argument for the passphrase; without one it would ask at the terminal.
+  // OpenSSL uses the last argument as the passphrase; without it, it would prompt on the terminal.
   return PrivateKey(PEM_read_bio_PrivateKey(text.get(), nullptr, nullptr, const_cast<char*>(passphrase.c_str())));
 }
 
-// The two numbers side by side, as tokens hold them.
+// Converts a DER signature to the JWS format: R and S concatenated.
 Bytes joined_numbers(const std::vector<unsigned char>& der, int key_bits) {
   const auto* begin = der.data();
   const std::unique_ptr<ECDSA_SIG, OpensslFree<ECDSA_SIG_free>> numbers(
@@ -43,12 +43,12 @@ Bytes joined_numbers(const std::vector<unsigned char>& der, int key_bits) {
 result<std::string, std::string> sign_jwt(std::string_view header, std::string_view claims,
                                           const SignatureAlgorithm& algorithm, std::string_view private_key,
                                           const std::string& passphrase) {
-  MOLDAU_ASSERT(algorithm.scheme != SignatureScheme::rsa_pss);  // Kafka's clients do not offer it
+  MOLDAU_ASSERT(algorithm.scheme != SignatureScheme::rsa_pss);  // Kafka clients do not support it
   const auto key = read_private_key(private_key, passphrase);
-  if (!key) return fail(std::string("is not a private key in PEM, or its passphrase is wrong"));
+  if (!key) return fail(std::string("is not a PEM private key, or its passphrase is wrong"));
   const bool is_curve = algorithm.scheme == SignatureScheme::ecdsa;
   if (EVP_PKEY_is_a(key.get(), is_curve ? "EC" : "RSA") != 1)
-    return fail("does not fit the algorithm " + std::string(algorithm.name));
+    return fail("is not compatible with algorithm " + std::string(algorithm.name));
 
   std::string token = to_base64url(as_bytes(header)) + "." + to_base64url(as_bytes(claims));
   const auto* message = reinterpret_cast<const unsigned char*>(token.data());
@@ -57,10 +57,10 @@ result<std::string, std::string> sign_jwt(std::string_view header, std::string_v
   if (!context ||
       EVP_DigestSignInit_ex(context.get(), nullptr, algorithm.digest, nullptr, nullptr, key.get(), nullptr) <= 0 ||
       EVP_DigestSign(context.get(), nullptr, &size, message, token.size()) <= 0)
-    return fail(std::string("cannot sign"));
+    return fail(std::string("cannot be used for signing"));
   std::vector<unsigned char> signature(size);
   if (EVP_DigestSign(context.get(), signature.data(), &size, message, token.size()) <= 0)
-    return fail(std::string("cannot sign"));
+    return fail(std::string("cannot be used for signing"));
   signature.resize(size);
   token += '.';
   token += is_curve ? to_base64url(joined_numbers(signature, EVP_PKEY_get_bits(key.get())))

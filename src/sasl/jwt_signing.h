@@ -1,4 +1,4 @@
-// Signs JSON Web Tokens, with which a client asks an identity provider for an access token (RFC 7523).
+// Signs the JWT assertions that a client exchanges for access tokens at an identity provider (RFC 7523).
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@
 
 namespace moldau::sasl {
 
-// `header` and `claims` are JSON objects, and `header` must name `algorithm`. The key is in PEM, encrypted if there is
-// a passphrase. The error is a sentence without a subject, about the key.
+// `header` and `claims` are JSON objects, and `header` must specify `algorithm`. The key is PEM, encrypted if there is
+// a passphrase. The error is a message about the key, without its subject.
 [[nodiscard]] result<std::string, std::string> sign_jwt(std::string_view header, std::string_view claims,
                                                         const SignatureAlgorithm& algorithm,
                                                         std::string_view private_key, const std::string& passphrase);

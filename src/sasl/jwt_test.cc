@@ -18,13 +18,13 @@ JwtRules strict_rules() { return {.expected_issuer = "https://id.example", .expe
 
 JsonWebKeys test_keys() { return *parse_json_web_keys(token_lines(MOLDAU_SOURCE_DIR).front()); }
 
-// Why a token with these claims is refused; empty if it is not.
+// Returns why a token with these claims is rejected; empty if it is accepted.
 std::string refusal(std::string_view claims, const JwtRules& rules = strict_rules(), int64_t now_ms = issued_ms) {
   const auto verified = verify_jwt(token_with(claims), test_keys(), rules, now_ms);
   return verified ? "" : verified.error().reason;
 }
 
-// Good claims, of which `changed` (`"name":value`) replaces one.
+// Valid claims, with one overridden by `changed` (`"name":value`).
 std::string claims_with(std::string_view changed) {
   std::string claims = "{" + std::string(changed);
   for (const std::string_view usual : {R"("iss":"https://id.example")", R"("aud":"kafka")", R"("sub":"alice")",
@@ -44,11 +44,11 @@ TEST(Jwt, is_verified_with_each_algorithm) {
 
     char& forged = token[token.rfind('.') + 10];
     forged = forged == 'A' ? 'B' : 'A';
-    EXPECT_EQ(verify_jwt(token, test_keys(), strict_rules(), issued_ms).error().reason, "its signature is wrong");
+    EXPECT_EQ(verify_jwt(token, test_keys(), strict_rules(), issued_ms).error().reason, "invalid signature");
   }
 }
 
-TEST(Jwt, signatures_of_the_standards_are_right) {
+TEST(Jwt, verifies_rfc_example_signatures) {
   std::ifstream file(MOLDAU_SOURCE_DIR "/src/sasl/testdata/signatures.txt");
   int examples = 0;
   for (std::string line; std::getline(file, line);) {
@@ -69,54 +69,55 @@ TEST(Jwt, signatures_of_the_standards_are_right) {
   EXPECT_EQ(examples, 3);
 }
 
-TEST(Jwt, claims_must_follow_the_rules) {
+TEST(Jwt, claims_are_validated) {
   EXPECT_EQ(refusal(claims_with("")), "");
   EXPECT_EQ(refusal(claims_with(R"("iss":"https://evil")")),
-            "its issuer (iss) is 'https://evil', not sasl.oauthbearer.expected.issuer");
+            "issuer (iss) 'https://evil' does not match sasl.oauthbearer.expected.issuer");
   EXPECT_EQ(refusal(claims_with(R"("aud":["else"])")),
-            "its audience (aud) names none of sasl.oauthbearer.expected.audience");
+            "audience (aud) does not match sasl.oauthbearer.expected.audience");
   EXPECT_EQ(refusal(claims_with(R"("aud":["else","kafka"])")), "");
   EXPECT_EQ(refusal(claims_with(R"("aud":["else"],"iss":"x")"), JwtRules{}), "");
-  EXPECT_EQ(refusal(claims_with(R"("sub":" ")")), "it names no user in the claim 'sub'");
+  EXPECT_EQ(refusal(claims_with(R"("sub":" ")")), "missing or empty subject claim 'sub'");
   EXPECT_EQ(refusal(claims_with(R"("client_id":"bob","sub":"")"), {.subject_claim = "client_id"}), "");
-  EXPECT_EQ(refusal(claims_with(R"("exp":null)")), "it has no expiration time (exp)");
-  EXPECT_EQ(refusal(claims_with(R"("iat":"soon")")), "it does not say when it was issued (iat)");
-  EXPECT_EQ(refusal(claims_with(R"("iat":1700003601)")), "it expires (exp) before it was issued (iat)");
+  EXPECT_EQ(refusal(claims_with(R"("exp":null)")), "missing or invalid exp claim");
+  EXPECT_EQ(refusal(claims_with(R"("iat":"soon")")), "missing or invalid iat claim");
+  EXPECT_EQ(refusal(claims_with(R"("iat":1700003601)")), "exp claim is earlier than iat");
   EXPECT_NE(refusal(claims_with(R"("scope":["a","a"])")), "");
   EXPECT_EQ(refusal(claims_with(R"("scope":["a","b"])")), "");
 }
 
-TEST(Jwt, times_may_differ_by_the_clock_skew) {
+TEST(Jwt, time_checks_allow_clock_skew) {
   EXPECT_EQ(refusal(claims_with(""), strict_rules(), expires_ms + 29'999), "");
-  EXPECT_EQ(refusal(claims_with(""), strict_rules(), expires_ms + 30'000), "it expired at 2023-11-14T23:13:20.000Z");
+  EXPECT_EQ(refusal(claims_with(""), strict_rules(), expires_ms + 30'000), "expired at 2023-11-14T23:13:20.000Z");
   EXPECT_EQ(refusal(claims_with(R"("nbf":1700000030)")), "");
-  EXPECT_EQ(refusal(claims_with(R"("nbf":1700000031)")), "it is not valid before 2023-11-14T22:13:51.000Z");
+  EXPECT_EQ(refusal(claims_with(R"("nbf":1700000031)")), "not valid before 2023-11-14T22:13:51.000Z");
 }
 
-TEST(Jwt, needs_a_signature_of_a_known_public_key) {
+TEST(Jwt, requires_a_signature_by_a_known_public_key) {
   const auto reason = [](std::string_view header, std::string_view key_set) {
     const auto token = to_base64url(as_bytes(header)) + "." + to_base64url(as_bytes(claims_with(""))) + ".";
     return verify_jwt(token, *parse_json_web_keys(key_set), strict_rules(), issued_ms).error().reason;
   };
   const auto keys = token_lines(MOLDAU_SOURCE_DIR).front();
   for (const std::string algorithm : {"none", "NONE", "HS256", ""})
-    EXPECT_TRUE(reason(R"({"alg":")" + algorithm + "\"}", keys).starts_with("its signature algorithm '")) << algorithm;
-  EXPECT_EQ(reason(R"({"alg":"RS256"})", keys), "its signature is wrong");
+    EXPECT_TRUE(reason(R"({"alg":")" + algorithm + "\"}", keys).starts_with("unsupported signature algorithm '"))
+        << algorithm;
+  EXPECT_EQ(reason(R"({"alg":"RS256"})", keys), "invalid signature");
   EXPECT_NE(reason(R"({"alg":"RS256","crit":["b64"]})", keys).find("(crit)"), std::string::npos);
 
   const auto unknown = verify_jwt(token_with(claims_with(""), "new"), test_keys(), strict_rules(), issued_ms);
   ASSERT_FALSE(unknown);
   EXPECT_EQ(unknown.error().unknown_key_id, "new");
-  // The right key by its id, but for another algorithm.
+  // The key id is known, but the key is for a different algorithm.
   EXPECT_FALSE(verify_jwt(token_with(claims_with(""), "P-384"), test_keys(), strict_rules(), issued_ms));
 }
 
-TEST(Jwt, is_refused_if_malformed) {
+TEST(Jwt, is_rejected_if_malformed) {
   for (const std::string_view token : {"", ".", "..", "a.b.c", "e30.e30.", "e30.e30.AA.AA", "bnVsbA.e30."})
     EXPECT_FALSE(verify_jwt(token, test_keys(), strict_rules(), issued_ms)) << token;
 }
 
-TEST(JsonWebKeys, leave_out_what_cannot_verify) {
+TEST(JsonWebKeys, unusable_keys_are_skipped) {
   EXPECT_EQ(test_keys().size(), 4);
   EXPECT_EQ(parse_json_web_keys("{").error(), "is not JSON");
   EXPECT_FALSE(parse_json_web_keys("[]"));
@@ -128,7 +129,7 @@ TEST(JsonWebKeys, leave_out_what_cannot_verify) {
   EXPECT_FALSE(parse_json_web_keys(for_encryption));
 }
 
-TEST(Base64url, has_one_text_for_each_value) {
+TEST(Base64url, accepts_only_canonical_encodings) {
   for (const std::string_view text : {"", "AA", "AAA", "_-8", "AAAA"}) {
     const auto bytes = from_base64url(text);
     ASSERT_TRUE(bytes) << text;

@@ -19,7 +19,7 @@ std::shared_ptr<const re2::RE2> compile(const std::string& expression) {
   return compiled->ok() ? compiled : nullptr;
 }
 
-// A replacement as Java writes it ($1, \$) in the notation of RE2 (\1, $).
+// Converts a replacement string from Java syntax ($1, \$) to RE2 syntax (\1, $).
 std::string re2_replacement(std::string_view java) {
   std::string text;
   for (size_t i = 0; i < java.size(); ++i) {
@@ -34,7 +34,7 @@ std::string re2_replacement(std::string_view java) {
   return text;
 }
 
-// Replaces $0, $1 and $2. Null if there is another one.
+// Expands $0, $1 and $2. Null if there is any other reference.
 std::optional<std::string> fill(std::string_view format, const std::vector<std::string>& parts) {
   std::string text;
   for (size_t i = 0; i < format.size(); ++i) {
@@ -51,7 +51,7 @@ std::optional<std::string> fill(std::string_view format, const std::vector<std::
   return text;
 }
 
-// The realm, then the one or two parts of the name. Empty if it is no principal with a realm.
+// Returns the realm, followed by the one or two name components. Empty if the principal is malformed or has no realm.
 std::vector<std::string> split_principal(std::string_view principal) {
   const auto at = principal.find('@');
   if (at == std::string_view::npos) return {};
@@ -92,16 +92,16 @@ result<KerberosNames::Rule, std::string> KerberosNames::parse_rule(const std::st
                            &global, &letter_case))
     return fail("'" + text + "' is neither DEFAULT nor RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L");
   if (!fill(rule.format, std::vector<std::string>(rule.parts + 1)))
-    return fail("'" + text + "': after each $ must stand a number from 0 to " + std::to_string(rule.parts));
+    return fail("'" + text + "': each $ must be followed by a number from 0 to " + std::to_string(rule.parts));
   if (!parenthesis.empty() && !(rule.match = compile(match)))
-    return fail("'" + text + "': '" + match + "' is not a regular expression of RE2");
+    return fail("'" + text + "': '" + match + "' is not a valid RE2 regular expression");
   if (!substitution.empty()) {
     rule.from = compile(from);
-    if (!rule.from) return fail("'" + text + "': '" + from + "' is not a regular expression of RE2");
+    if (!rule.from) return fail("'" + text + "': '" + from + "' is not a valid RE2 regular expression");
     rule.to = re2_replacement(to);
     std::string problem;
     if (!rule.from->CheckRewriteString(rule.to, &problem))
-      return fail("'" + text + "': '" + to + "' names a group that '" + from + "' does not have");
+      return fail("'" + text + "': '" + to + "' refers to a group that '" + from + "' does not have");
   }
   rule.is_global = global == "g";
   rule.letter_case = letter_case == "L" ? LetterCase::lower : letter_case == "U" ? LetterCase::upper : LetterCase::keep;
@@ -125,18 +125,20 @@ std::optional<std::string> KerberosNames::apply(const Rule& rule, const std::vec
 result<std::string, std::string> KerberosNames::short_name(std::string_view principal) const {
   if (principal.find('@') == std::string_view::npos) return std::string(principal);
   const auto parts = split_principal(principal);
-  if (parts.empty()) return fail(std::string("it has more than two parts before its realm"));
+  if (parts.empty()) return fail(std::string("it has more than two components before its realm"));
   for (const Rule& rule : rules_) {
     const auto name = apply(rule, parts);
     if (!name) continue;
     if (name->find_first_of("/@") != std::string::npos)
-      return fail("a rule of sasl.kerberos.principal.to.local.rules gives '" + *name + "', which has a slash or an @");
-    if (name->empty()) return fail(std::string("a rule of sasl.kerberos.principal.to.local.rules leaves no name"));
+      return fail("a rule in sasl.kerberos.principal.to.local.rules produces '" + *name +
+                  "', which contains a slash or an @");
+    if (name->empty())
+      return fail(std::string("a rule in sasl.kerberos.principal.to.local.rules produces an empty name"));
     if (rule.letter_case == LetterCase::lower) return lower_case(*name);
     if (rule.letter_case == LetterCase::upper) return upper_case(*name);
     return *name;
   }
-  return fail(std::string("no rule of sasl.kerberos.principal.to.local.rules applies to it"));
+  return fail(std::string("no rule in sasl.kerberos.principal.to.local.rules matches"));
 }
 
 }  // namespace moldau::sasl

@@ -1,9 +1,9 @@
-// Turns Kerberos principals into user names by sasl.kerberos.principal.to.local.rules, with Kafka's grammar (after
-// MIT's auth_to_local and Hadoop):
+// Maps Kerberos principals to user names according to sasl.kerberos.principal.to.local.rules, using Kafka's grammar
+// (derived from MIT's auth_to_local and Hadoop):
 //
 //   DEFAULT                               alice@REALM and kafka/host@REALM, with the default realm: alice, kafka
-//   RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L   of a principal with N parts: FORMAT with $0 (realm), $1 and $2 filled in; all
-//                                         after `]` may be missing. L and U change the case of letters.
+//   RULE:[N:FORMAT](MATCH)s/FROM/TO/g/L   for a principal with N components: expands $0 (realm), $1 and $2 in FORMAT.
+//                                         Everything after `]` is optional. L and U convert to lower or upper case.
 #pragma once
 
 #include <memory>
@@ -22,11 +22,11 @@ namespace moldau::sasl {
 
 class KerberosNames {
  public:
-  // The error begins with the rule that is wrong.
+  // The error starts with the invalid rule.
   [[nodiscard]] static result<KerberosNames, std::string> parse(const std::vector<std::string>& rules,
                                                                 std::string default_realm);
 
-  // The error says why no rule gives a name.
+  // The error explains why the principal cannot be mapped.
   [[nodiscard]] result<std::string, std::string> short_name(std::string_view principal) const;
 
  private:

@@ -15,7 +15,7 @@ std::vector<std::string> split_rules(const std::string& list) {
   return rules;
 }
 
-TEST(KerberosNames, are_those_that_kafka_gives) {
+TEST(KerberosNames, mappings_match_kafka) {
   const std::vector<std::string> principals{
       "alice@REALM", "Bob@OTHER.ORG", "kafka/host@REALM", "johndoe/x@OTHER.ORG", "joe/admin@REALM",
       "x/root@R2",   "plain",         "banana@REALM",     "a/b/c@REALM",         "a@b@c"};
@@ -33,8 +33,8 @@ TEST(KerberosNames, are_those_that_kafka_gives) {
     if (!names) continue;
     for (const std::string& principal : principals) {
       const auto name = names->short_name(principal);
-      // Kafka takes an empty name too.
-      EXPECT_EQ(name.value_or("-"), expected == "\"\"" ? "-" : expected) << principal << " by " << rules;
+      // Kafka also accepts an empty name.
+      EXPECT_EQ(name.value_or("-"), expected == "\"\"" ? "-" : expected) << principal << " with rules " << rules;
       words >> expected;
     }
   }

@@ -23,7 +23,7 @@ bool is_extension(std::string_view name, std::string_view value) {
          std::ranges::all_of(value, is_value_character);
 }
 
-// The client's first message: "n,a=NAME," and then pairs, each before a separator, and one more at the end.
+// The initial client response: "n,a=NAME,", a separator, separator-terminated key/value pairs, and a final separator.
 struct BearerMessage {
   std::string_view authorization_id;
   std::string_view token;
@@ -78,27 +78,27 @@ class OauthbearerServer final : public ServerExchange {
   explicit OauthbearerServer(const OauthbearerAuthority& authority) : authority_(authority) {}
 
   result<ServerStep, Failure> step(ByteView from_client) override {
-    // Whatever the client answers to the refusal, it has failed.
+    // After an error challenge, authentication fails regardless of the client's response.
     if (!refusal_.empty()) return fail(Failure{std::string(invalid_token), std::move(refusal_)});
     const auto message = parse_bearer_message(as_text(from_client));
-    if (!message) return fail(Failure{"Invalid OAUTHBEARER client first message", "the first message is malformed"});
+    if (!message) return fail(Failure{"Invalid OAUTHBEARER client first message", "malformed client-first message"});
 
     const auto keys = authority_.keys.keys();
     auto token = verify_jwt(message->token, *keys, authority_.rules, authority_.wall_clock_ms());
     if (!token) {
       if (token.error().unknown_key_id) authority_.keys.look_for(*token.error().unknown_key_id);
-      refusal_ = "the token was refused: " + token.error().reason;
+      refusal_ = "the token was rejected: " + token.error().reason;
       return ServerStep{to_bytes(invalid_token), std::nullopt};
     }
     if (!message->authorization_id.empty() && message->authorization_id != token->subject)
       return fail(Failure{"Authentication failed: the authorization id is not the token's principal name",
-                          "the client wants to act for another than the token's user"});
+                          "the authorization id differs from the token's principal name"});
     return ServerStep{{}, Identity{.user = std::move(token->subject), .expires_at_ms = token->expires_at_ms}};
   }
 
  private:
   const OauthbearerAuthority& authority_;
-  std::string refusal_;  // for the log; set once the client was told
+  std::string refusal_;  // for the log; set once the error challenge has been sent
 };
 
 class OauthbearerClient final : public ClientExchange {
@@ -118,22 +118,21 @@ class OauthbearerClient final : public ClientExchange {
       case State::failed:
         break;
     }
-    return fail(std::string("the server refused the OAuth token"));
+    return fail(std::string("the server rejected the OAuth token"));
   }
 
  private:
   enum class State { begins, waits, refused, failed };
 
   result<ClientStep, std::string> first_message() {
-    if (!bearer_token("Bearer " + token_))
-      return fail(std::string("the OAuth token has characters that none may have"));
+    if (!bearer_token("Bearer " + token_)) return fail(std::string("the OAuth token contains invalid characters"));
     std::string message = "n,,";
     message += separator;
     message += "auth=Bearer " + token_ + separator;
     for (const auto& [name, value] : extensions_) {
       if (!is_extension(name, value))
         return fail("sasl.jaas.config: the option extension_" + name +
-                    " needs a name of letters other than `auth`, and a value of printable ASCII characters");
+                    " must have an alphabetic name other than `auth`, and a printable ASCII value");
       message += name + "=" + value + separator;
     }
     message += separator;

@@ -1,7 +1,8 @@
-// OAUTHBEARER (RFC 7628) as Kafka speaks it (KIP-255, KIP-768): the client shows a JSON Web Token of an identity
-// provider.
+// SASL OAUTHBEARER (RFC 7628) as Kafka implements it (KIP-255, KIP-768): the client presents a JWT issued by an
+// identity provider.
 //
-// A refused client first gets a JSON text with the status, answers it with one byte, and then fails.
+// If the token is rejected, the server sends a JSON error status, the client acknowledges it with one byte, and the
+// exchange then fails (RFC 7628, section 3.2.3).
 #pragma once
 
 #include <cstdint>
@@ -19,12 +20,12 @@ namespace moldau::sasl {
 
 inline constexpr std::string_view oauthbearer_mechanism = "OAUTHBEARER";
 
-// The identity provider's keys, as this node last read them. Callable on every shard.
+// The identity provider's keys, as of the last refresh. Callable on any shard.
 class TokenKeys {
  public:
   virtual ~TokenKeys() = default;
   [[nodiscard]] virtual std::shared_ptr<const JsonWebKeys> keys() const = 0;
-  // A token names a key that is not among them: perhaps the provider has new ones.
+  // Called when a token has an unknown key id: the provider may have rotated its keys.
   virtual void look_for(std::string_view key_id) = 0;
 };
 
@@ -37,7 +38,7 @@ struct OauthbearerAuthority {
 // `authority` must outlive the exchange.
 [[nodiscard]] std::unique_ptr<ServerExchange> make_oauthbearer_server(const OauthbearerAuthority& authority);
 
-// `extensions` are the options `extension_NAME` of sasl.jaas.config (KIP-342).
+// `extensions` are the `extension_NAME` options in sasl.jaas.config (KIP-342).
 [[nodiscard]] std::unique_ptr<ClientExchange> make_oauthbearer_client(std::string token,
                                                                       std::map<std::string, std::string> extensions);
 

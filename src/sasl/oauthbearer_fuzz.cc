@@ -1,5 +1,5 @@
-// Any bytes as a client's first message, as a token, and as a provider's keys: the server never crashes, and believes
-// nobody.
+// Feeds arbitrary bytes as the initial client response, as a token and as a JWKS. The server must never crash or
+// authenticate anyone.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -31,7 +31,7 @@ struct Oauthbearer : testing::Test {
   }
 };
 
-TEST_F(Oauthbearer, client_logs_in_with_a_token) {
+TEST_F(Oauthbearer, client_authenticates_with_a_token) {
   auto server = make_oauthbearer_server(authority);
   auto client = make_oauthbearer_client(token_with(good_claims), {{"traceId", "12 3"}});
   const auto first = client->step({});
@@ -47,7 +47,7 @@ TEST_F(Oauthbearer, client_logs_in_with_a_token) {
   EXPECT_TRUE(last->is_done);
 }
 
-TEST_F(Oauthbearer, refused_client_hears_the_status_and_then_fails) {
+TEST_F(Oauthbearer, rejected_client_gets_error_status_and_then_fails) {
   auto server = make_oauthbearer_server(authority);
   auto client = make_oauthbearer_client(token_with(good_claims, "new"), {});
   const auto answer = server->step(client->step({})->answer);
@@ -63,21 +63,21 @@ TEST_F(Oauthbearer, refused_client_hears_the_status_and_then_fails) {
   const auto failure = server->step(acknowledged->answer);
   ASSERT_FALSE(failure);
   EXPECT_EQ(failure.error().for_client, R"({"status":"invalid_token"})");
-  EXPECT_EQ(failure.error().for_log, "the token was refused: the identity provider has no key 'new'");
+  EXPECT_EQ(failure.error().for_log, "the token was rejected: the JWKS has no key with id 'new'");
   EXPECT_FALSE(client->step({}));
 }
 
-TEST_F(Oauthbearer, refused_client_cannot_try_another_token) {
+TEST_F(Oauthbearer, rejected_client_cannot_try_another_token) {
   auto server = make_oauthbearer_server(authority);
   ASSERT_FALSE(server->step(as_bytes("n,,\1auth=Bearer x\1\1"))->identity);
   EXPECT_FALSE(server->step(make_oauthbearer_client(token_with(good_claims), {})->step({})->answer));
 }
 
-TEST_F(Oauthbearer, first_message_has_one_form) {
+TEST_F(Oauthbearer, first_message_is_parsed_strictly) {
   const std::string auth = "auth=Bearer " + token_with(good_claims) + "\1";
   EXPECT_TRUE(first_answer("n,,\1" + auth + "\1"));
   EXPECT_TRUE(first_answer("n,a=alice,\1x=1\1" + auth + "y=2\1\1")->identity);
-  EXPECT_FALSE(first_answer("n,a=bob,\1" + auth + "\1")) << "for another user";
+  EXPECT_FALSE(first_answer("n,a=bob,\1" + auth + "\1")) << "mismatched authorization id";
   for (const std::string& bad :
        {std::string(), "n,," + auth + "\1", "n,,\1" + auth, "n,,\1" + auth + "\1\1", "y,,\1" + auth + "\1",
         "n,a=,\1" + auth + "\1", "n,,\1x1=1\1" + auth + "\1", "n,,\1x=\1" + auth + "\1", std::string("n,,\1\1"),
@@ -87,7 +87,7 @@ TEST_F(Oauthbearer, first_message_has_one_form) {
     EXPECT_FALSE(first_answer(bad)) << bad;
 }
 
-TEST_F(Oauthbearer, client_sends_no_token_that_breaks_the_message) {
+TEST_F(Oauthbearer, client_rejects_invalid_tokens_and_extensions) {
   EXPECT_FALSE(make_oauthbearer_client("a\1b", {})->step({}));
   EXPECT_FALSE(make_oauthbearer_client("", {})->step({}));
   EXPECT_FALSE(make_oauthbearer_client("a", {{"auth", "b"}})->step({}));

@@ -1,4 +1,4 @@
-// Frees objects of OpenSSL: std::unique_ptr<BIGNUM, OpensslFree<BN_free>>.
+// A deleter for OpenSSL objects: std::unique_ptr<BIGNUM, OpensslFree<BN_free>>.
 #pragma once
 
 namespace moldau::sasl {

@@ -1,5 +1,5 @@
-// Any bytes as what a client says to the servers of SCRAM and PLAIN, and as what a server says to a SCRAM client:
-// nobody crashes, and nobody is believed. A byte 0xFF ends a message.
+// Feeds arbitrary bytes to the SCRAM and PLAIN servers and to the SCRAM client. Nothing may crash, and no exchange may
+// succeed. Messages are separated by 0xFF.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>

@@ -15,16 +15,16 @@ namespace {
 
 constexpr std::string_view no_channel_binding = "n,,";
 constexpr size_t max_message_bytes = 8192;
-// What a client computes for a server that it does not know yet.
+// Bounds the work that a not yet authenticated server can make the client do.
 constexpr int32_t max_iterations_of_a_stranger = 1'000'000;
 
-// One `x=value` of a message.
+// One `x=value` attribute of a message.
 struct Attribute {
   char name;
   std::string_view value;
 };
 
-// Splits `x=value,y=value`. Null if a part has another form.
+// Splits `x=value,y=value`. Null if any part is malformed.
 std::optional<std::vector<Attribute>> split_attributes(std::string_view message) {
   std::vector<Attribute> attributes;
   while (true) {
@@ -32,7 +32,7 @@ std::optional<std::vector<Attribute>> split_attributes(std::string_view message)
     const std::string_view part = message.substr(0, comma);
     const size_t equals = part.find('=');
     if (equals == 0 || equals == std::string_view::npos) return std::nullopt;
-    // Extensions may have longer names, and are none of ours.
+    // Extensions may have longer names; they never match a standard attribute.
     attributes.push_back({equals == 1 ? part[0] : '\0', part.substr(equals + 1)});
     if (comma == std::string_view::npos) return attributes;
     message.remove_prefix(comma + 1);
@@ -43,7 +43,7 @@ bool is_nonce(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) { return c >= '!' && c <= '~' && c != ','; });
 }
 
-// `=2C` is a comma and `=3D` an equals sign; neither may stand for itself.
+// Decodes a saslname: `=2C` is a comma and `=3D` an equals sign. Neither may appear unescaped.
 std::optional<std::string> read_name(std::string_view text) {
   std::string name;
   while (!text.empty()) {
@@ -74,10 +74,10 @@ std::string write_name(std::string_view name) {
 
 struct ClientFirst {
   std::string name;
-  std::string authorization_name;  // as written in the message
+  std::string authorization_name;  // still escaped
   std::string_view written_name;
   std::string_view nonce;
-  std::string_view bare;  // without the header about channel binding
+  std::string_view bare;  // without the GS2 header
   bool is_token = false;
 };
 
@@ -193,9 +193,9 @@ result<ServerStep, Failure> ScramServer::step(ByteView from_client) {
 
 result<ServerStep, Failure> ScramServer::answer_first(std::string_view message) {
   const auto first = read_client_first(message);
-  if (!first) return fail(failure("the first message is malformed"));
+  if (!first) return fail(failure("malformed client-first message"));
   if (!first->authorization_name.empty() && first->authorization_name != first->written_name)
-    return fail(failure("the client asks to act for another user"));
+    return fail(failure("the authorization id differs from the username"));
   name_ = first->name;
   user_ = find_user_(name_, first->is_token);
   if (user_ && user_->password.empty()) {
@@ -215,8 +215,8 @@ result<ServerStep, Failure> ScramServer::answer_first(std::string_view message) 
 
 result<ServerStep, Failure> ScramServer::answer_final(std::string_view message) {
   const auto last = read_client_final(message);
-  if (!last) return fail(failure("the final message is malformed"));
-  if (last->nonce != nonce_) return fail(failure("the final message has another nonce"));
+  if (!last) return fail(failure("malformed client-final message"));
+  if (last->nonce != nonce_) return fail(failure("nonce mismatch in the client-final message"));
   if (user_ && !user_->password.empty())
     keys_ = scram_keys(mechanism_, salt_password(mechanism_, user_->password, keys_.salt, keys_.iterations), keys_.salt,
                        keys_.iterations);
@@ -225,7 +225,7 @@ result<ServerStep, Failure> ScramServer::answer_final(std::string_view message) 
   const Bytes signature = hmac(digest, keys_.stored_key, as_bytes(signed_text));
   const bool is_proved = last->proof.size() == signature.size() &&
                          equal_in_constant_time(hash(digest, exclusive_or(last->proof, signature)), keys_.stored_key);
-  if (!user_) return fail(failure(fmt::format("there is no user {} for {}", name_, name_of(mechanism_))));
+  if (!user_) return fail(failure(fmt::format("unknown user {} for {}", name_, name_of(mechanism_))));
   if (!is_proved) return fail(failure(fmt::format("wrong password for user {}", name_)));
   const Bytes own_signature = hmac(digest, keys_.server_key, as_bytes(signed_text));
   return ServerStep{.answer = to_bytes("v=" + to_base64(own_signature)), .identity = user_->identity};
@@ -266,7 +266,7 @@ result<ClientStep, std::string> ScramClient::answer_first(std::string_view serve
       nonce.size() == nonce_.size())
     return fail(std::string("the broker's first SCRAM message is malformed"));
   if (iterations < min_scram_iterations || iterations > max_iterations_of_a_stranger)
-    return fail(fmt::format("the broker asks for {} SCRAM iterations; {} to {} are accepted", iterations,
+    return fail(fmt::format("the broker requested {} SCRAM iterations; the allowed range is {} to {}", iterations,
                             min_scram_iterations, max_iterations_of_a_stranger));
 
   const Digest digest = digest_of(mechanism_);
@@ -282,11 +282,11 @@ result<ClientStep, std::string> ScramClient::answer_first(std::string_view serve
 result<ClientStep, std::string> ScramClient::check_final(std::string_view server_final) const {
   const auto attributes = split_attributes(server_final);
   if (attributes && attributes->front().name == 'e')
-    return fail(fmt::format("the broker refuses the login: {}", attributes->front().value));
+    return fail(fmt::format("the broker rejected the authentication: {}", attributes->front().value));
   const auto signature =
       attributes && attributes->front().name == 'v' ? from_base64(attributes->front().value) : std::nullopt;
   if (!signature || !equal_in_constant_time(*signature, server_signature_))
-    return fail(std::string("the broker does not know the password either: it may be an impostor"));
+    return fail(std::string("invalid SCRAM server signature: the broker may be an impostor"));
   return ClientStep{.is_done = true};
 }
 

@@ -1,5 +1,5 @@
-// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) as Kafka speaks them: without channel binding and SASLprep, and
-// with the extension `tokenauth=true` for delegation tokens (KIP-48).
+// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677) as Kafka implements them: without channel binding or SASLprep,
+// and with the `tokenauth=true` extension for delegation tokens (KIP-48).
 #pragma once
 
 #include <functional>
@@ -12,7 +12,7 @@
 
 namespace moldau::sasl {
 
-// With the numbers of KIP-554.
+// The values are the mechanism ids from KIP-554.
 enum class ScramMechanism : int8_t { sha256 = 1, sha512 = 2 };
 
 inline constexpr int32_t min_scram_iterations = 4096;
@@ -22,7 +22,7 @@ inline constexpr int32_t max_scram_iterations = 16384;
 [[nodiscard]] std::optional<ScramMechanism> find_scram_mechanism(std::string_view name);
 [[nodiscard]] Digest digest_of(ScramMechanism mechanism);
 
-// What a server keeps of a password. It does not reveal it, and does not suffice to log in.
+// The credential that a server stores. It does not reveal the password, and is not enough to authenticate.
 struct ScramKeys {
   Bytes salt;
   Bytes stored_key;
@@ -32,16 +32,16 @@ struct ScramKeys {
 [[nodiscard]] Bytes salt_password(ScramMechanism mechanism, std::string_view password, ByteView salt,
                                   int32_t iterations);
 [[nodiscard]] ScramKeys scram_keys(ScramMechanism mechanism, ByteView salted_password, Bytes salt, int32_t iterations);
-// A salt as Kafka makes them, so that nobody can tell by a user's salt which tool has created it.
+// Generates a salt in Kafka's format, so that a salt does not reveal which tool created it.
 [[nodiscard]] Bytes scram_salt(ByteView seed = secure_random(32));
 
 struct ScramUser {
   Identity identity;
   ScramKeys keys;
-  std::string password = {};  // in place of keys, if it is a secret that no user has chosen
+  std::string password = {};  // used instead of `keys` for generated secrets, such as token HMACs
 };
 
-// From which follows what a stranger sees of a user that does not exist.
+// Determines the fake salt and iteration count returned for nonexistent users.
 struct ScramDecoy {
   std::string secret;
   int32_t iterations = min_scram_iterations;
@@ -49,11 +49,11 @@ struct ScramDecoy {
 
 class ScramServer final : public ServerExchange {
  public:
-  // Looks a user up, or the owner of a token by its id.
+  // Looks up a user by name, or a token's owner by token id.
   using FindUser = std::function<std::optional<ScramUser>(const std::string& name, bool is_token)>;
 
-  // An unknown user gets as far as a wrong password does, with a salt that follows from the decoy: strangers do not
-  // learn which users exist. Users without keys get such salts too.
+  // To prevent user enumeration, an unknown user gets a salt derived from `decoy` and fails at the same step as a wrong
+  // password. Users without stored keys also get derived salts.
   ScramServer(ScramMechanism mechanism, FindUser find_user, ScramDecoy decoy);
   [[nodiscard]] result<ServerStep, Failure> step(ByteView from_client) override;
   [[nodiscard]] bool may_block() const override { return user_ && !user_->password.empty(); }

@@ -1,4 +1,4 @@
-// Keys and tokens for tests: a key set that also holds the public half of `signing_key`, and tokens with any claims.
+// Keys and tokens for tests: a JWKS that includes the public key for `signing_key`, and tokens with arbitrary claims.
 #pragma once
 
 #include <gtest/gtest.h>
