@@ -63,14 +63,14 @@ Attempt<> Backlog::read_chunk(OffsetSet::Cursor& wanted) {
     else
       set_aside(run.offsets, "it is more than 2^44 offsets after the log start offset");
   for (const auto& [producer, offsets] : chunk.undecided) undecided_[producer].add(offsets);
-  if (!chunk.damaged.empty()) set_aside(chunk.damaged, "the log is damaged, and no replica in sync can repair it");
+  if (!chunk.damaged.empty()) set_aside(chunk.damaged, "the log is corrupt, and no in-sync replica can repair it");
   undeliverable_.add(found.undeliverable);
   journal_.add_done(chunk.skipped);
   journal_.add_done(found.absent);
   co_return result<void, Failure>();
 }
 
-// No batches if the records exceed their budget.
+// Returns no batches if the records exceed their memory budget.
 Attempt<Backlog::Batches> Backlog::build(const OffsetSet& offsets, DueRecords& records) {
   for (OffsetSet::Cursor rest = offsets.ranges(); rest && !records.is_over_budget();) {
     MOLDAU_CO_TRY(const Source::Chunk chunk, co_await source_.read(rest));
@@ -109,7 +109,7 @@ Attempt<Backlog::Batches> Backlog::take_due(int64_t max_count) {
   journal_.add_done(records.expired());
   OffsetSet copied = records.expired();
   for (const delivery::DueBatch& batch : batches->all) copied.add(batch.offsets);
-  put_back(offsets.without(copied));  // they were damaged since they were first read
+  put_back(offsets.without(copied));  // corrupted since they were first read
   co_return batches;
 }
 
@@ -127,7 +127,7 @@ int64_t Backlog::cancel(OffsetRange offsets) {
   const int64_t before = count();
   lanes_.erase(offsets);
   for (auto& [producer, open] : undecided_) open = open.without(cancelled);
-  retry_undeliverable();  // the first of them may be another one now
+  retry_undeliverable();  // recomputes first_reason, whose record may have been canceled
   unread_ = unread_.without(cancelled);
   journal_.add_done(cancelled);
   return before - count();

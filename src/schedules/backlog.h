@@ -1,7 +1,8 @@
-// Backlog: the records of a schedule partition that are not done. It reads them from the log, and only those.
+// Backlog: the records of a schedule partition that are not done yet. Only these records are read from the log.
 //
-// Each offset that it has reached is done, waits in a lane, waits for its transaction, is undeliverable, is to be read
-// again, or was taken by the caller. Owned by a Schedule; one operation runs at a time.
+// Each offset below end_offset_ is in exactly one state: done, waiting in a priority lane, in an open transaction,
+// undeliverable, queued to be read again, or taken by the caller. Owned by a Schedule; only one operation runs at a
+// time.
 #pragma once
 
 #include <map>
@@ -17,31 +18,33 @@ class Backlog {
   Backlog(Context& context, Source& source, Journal& journal, const delivery::DeliveryOptions& options);
   ~Backlog() { context_.waiting_bytes -= reported_bytes_; }
 
-  // Reads up to the high watermark as it is now: a busy producer must not keep due records waiting.
+  // Reads up to the high watermark at the time of the call, so that a busy producer cannot delay due records
+  // indefinitely.
   [[nodiscard]] Attempt<> catch_up();
-  // Whether catch_up() has succeeded once.
+  // Whether catch_up() has succeeded at least once.
   [[nodiscard]] bool is_loaded() const { return caught_up_ms_ >= 0; }
-  // Only what was due when catch_up() began counts: earlier records may have been committed since.
+  // Considers only records that were due when catch_up() started, because records with earlier due times may have been
+  // committed since.
   [[nodiscard]] bool has_due() const { return lanes_.next_due_ms().value_or(INT64_MAX) <= caught_up_ms_; }
 
   struct Batches {
     std::vector<delivery::DueBatch> all;
-    int64_t expired = 0;  // these records are done
+    int64_t expired = 0;  // already marked as done
     TransferBudget::Charge charge;
   };
-  // Takes up to `max_count` due records. The caller notes each as done, puts it back, or sets it aside.
+  // Takes up to `max_count` due records. The caller must mark each one as done or undeliverable, or requeue it.
   [[nodiscard]] Attempt<Batches> take_due(int64_t max_count);
-  // Builds the one batch again that had these records, without those that can no longer be read.
+  // Rebuilds the single batch that contained these records, omitting any that are no longer readable.
   [[nodiscard]] Attempt<Batches> rebuild(const delivery::OffsetSet& offsets);
   void put_back(const delivery::OffsetSet& offsets) { unread_.add(offsets); }
   void set_aside(delivery::OffsetRange offsets, std::string_view reason) { undeliverable_.add(offsets, reason); }
   void retry_undeliverable() { put_back(std::exchange(undeliverable_, {}).offsets); }
-  // Notes the records in this range as done, except for those of the intent. Returns their number.
+  // Marks the records in this range as done, except for those in the intent. Returns the number of canceled records.
   int64_t cancel(delivery::OffsetRange offsets);
 
   [[nodiscard]] const delivery::WaitingRecords& lanes() const { return lanes_; }
   [[nodiscard]] const delivery::Undeliverable& undeliverable() const { return undeliverable_; }
-  // Without those that were taken.
+  // Excludes records taken by the caller.
   [[nodiscard]] int64_t count() const;
   [[nodiscard]] int64_t count_due() const { return lanes_.count_due(source_.now_ms()) + building_count_; }
 
@@ -53,13 +56,13 @@ class Backlog {
   Source& source_;
   Journal& journal_;
   const delivery::DeliveryOptions& options_;
-  int64_t end_offset_ = 0;  // that it has reached
+  int64_t end_offset_ = 0;  // high watermark as of the last catch_up()
   delivery::WaitingRecords lanes_;
   std::map<ProducerId, delivery::OffsetSet> undecided_;
   delivery::Undeliverable undeliverable_;
   delivery::OffsetSet unread_;
   int64_t building_count_ = 0;     // records that take_due() is reading
-  int64_t count_at_once_ = 1'000;  // follows the size of the records
+  int64_t count_at_once_ = 1'000;  // adapts to the record size
   size_t reported_bytes_ = 0;
   int64_t caught_up_ms_ = -1;
 };

@@ -1,4 +1,4 @@
-// What the schedules of one shard share, and how their operations fail.
+// State shared by the schedules of one shard, and the error type of their operations.
 #pragma once
 
 #include <atomic>
@@ -15,7 +15,7 @@ namespace moldau::schedules {
 struct Failure {
   std::string message;  // for operators
   protocol::ErrorCode code = protocol::ErrorCode::none;
-  bool is_in_doubt = false;  // of an append: the batch may be in the log, or may still get there
+  bool is_in_doubt = false;  // appends only: the batch may have been written, or may still be
 };
 template <class Value = void>
 using Attempt = runtime::task<result<Value, Failure>>;
@@ -37,7 +37,7 @@ class TransferBudget {
     size_t bytes_;
   };
 
-  // Do not hold a charge meanwhile.
+  // The caller must not hold a charge while waiting, or it could deadlock.
   [[nodiscard]] runtime::task<void> wait_for_room() {
     while (used_bytes_ >= 8 << 20) co_await released_.wait();
   }
@@ -53,12 +53,12 @@ struct Context {
   coordinators::GroupCoordinators& groups;
   coordinators::ShareCoordinators& shares;
   const coordinators::CreateTopic& create_topic;
-  std::atomic<size_t>& waiting_bytes;  // of all schedules of the node
-  runtime::Mutex reading{};            // held by whoever has decompressed records
+  std::atomic<size_t>& waiting_bytes;  // total across all schedules on the node
+  runtime::Mutex reading{};            // held while decompressed records are in memory
   TransferBudget transfers{};
   bool is_creating_journal = false;
 
-  // Runs `work` on another thread if it `takes_long`.
+  // Runs `work` off the shard if `is_expensive`, and inline otherwise.
   template <class Work>
   [[nodiscard]] runtime::task<void> run(bool takes_long, Work work) const {
     if (takes_long) return shard.replicas.environment.run_off_shard(std::move(work));

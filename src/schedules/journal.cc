@@ -22,7 +22,7 @@ constexpr int64_t claim_part = 0;  // only ever has tombstones
 constexpr size_t head_bytes = 256;
 constexpr size_t max_part_bytes = 256 << 10;
 constexpr size_t max_part_ranges = max_part_bytes / 18;
-constexpr int32_t max_tombstones = 1'000;  // of one batch
+constexpr int32_t max_tombstones = 1'000;  // per batch
 
 }  // namespace
 
@@ -39,7 +39,7 @@ TargetProgress& Journal::change_target() {
 
 // --- writing ---
 
-// Finds the journal's partition, and this leader's sequence in it.
+// Resolves the journal partition and this leader's next sequence number in it.
 Attempt<> Journal::connect() {
   const metadata::Topic* topic = context_.shard.image->find_topic(protocol::schedule_state_topic);
   if (topic == nullptr || topic->partitions.empty()) {
@@ -48,8 +48,8 @@ Attempt<> Journal::connect() {
       context_.is_creating_journal = false;
     }
     co_return fail(
-        Failure{fmt::format("topic {} does not exist yet. It needs as many brokers as "
-                            "offsets.topic.replication.factor says; on a single node, set that to 1",
+        Failure{fmt::format("topic {} does not exist yet. It needs at least offsets.topic.replication.factor brokers; "
+                            "on a single node, set that to 1",
                             protocol::schedule_state_topic)});
   }
   if (client_ && client_->topic_id() == topic->id) co_return result<void, Failure>();
@@ -58,7 +58,7 @@ Attempt<> Journal::connect() {
   const size_t partitions = std::min<size_t>(topic->partitions.size(), delivery::journal_partitions);
   const PartitionClient client(context_, producer, *topic, static_cast<int32_t>(producer.hash() % partitions));
   MOLDAU_CO_TRY(const auto position, co_await client.position());
-  if (epoch >= ScheduleProducer::epochs_per_id) {  // a former leader may have had another id
+  if (epoch >= ScheduleProducer::epochs_per_id) {  // a previous leader may have used the preceding producer id
     protocol::BatchBuilder fence({});
     fence.append(source_.now_ms(), encode(JournalKey{source_.topic_id(), source_.index(), claim_part}), std::nullopt);
     MOLDAU_CO_CHECK(co_await client.append(fence.finish(), producer.id(epoch - ScheduleProducer::epochs_per_id),
@@ -71,7 +71,7 @@ Attempt<> Journal::connect() {
   co_return result<void, Failure>();
 }
 
-// Tombstones of obsolete parts travel with it.
+// Piggybacks tombstones for obsolete parts.
 Bytes Journal::make_batch(int64_t part, std::optional<ByteView> value) {
   protocol::BatchBuilder batch({});
   const int64_t now_ms = context_.shard.replicas.wall_clock_ms();
@@ -82,17 +82,18 @@ Bytes Journal::make_batch(int64_t part, std::optional<ByteView> value) {
   return batch.finish();
 }
 
-// A batch that has failed may still arrive, and another one with its sequence would be taken for a duplicate. So it is
-// sent again first.
+// A batch whose append failed may still be written, and a different batch with the same sequence number would then be
+// dropped as a duplicate. So the failed batch is retried first.
 Attempt<int64_t> Journal::append(Bytes batch) {
   while (true) {
-    // The journal forgets a silent producer, and with it the fence.
-    if (!source_.may_lead()) co_return fail(Failure{"this broker cannot tell whether it is still the leader"});
+    // The producer epoch alone is not a sufficient fence, because the journal partition expires the state of idle
+    // producers.
+    if (!source_.may_lead()) co_return fail(Failure{"this broker cannot confirm that it is still the leader"});
     const bool is_repeated = !unconfirmed_.empty();
     if (!is_repeated) unconfirmed_.swap(batch);
     auto offset = co_await client_->append(unconfirmed_, {source_.leader_epoch(), sequence_});
     if (!offset) {
-      if (offset.error().code == ErrorCode::out_of_order_sequence_number) client_.reset();  // it has lost entries
+      if (offset.error().code == ErrorCode::out_of_order_sequence_number) client_.reset();  // the journal lost entries
       co_return offset;
     }
     sequence_ = protocol::advance_sequence(sequence_, protocol::read_batch_header(unconfirmed_).count);
@@ -113,7 +114,8 @@ void Journal::begin_part() {
   ++head_part_;
 }
 
-// Writes all that is done to new parts. They count once the last one names the first; until then a reader ignores them.
+// Writes the entire done set to new parts. The snapshot takes effect atomically when the last part is written with
+// first_part set; until then, readers ignore it.
 Attempt<> Journal::write_snapshot() {
   const int64_t first_part = head_part_ + 1;
   int64_t part = first_part;
@@ -129,7 +131,7 @@ Attempt<> Journal::write_snapshot() {
   value.first_part = first_part;
   value.target = head_.target;
   value.metadata_offset = context_.shard.image->offset.value();
-  head_part_ = part;  // even after a failure these parts may count, so the next attempt must not overwrite them
+  head_part_ = part;  // a failed append may still take effect, so a retry must not overwrite these parts
   MOLDAU_CO_CHECK(co_await append(make_batch(part, encode(value))));
   for (auto old = written_parts_.begin(); *old < first_part; old = written_parts_.erase(old))
     obsolete_.insert({source_.topic_id(), source_.index(), *old});
@@ -141,7 +143,7 @@ Attempt<> Journal::write_snapshot() {
 }
 
 Attempt<> Journal::commit() {
-  // Only the journal knows which records were cancelled.
+  // Cancellations are recorded only in the journal, so rewrite it if it was deleted.
   if (client_ && context_.shard.image->find_topic(client_->topic_id()) == nullptr) {
     log_warning("{}: {} was deleted; recreating it and writing a snapshot", source_.name(), client_->name());
     client_.reset();
@@ -159,7 +161,7 @@ Attempt<> Journal::commit() {
 
 // --- reading ---
 
-// Nobody else would delete the entries of a deleted topic.
+// Garbage-collects the entries of deleted topics, which have no leader left to do so.
 void Journal::note_foreign_entry(const JournalKey& key, const protocol::Record& record) {
   const metadata::MetadataImage& image = *context_.shard.image;
   if (image.find_topic(key.topic_id) != nullptr) return;
@@ -170,7 +172,8 @@ void Journal::note_foreign_entry(const JournalKey& key, const protocol::Record& 
     obsolete_.insert(key);
 }
 
-// Appends a claim, and reads up to it.
+// Appends a claim record and reads the journal up to it. The claim carries our producer epoch and so fences previous
+// leaders; without it, they could still append entries after we have finished reading.
 Attempt<> Journal::read(TakeEntry take) {
   MOLDAU_CO_CHECK(co_await connect());
   MOLDAU_CO_TRY(const int64_t end, co_await (MOLDAU_MUTANT("former-schedule-leader-not-fenced")
@@ -193,7 +196,8 @@ Attempt<> Journal::read(TakeEntry take) {
   };
   MOLDAU_CO_CHECK(co_await client_->scan(0, end, source_.is_stopped(), take_batch));
   if (!is_understood)
-    co_return fail(Failure{fmt::format("{} has entries of a later release. Upgrade this broker", client_->name())});
+    co_return fail(
+        Failure{fmt::format("{} contains entries written by a newer release. Upgrade this broker", client_->name())});
   co_return result<void, Failure>();
 }
 
@@ -210,14 +214,14 @@ Attempt<> Journal::load() {
     if (!value) return;
     source_.note_former_epoch(leader_epoch, value->epoch_start);
     parts[part] = {std::exchange(value->done, {}), leader_epoch};
-    if (value->first_part > part) return;  // within a snapshot
+    if (value->first_part > part) return;  // not the last part of a snapshot
     head = std::move(*value);
     head_part = part;
   };
   MOLDAU_CO_CHECK(co_await read(take));
   const metadata::MetadataImage& image = *context_.shard.image;
   if (image.find_topic(head.target.topic_id) == nullptr && image.offset.value() < head.metadata_offset)
-    co_return fail(Failure{"the metadata of this broker are older than those of the former leader"});
+    co_return fail(Failure{"this broker's metadata is older than the previous leader's"});
   uint64_t earlier_count = 0;
   head_part_ = parts.empty() ? claim_part : parts.rbegin()->first;
   for (const auto& [part, entry] : parts) {
@@ -227,7 +231,7 @@ Attempt<> Journal::load() {
     if (part < head_part) earlier_count += static_cast<uint64_t>(entry.done.count());
   }
   head_.target = std::move(head.target);
-  // If the newest entry of a part is damaged, an older one takes its place.
+  // If the newest entry of a part is corrupt, we read an older one instead. The offset count detects this.
   const bool is_complete =
       earlier_count == head.earlier_count && (head_part == claim_part || parts.contains(head_part));
   if (!is_complete && !MOLDAU_MUTANT("missing-journal-part-unnoticed")) {

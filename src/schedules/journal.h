@@ -1,7 +1,7 @@
-// Journal: the progress of one schedule partition, and its entries in __moldau_schedule_state.
-// docs/internals/schedules.md
+// Journal: the delivery progress of one schedule partition, persisted in __moldau_schedule_state. See
+// docs/internals/schedules.md.
 //
-// Owned by a Schedule, for one leader epoch. One operation runs at a time; each may be called again after a failure.
+// Owned by a Schedule, for one leader epoch. Only one operation runs at a time; each may be retried after a failure.
 #pragma once
 
 #include <set>
@@ -16,22 +16,23 @@ class Journal {
  public:
   Journal(Context& context, Source& source) : context_(context), source_(source) {}
 
-  // Fences former leaders, and reads what they have written. If some of it is missing, so is target().
+  // Fences previous leaders and reads their entries. If some entries are missing, the progress in target() is reset.
   [[nodiscard]] Attempt<> load();
   [[nodiscard]] bool is_loaded() const { return is_loaded_; }
 
-  // The offsets that need no delivery any more.
+  // The offsets that no longer need to be delivered.
   [[nodiscard]] const delivery::OffsetSet& done() const { return done_; }
   void add_done(const delivery::OffsetSet& offsets);
   [[nodiscard]] const delivery::TargetProgress& target() const { return head_.target; }
   [[nodiscard]] delivery::TargetProgress& change_target();
 
   [[nodiscard]] bool has_changes() const { return has_changes_; }
-  // Returns once all changes are committed. Then no later leader had begun before the call.
+  // Returns once all changes are committed. A successful write also proves that no newer leader had claimed the journal
+  // before the call.
   [[nodiscard]] Attempt<> commit();
 
-  // Takes back the last deliveries, as far as the progress after them `is_lost` and compaction has left their entries.
-  // Returns the number of their records, which are no longer done.
+  // Rolls back the most recent deliveries for whose resulting progress `is_lost` is true, provided that their entries
+  // have not been compacted away. Returns the number of records that are no longer done.
   [[nodiscard]] Attempt<int64_t> take_back(std::function<bool(const delivery::TargetProgress&)> is_lost);
 
  private:
@@ -51,13 +52,13 @@ class Journal {
   Source& source_;
   std::optional<PartitionClient> client_;
   int32_t sequence_ = 0;
-  Bytes unconfirmed_;  // a batch with this sequence whose append has failed
+  Bytes unconfirmed_;  // the batch at sequence_, if its append failed
 
   delivery::OffsetSet done_;
-  delivery::JournalValue head_;  // of the newest part
+  delivery::JournalValue head_;  // value of the newest part
   int64_t head_part_ = 0;
   std::set<int64_t> written_parts_;
-  std::set<delivery::JournalKey> obsolete_;  // they need tombstones
+  std::set<delivery::JournalKey> obsolete_;  // keys that need tombstones
   size_t snapshot_bytes_ = 0;
   size_t parts_bytes_ = 0;  // since the last snapshot
   bool needs_snapshot_ = true;

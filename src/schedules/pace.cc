@@ -24,13 +24,13 @@ Failure Pace::failure(std::string_view reason) const {
   return {fmt::format("cannot fetch the offsets of group {}: {}", config_.group, reason)};
 }
 
-// Of a consumer group; -1 if there is none.
+// Returns the consumer group's committed offset, or -1 if there is none.
 Attempt<int64_t> Pace::committed_offset(Uuid topic_id) const {
   using Offsets = protocol::OffsetFetchResponse::OffsetFetchResponseGroup;
   const metadata::MetadataImagePtr image = context_.shard.image;
   if (image->find_topic(protocol::offsets_topic) == nullptr) co_return -1;
   const metadata::Broker* coordinator = coordinators::coordinator_of(*image, protocol::offsets_topic, config_.group);
-  if (coordinator == nullptr) co_return fail(failure("it has no coordinator"));
+  if (coordinator == nullptr) co_return fail(failure("the group coordinator is not available"));
   protocol::OffsetFetchRequest request;
   auto& group = request.groups.emplace_back();
   group.group_id = config_.group;

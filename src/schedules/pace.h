@@ -1,4 +1,5 @@
-// Pace: how many more records a schedule partition may deliver before its group has committed earlier ones.
+// Pacer: flow control for a schedule partition. It limits how many delivered records the pacing group may have
+// uncommitted.
 //
 // Only delivered records count, so other producers to the target cannot starve the lanes. Owned by a Schedule.
 #pragma once
@@ -10,12 +11,14 @@ namespace moldau::schedules {
 
 class Pace {
  public:
-  // `delivered_end`: where the last delivered batch ends in the target. What lies before is taken to be delivered too.
+  // `delivered_end` is the end offset of the last delivered batch in the target. The records before it are assumed to
+  // be deliveries too.
   Pace(Context& context, const metadata::ScheduleConfig& config, int32_t partition, int64_t delivered_end);
 
   // Offsets in the target.
   void add_delivered(delivery::OffsetRange offsets) { uncommitted_.add(offsets); }
-  // If there is no room, it asks the group's coordinator, but not before next_poll_us().
+  // Returns how many more records may be delivered. If the window is full, it polls the group's coordinator, but not
+  // before next_poll_us().
   [[nodiscard]] Attempt<int64_t> room(const PartitionClient& target);
   [[nodiscard]] bool is_full() const { return known_room() == 0; }
   [[nodiscard]] int64_t next_poll_us() const { return next_poll_us_; }
@@ -29,7 +32,7 @@ class Pace {
   const metadata::ScheduleConfig config_;
   const int32_t partition_;
   delivery::OffsetSet uncommitted_;
-  int64_t acknowledged_ = 0;  // by a share group, beyond its start offset
+  int64_t acknowledged_ = 0;  // records that a share group has acknowledged past its start offset
   int64_t poll_interval_ms_ = 0;
   int64_t next_poll_us_ = 0;
 };

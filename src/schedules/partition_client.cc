@@ -25,7 +25,7 @@ namespace {
 constexpr int32_t append_timeout_ms = 3'000;
 constexpr int32_t fetch_bytes = 512 << 10;
 
-// The entry of the only partition of the only topic; null if there is none.
+// Returns the partition entry of a single-partition response, or null if it does not have exactly one.
 template <class Topic, class Entry>
 const Entry* only_entry(const std::vector<Topic>& topics, std::vector<Entry> Topic::* partitions) {
   return topics.size() == 1 && (topics[0].*partitions).size() == 1 ? (topics[0].*partitions).data() : nullptr;
@@ -57,7 +57,7 @@ int32_t PartitionClient::leader() const {
   return partition == nullptr ? metadata::no_leader : partition->leader;
 }
 
-// Runs `work` with the partition, on its home shard.
+// Runs `work` on the partition's owning shard.
 template <class Value, class Work>
 Attempt<Value> PartitionClient::at_local_leader(Work work) const {
   replicas::ReplicaShard& home = context_->shard.replicas.home_of(topic_id_, partition_);
@@ -104,8 +104,9 @@ Attempt<client::Reply<Response>> PartitionClient::request(client::AnyRequest mes
   auto reply = co_await (*connection)->template call<Response>(std::move(message));
   if (!reply) co_return fail(failure(ErrorCode::network_exception, reply.error().message));
   const auto* entry = select(reply->message);
-  if (entry == nullptr) co_return fail(failure(ErrorCode::unknown_server_error, "the response lacks the partition"));
-  // Followers serve these too, so their success does not show that the connection leads to the right broker.
+  if (entry == nullptr)
+    co_return fail(failure(ErrorCode::unknown_server_error, "the partition is missing from the response"));
+  // Followers also serve these requests, so success does not prove that we are connected to the right broker.
   if (entry->error_code != ErrorCode::none ||
       !(std::same_as<Response, protocol::DescribeProducersResponse> || std::same_as<Response, protocol::FetchResponse>))
     context_->peers.note_result(broker, entry->error_code);
@@ -209,7 +210,7 @@ Attempt<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stoppe
     const auto fetched = co_await fetch(from);
     if (!fetched && fetched.error().code != ErrorCode::corrupt_message) co_return fail(Failure(fetched.error()));
     if (fetched && fetched->high_watermark < end) co_return fail(failure(ErrorCode::offset_not_available));
-    ++from;  // if this offset is damaged, or compaction has removed it
+    ++from;  // make progress even if this offset is corrupt or was compacted away
     if (!fetched) continue;
     protocol::BatchCursor batches(fetched->records);
     auto batch = batches.next();
@@ -219,7 +220,7 @@ Attempt<> PartitionClient::scan(int64_t from, int64_t end, const bool& is_stoppe
         co_await take((*batch)->bytes, producer_.leader_epoch(header.producer_id, header.producer_epoch));
       from = std::max(from, header.next_offset().value());
     }
-    // The leader has not noticed the damage yet, so it has not tried to repair it.
+    // The leader has not detected the corruption yet, so it has not attempted a repair.
     if (!batch || *batch) co_return fail(failure(ErrorCode::corrupt_message));
   }
   co_return result<void, Failure>();

@@ -1,6 +1,6 @@
 // PartitionClient: produces to and fetches from the leader of one partition, as the producer of a schedule partition.
 //
-// The leader may be this node, another one, or Apache Kafka. Nothing is retried.
+// The leader may be this node, another Moldau node, or an Apache Kafka broker. Requests are not retried.
 #pragma once
 
 #include <functional>
@@ -20,18 +20,21 @@ class PartitionClient {
   [[nodiscard]] const Uuid& topic_id() const { return topic_id_; }
   [[nodiscard]] std::string name() const;
 
-  // Writes the producer into the batch, and appends it with acks=all. Returns its base offset, also for a duplicate.
+  // Sets the batch's producer id, epoch and sequence, and appends it with acks=all. Returns its base offset, even for a
+  // duplicate.
   [[nodiscard]] Attempt<int64_t> append(Bytes batch, delivery::ProducerPosition at) const;
   [[nodiscard]] Attempt<int64_t> append(Bytes batch, ProducerId id, ProducerEpoch epoch, int32_t sequence) const;
-  // After the producer's last batch, committed or not. Null if the leader does not know the producer.
+  // Returns the position after the producer's last batch, committed or not. Null if the leader has no state for the
+  // producer.
   [[nodiscard]] Attempt<std::optional<delivery::ProducerPosition>> position() const;
   [[nodiscard]] Attempt<int64_t> log_start_offset() const { return list_offset(storage::earliest_timestamp); }
   [[nodiscard]] Attempt<int64_t> high_watermark() const { return list_offset(storage::latest_timestamp); }
 
-  // `leader_epoch`: of the leader of the schedule partition that wrote it; -1 for another producer's batch.
+  // `leader_epoch` is the schedule partition's leader epoch when the batch was written, or -1 for another producer's
+  // batch.
   using TakeBatch = std::function<runtime::task<void>(ByteView batch, int32_t leader_epoch)>;
-  // Reads the batches of magic 2 from `from`, or the log start offset, up to `end`, which must be committed. Skips what
-  // is damaged beyond repair. Fails once `is_stopped`.
+  // Reads the v2 batches from `from` (or the log start offset, if higher) up to `end`, which must not exceed the high
+  // watermark. Skips irreparably corrupt ranges. Fails once `is_stopped` is set.
   [[nodiscard]] Attempt<> scan(int64_t from, int64_t end, const bool& is_stopped, TakeBatch take) const;
 
  private:
@@ -60,7 +63,7 @@ class PartitionClient {
   int32_t partition_;
 };
 
-// Whether the target will refuse this batch whenever it is sent, because of a record in it.
+// Whether the error is caused by the batch's records, so that retrying the same batch cannot succeed.
 [[nodiscard]] bool is_rejection_of_records(protocol::ErrorCode code);
 
 }  // namespace moldau::schedules

@@ -16,10 +16,10 @@ using runtime::task;
 
 namespace {
 
-constexpr int64_t linger_us = 10'000;          // between steps, so that records that trickle in share batches
-constexpr int64_t commit_linger_us = 100'000;  // the next intent would commit the last delivery at no cost
-constexpr int64_t max_sleep_us = 1'000'000;    // the clock or the metadata may change meanwhile
-constexpr int64_t stall_after_us = 3'000'000;  // elections are no news
+constexpr int64_t linger_us = 10'000;          // between steps, to batch records that trickle in
+constexpr int64_t commit_linger_us = 100'000;  // the next intent may commit the last delivery for free
+constexpr int64_t max_sleep_us = 1'000'000;    // the clock or the metadata may change while we sleep
+constexpr int64_t stall_after_us = 3'000'000;  // do not report routine leader elections as stalls
 constexpr int64_t release_interval_us = 2'000'000;
 constexpr int64_t retry_interval_us = 300'000'000;
 
@@ -85,8 +85,7 @@ const Schedule::Settings& Schedule::newest_settings() {
         topic);
   } else if (target == nullptr) {
     next.obstacle = fmt::format(
-        "the target {} does not exist. Create it, or name another: moldau topic alter {} "
-        "--deliver-to TARGET",
+        "the target {} does not exist. Create it, or choose another: moldau topic alter {} --deliver-to TARGET",
         next.config.target, topic);
   } else if (target->find(source_.index()) == nullptr) {
     next.obstacle =
@@ -120,11 +119,12 @@ void Schedule::apply_settings() {
 protocol::RecordsCheck Schedule::records_check() {
   if (context_.waiting_bytes >= context_.shard.replicas.environment.memory_limit_bytes() / 8)
     return [](ByteView) -> result<void, protocol::BatchRejection> {
-      return fail(protocol::BatchRejection{ErrorCode::not_enough_replicas,  // every producer retries after it
-                                           "waiting records take all memory that this broker has for them"});
+      return fail(protocol::BatchRejection{ErrorCode::not_enough_replicas,  // retriable in all clients
+                                           "this broker's memory budget for waiting records is exhausted"});
     };
   delivery::DeliveryOptions options = newest_settings().options;
-  options.batch_memory_bytes = runtime::MemoryPlan::min_batch_bytes;  // every later leader must read the batch too
+  // Any future leader must be able to read the batch.
+  options.batch_memory_bytes = runtime::MemoryPlan::min_batch_bytes;
   return [options](ByteView batch) { return delivery::check_deliverable(batch, options); };
 }
 
@@ -133,7 +133,7 @@ protocol::RecordsCheck Schedule::records_check() {
 Attempt<> Schedule::step() {
   const runtime::Mutex::Held turn = co_await stepping_.lock();
   MOLDAU_CO_CHECK(co_await load());
-  // What waits is counted even if it cannot be delivered.
+  // Catch up even if recovery fails, so that waiting records are still counted.
   const auto recovered = co_await recover();
   MOLDAU_CO_CHECK(co_await catch_up());
   if (!recovered) co_return recovered;
@@ -148,9 +148,9 @@ Attempt<> Schedule::step() {
 
 Attempt<> Schedule::load() {
   if (!journal_.is_loaded()) {
-    // A former leader may have delivered everything up to its high watermark.
+    // The previous leader may have delivered everything up to its high watermark, so ours must have caught up first.
     if (!partition().knows_high_watermark())
-      co_return fail(Failure{"too few replicas are in sync to tell which records are committed"});
+      co_return fail(Failure{"the high watermark is not known yet, because too few replicas are in sync"});
     MOLDAU_CO_CHECK(co_await journal_.load());
   }
   apply_settings();
@@ -188,7 +188,8 @@ Attempt<> Schedule::deliver_due() {
       backlog_->put_back(batch.offsets);
   }
   if (outcome) co_return outcome;
-  // Whoever has the turn to read may be waiting for this room.
+  // Release our transfer budget first: the holder of the read mutex may be waiting for it, and catch_up() would
+  // deadlock.
   if (!MOLDAU_MUTANT("failed-batches-keep-their-room")) (void)Backlog::Batches(std::move(batches));
   MOLDAU_CO_CHECK(co_await backlog_->catch_up());
   co_return is_rejection_of_records(outcome.error().code) ? result<void, Failure>() : outcome;
@@ -196,6 +197,8 @@ Attempt<> Schedule::deliver_due() {
 
 Attempt<> Schedule::deliver(delivery::DueBatch& batch) {
   MOLDAU_ASSERT(journal_.target().intent.empty() && journal_.target().topic_id == settings_.target->topic_id());
+  // Commit the intent before sending the batch. After a failover, the next leader can then resend the same records with
+  // the same producer epoch and sequence, and the target deduplicates them (KIP-98).
   journal_.change_target().intent = batch.offsets;
   journal_.change_target().intent_leader_epoch = source_.leader_epoch();
   if (!MOLDAU_MUTANT("delivery-not-announced"))
@@ -222,7 +225,7 @@ Attempt<> Schedule::deliver(delivery::DueBatch& batch) {
   co_return result<void, Failure>();
 }
 
-// `base_offset`: of its batch in the target; -1: unknown.
+// `base_offset` is the base offset of the intent's batch in the target, or -1 if unknown.
 void Schedule::complete_intent(int64_t base_offset) {
   delivery::TargetProgress& progress = journal_.change_target();
   const int64_t count = progress.intent.count();
@@ -234,7 +237,8 @@ void Schedule::complete_intent(int64_t base_offset) {
   if (pace_) pace_->add_delivered({base_offset, base_offset + count});
 }
 
-// Only if its batch is not in the target, and will not get there.
+// Call only if the intent's batch is not in the target and can no longer be appended; otherwise its records would be
+// delivered twice.
 void Schedule::drop_intent() {
   delivery::TargetProgress& progress = journal_.change_target();
   if (backlog_) backlog_->put_back(source_.surviving(progress.intent, progress.intent_leader_epoch));
@@ -246,7 +250,7 @@ void Schedule::drop_intent() {
 Attempt<int64_t> Schedule::cancel(OffsetRange offsets) {
   const runtime::Mutex::Held turn = co_await stepping_.lock();
   MOLDAU_CO_CHECK(co_await load());
-  (void)co_await catch_up();  // what cannot be read can still be cancelled
+  (void)co_await catch_up();  // unreadable records can still be canceled
   const int64_t count = backlog_->cancel(offsets);
   if (count > 0) log_info("{}: cancelling {} waiting records", source_.name(), count);
   wake();

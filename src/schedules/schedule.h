@@ -1,7 +1,7 @@
-// Schedule: delivers the due records of one schedule partition to its target, exactly once.
-// docs/internals/schedules.md
+// Schedule: delivers the due records of one schedule partition to its target, exactly once. See
+// docs/internals/schedules.md.
 //
-// It lives on the partition's home shard, for one leader epoch.
+// It runs on the partition's owning shard, for the duration of one leader epoch.
 #pragma once
 
 #include <memory>
@@ -20,31 +20,31 @@ class Schedule {
   Schedule(Context& context, std::shared_ptr<replicas::Partition> partition)
       : context_(context), source_(std::move(partition)), journal_(context, source_) {}
 
-  // Returns after stop(), once its last request has ended.
+  // Returns after stop(), once the last in-flight request has completed.
   [[nodiscard]] runtime::task<void> run();
   // Returns once the partition's log is no longer in use.
   [[nodiscard]] runtime::task<void> stop();
-  // Makes it look at the metadata now.
+  // Wakes the delivery loop so that it picks up metadata changes immediately.
   void wake();
 
-  // Cancels the waiting records in this range, and returns their number once the journal has it.
+  // Cancels the waiting records in this range. Returns their count once the cancellation is committed to the journal.
   [[nodiscard]] Attempt<int64_t> cancel(delivery::OffsetRange offsets);
   // Records before this offset may be deleted.
   [[nodiscard]] Offset first_needed_offset() const;
   [[nodiscard]] ScheduleStatus status() const;
-  // For batches that producers append now.
+  // Returns the produce-time validation for new batches, based on the current config.
   [[nodiscard]] protocol::RecordsCheck records_check();
   [[nodiscard]] const replicas::Partition& partition() const { return source_.partition(); }
 
  private:
-  // What the metadata say.
+  // Derived from the metadata image.
   struct Settings {
     metadata::ScheduleConfig config;
     delivery::DeliveryOptions options;
     metadata::TopicConfig target_config;
     std::optional<PartitionClient> target;
     int32_t target_leader_epoch = -1;
-    std::string obstacle;  // if there is no target
+    std::string obstacle;  // why `target` is unset
   };
   [[nodiscard]] const Settings& newest_settings();
   void apply_settings();
@@ -74,25 +74,25 @@ class Schedule {
   Context& context_;
   Source source_;
   Journal journal_;
-  runtime::Mutex stepping_;  // held by whoever changes the journal, the backlog or settings_
+  runtime::Mutex stepping_;  // guards changes to the journal, the backlog and settings_
   Settings settings_;
   Settings newest_settings_;
-  Offset newest_settings_offset_{-1};  // in the metadata log
+  Offset newest_settings_offset_{-1};  // metadata log offset
   std::optional<Backlog> backlog_;     // null: it must be reloaded
   std::optional<Pace> pace_;
-  int64_t max_round_records_ = INT32_MAX;  // lowered to find a record that the target rejects
+  int64_t max_round_records_ = INT32_MAX;  // lowered to isolate a record that the target rejects
 
   bool has_recovered_ = false;
   std::optional<int64_t> target_behind_since_us_;
-  int64_t lowest_target_end_ = INT64_MAX;  // since then
+  int64_t lowest_target_end_ = INT64_MAX;  // since target_behind_since_us_
   std::optional<int64_t> target_ahead_since_us_;
-  int64_t next_recovery_us_ = 0;  // 0: nothing may be delivered before it
+  int64_t next_recovery_us_ = 0;  // 0: recovery must run before the next delivery
   int64_t next_commit_us_ = 0;
   int64_t next_release_us_ = 0;
-  int64_t next_retry_us_ = 0;  // of undeliverable records
+  int64_t next_retry_us_ = 0;  // next retry of undeliverable records
   size_t damaged_ranges_ = 0;
 
-  int64_t taken_count_ = 0;  // from the backlog, and not in the intent yet
+  int64_t taken_count_ = 0;  // taken from the backlog, but not yet in the intent
   int64_t delivered_count_ = 0;
   int64_t expired_count_ = 0;
   std::optional<int64_t> failing_since_us_;

@@ -31,12 +31,12 @@ inline task<void> create_topics(TestBroker& broker, Pairs of_schedule = {}, Pair
   of_schedule.emplace_back("moldau.schedule.target", "t");
   of_schedule.emplace_back("message.timestamp.type", "LogAppendTime");
   co_await replicas::create(broker, "s", 1, std::move(of_schedule));
-  co_await sleep_ms(2'000);  // for the journal
+  co_await sleep_ms(2'000);  // wait for the journal topic
 }
 
 inline Pairs after(int64_t delay_ms) { return {{"moldau.deliver.after", std::to_string(delay_ms)}}; }
 
-// One batch. Its records have a timestamp of long ago.
+// Produces one batch whose records have a very old timestamp.
 inline task<ErrorCode> write_batch(TestBroker& broker, std::vector<std::pair<std::string, Pairs>> records,
                                    protocol::BatchOptions options = {}) {
   protocol::BatchBuilder builder(options);
@@ -75,13 +75,13 @@ inline storage::Log& log_of(TestBroker& broker, const std::string& topic) {
   return replicas::find(broker, topic, 0)->log();
 }
 
-// Reads the target, and goes on where it was.
+// Consumes the target, resuming from its last position.
 struct Consumer {
   TestBroker& broker;
   int64_t offset = 0;
   Pairs last_headers{};
 
-  // The values that have arrived once this time has passed.
+  // Sleeps for `after_ms`, then returns all new values.
   task<Values> read(int64_t after_ms) {
     co_await sleep_ms(after_ms);
     Values values;

@@ -1,5 +1,5 @@
-// Brings the journal and the target into agreement: after an election on either side, after an append with an unknown
-// outcome, and now and then. docs/internals/schedules.md has the cases.
+// Reconciles the journal with the target: after a leader election on either side, after an append with an unknown
+// outcome, and periodically. docs/internals/schedules.md lists the cases.
 #include <fmt/format.h>
 
 #include "base/log.h"
@@ -17,7 +17,7 @@ static delivery::ProducerPosition position_after(ByteView batch, int32_t leader_
   return {leader_epoch, protocol::advance_sequence(std::max(protocol::read_batch_header(batch).last_sequence(), 0), 1)};
 }
 
-// Afterwards there is no intent, and the journal's target is that of the settings.
+// On success, no intent is pending and the journal refers to the configured target.
 Attempt<> Schedule::recover() {
   if (now_us() < next_recovery_us_) co_return result<void, Failure>();
   next_recovery_us_ = 0;
@@ -30,7 +30,7 @@ Attempt<> Schedule::recover() {
       drop_intent();
   }
   if (!settings_.target) co_return fail(Failure{settings_.obstacle});
-  // Without any entry, this may be a new schedule topic or a lost journal.
+  // With no entries at all, a new schedule topic is indistinguishable from a lost journal.
   if (!is_same_target)
     journal_.change_target() = {.topic_id = settings_.target->topic_id(),
                                 .known_end = progress.topic_id.is_zero() ? 0 : INT64_MAX};
@@ -41,14 +41,15 @@ Attempt<> Schedule::recover() {
 }
 
 Attempt<> Schedule::reconcile(const PartitionClient& target) {
-  constexpr int64_t max_unnoted_records = 10'000;  // of other producers; the next leader may have to read them
+  constexpr int64_t max_unnoted_records = 10'000;  // from other producers; the next leader may have to scan them
   const TargetProgress& progress = journal_.target();
   MOLDAU_CO_TRY(const auto position, co_await target.position());
   MOLDAU_CO_TRY(const int64_t end, co_await target.high_watermark());
   if (position && position->leader_epoch > source_.leader_epoch())
-    co_return fail(Failure{fmt::format("{} has records of a later leader", target.name())});
+    co_return fail(Failure{fmt::format("{} contains records from a newer leader epoch", target.name())});
 
-  lowest_target_end_ = target_behind_since_us_ ? std::min(lowest_target_end_, end) : end;  // others may refill it
+  // Other producers may refill it.
+  lowest_target_end_ = target_behind_since_us_ ? std::min(lowest_target_end_, end) : end;
   const auto is_lost = [&](const TargetProgress& after) {
     return position ? position->is_before(after.position) : lowest_target_end_ < after.delivered_end;
   };
@@ -66,7 +67,8 @@ Attempt<> Schedule::reconcile(const PartitionClient& target) {
   }
   if (!progress.intent.empty()) {
     const auto repeated = co_await repeat_intent(target, position == progress.furthest_position());
-    // Other batches took its place, and the journal has lost their entries. Without it, the target is ahead.
+    // The intent was superseded by other batches, whose journal entries were lost. Once it is dropped, the next attempt
+    // finds that the target is ahead.
     if (!repeated && repeated.error().code == protocol::ErrorCode::out_of_order_sequence_number && position &&
         progress.position.is_before(*position) && !MOLDAU_MUTANT("replaced-intent-kept"))
       drop_intent();
@@ -78,22 +80,24 @@ Attempt<> Schedule::reconcile(const PartitionClient& target) {
 }
 
 Attempt<> Schedule::redeliver_lost(const PartitionClient& target, std::function<bool(const TargetProgress&)> is_lost) {
-  constexpr int64_t patience_us = 5'000'000;  // a deposed leader of the target is behind too, until the metadata arrive
+  // A stale leader of the target also looks behind, until our metadata catches up.
+  constexpr int64_t patience_us = 5'000'000;
   if (!target_behind_since_us_) target_behind_since_us_ = now_us();
   if (now_us() - *target_behind_since_us_ < patience_us)
-    co_return fail(Failure{fmt::format("{} lacks records that it has acknowledged", target.name())});
+    co_return fail(Failure{fmt::format("{} is missing acknowledged records", target.name())});
   if (!source_.is_stopped()) source_.log().release_before(Offset(0));
   MOLDAU_CO_TRY(const int64_t count, co_await journal_.take_back(std::move(is_lost)));
   backlog_.reset();
   pace_.reset();
   log_error(
-      "{}: {} has lost records that it had acknowledged, by an unclean election, a power cut or damage. "
+      "{}: {} has lost acknowledged records because of an unclean leader election, a power loss or corruption. "
       "Delivering the last {} records again; earlier ones may be missing",
       source_.name(), target.name(), count);
   co_return result<void, Failure>();
 }
 
-// Notes what was delivered since the journal's last entry. `position`: where the producer stands in the target.
+// Scans the target for deliveries made since the last journal entry. `position` is the producer's position in the
+// target.
 Attempt<> Schedule::read_target(const PartitionClient& target, int64_t end,
                                 std::optional<delivery::ProducerPosition> position) {
   const int64_t from = journal_.target().known_end;
@@ -103,7 +107,8 @@ Attempt<> Schedule::read_target(const PartitionClient& target, int64_t end,
     return note_delivered(batch, leader_epoch);
   };
   MOLDAU_CO_CHECK(co_await target.scan(from, end, source_.is_stopped(), take));
-  // The last batch was deleted, or is not committed yet. A slow follower leaves the ISR within this time.
+  // If the scan missed the last batch, it was either deleted or is not committed yet. A slow follower drops out of the
+  // ISR within twice replica.lag.time.max.ms, so wait that long.
   const int64_t patience_us = int64_t{2'000} * context_.shard.replicas.config.replication.lag_time_max_ms;
   const metadata::Topic* topic = context_.shard.image->find_topic(target.topic_id());
   const metadata::Partition* described = topic == nullptr ? nullptr : topic->find(source_.index());
@@ -114,7 +119,7 @@ Attempt<> Schedule::read_target(const PartitionClient& target, int64_t end,
   co_return result<void, Failure>();
 }
 
-// Whether a former leader may have delivered a record that is not done.
+// Whether a previous leader may have delivered a record that is not marked as done.
 bool Schedule::has_inherited_records() const {
   const OffsetSet all({source_.log().log_start_offset().value(), source_.log().log_end_offset().value()});
   return source_.leader_epoch() > 0 &&
@@ -128,7 +133,7 @@ runtime::task<void> Schedule::note_delivered(ByteView batch, int32_t leader_epoc
   co_await context_.run(header.codec() != protocol::Codec::none,
                         [&] { offsets = delivery::source_offsets(batch, settings_.options.batch_memory_bytes); });
   backlog_.reset();
-  // Compaction may have removed some records of the intent's batch, but not its sequences.
+  // Compaction may have removed some records of the intent's batch, but it preserves the sequence range.
   const TargetProgress& progress = journal_.target();
   if (!progress.intent.empty() && position_after(batch, leader_epoch) == progress.furthest_position() &&
       offsets.without(progress.intent).empty())
@@ -139,8 +144,8 @@ runtime::task<void> Schedule::note_delivered(ByteView batch, int32_t leader_epoc
   journal_.change_target().delivered_end = header.next_offset().value();
 }
 
-// Sends the batch again with the same epoch and sequence, even if it `has_arrived`: the response says that it is
-// committed.
+// Resends the intent's batch with its original producer epoch and sequence, so that the target deduplicates it. This is
+// done even if `is_appended`, because the response confirms that the batch is committed.
 Attempt<> Schedule::repeat_intent(const PartitionClient& target, bool has_arrived) {
   const TargetProgress& progress = journal_.target();
   if (!backlog_) backlog_.emplace(context_, source_, journal_, settings_.options);

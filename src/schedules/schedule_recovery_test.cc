@@ -1,15 +1,15 @@
-// Exactly once through power cuts, and when one of the three logs has lost records.
+// Exactly-once delivery across power losses, and after data loss in the schedule partition, the journal or the target.
 #include "protocol/topic_name.h"
 #include "schedules/schedule_for_test.h"
 
 namespace moldau::schedules {
 namespace {
 
-// With one shard, so that a story may change logs itself.
+// Uses a single shard, so that a scenario can modify logs directly.
 struct CrashingMachine : replicas::Machine {
   explicit CrashingMachine(uint64_t seed = 1) : Machine(seed, 1) {}
 
-  // The power is cut when the story ends.
+  // Simulates a power loss when the scenario ends.
   void run_until_crash(const server::Story& story) {
     bool has_ended = false;
     run_and_crash([&](TestBroker& broker) { return tell(broker, story, has_ended); }, has_ended, durable_node);
@@ -47,7 +47,7 @@ task<void> deliver_three(TestBroker& broker) {
   }
 }
 
-// The even ones are due within ten seconds, in `steps` batches; the odd ones in a minute.
+// Even records become due within ten seconds, in `steps` batches; odd records after a minute.
 task<void> write_alternating(TestBroker& broker, int count, int steps) {
   co_await create_topics(broker);
   std::vector<std::pair<std::string, Pairs>> records;
@@ -70,7 +70,7 @@ task<void> deliver_for(TestBroker& broker, int64_t duration_ms) {
   co_await sleep_ms(duration_ms);
 }
 
-TEST(ScheduleRecovery, a_power_cut_at_any_moment_loses_no_record_and_repeats_none) {
+TEST(ScheduleRecovery, power_loss_at_any_time_causes_no_loss_or_duplicates) {
   for (int64_t cut_ms = 0; cut_ms < 40; cut_ms += 4) {
     CrashingMachine machine(static_cast<uint64_t>(cut_ms));
     machine.run_until_crash([cut_ms](TestBroker& broker) { return deliver_for(broker, cut_ms); });
@@ -78,7 +78,7 @@ TEST(ScheduleRecovery, a_power_cut_at_any_moment_loses_no_record_and_repeats_non
   }
 }
 
-TEST(ScheduleRecovery, the_last_batch_is_not_repeated_although_the_target_has_deleted_it) {
+TEST(ScheduleRecovery, last_batch_is_not_redelivered_after_target_deletes_it) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker);
@@ -95,7 +95,7 @@ TEST(ScheduleRecovery, the_last_batch_is_not_repeated_although_the_target_has_de
   machine.expect_target({"late"}, 1);
 }
 
-TEST(ScheduleRecovery, a_new_leader_fences_the_former_one_before_it_reads_the_journal) {
+TEST(ScheduleRecovery, new_leader_fences_previous_leader_before_reading_journal) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await deliver_three(broker);
@@ -111,7 +111,7 @@ TEST(ScheduleRecovery, a_new_leader_fences_the_former_one_before_it_reads_the_jo
   });
 }
 
-TEST(ScheduleRecovery, scattered_progress_survives_snapshots_of_several_parts) {
+TEST(ScheduleRecovery, fragmented_progress_survives_multi_part_snapshots) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) { return write_alternating(broker, 32'000, 10); });
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
@@ -122,7 +122,7 @@ TEST(ScheduleRecovery, scattered_progress_survives_snapshots_of_several_parts) {
   machine.expect_target(even_then_odd(32'000));
 }
 
-TEST(ScheduleRecovery, the_target_tells_what_a_truncated_journal_has_lost) {
+TEST(ScheduleRecovery, recovers_truncated_journal_from_target) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await deliver_three(broker);
@@ -131,7 +131,7 @@ TEST(ScheduleRecovery, the_target_tells_what_a_truncated_journal_has_lost) {
   machine.expect_target({"a", "b", "c", "late"});
 }
 
-TEST(ScheduleRecovery, the_target_tells_what_a_damaged_part_of_the_journal_had) {
+TEST(ScheduleRecovery, recovers_corrupt_journal_part_from_target) {
   CrashingMachine machine;
   std::string path;
   uint64_t size_bytes = 0;
@@ -164,7 +164,7 @@ task<void> lose_end_of_target(TestBroker& broker, int64_t kept) {
   EXPECT_TRUE(co_await log_of(broker, "t").truncate_to(Offset(kept)));
 }
 
-TEST(ScheduleRecovery, what_the_target_has_lost_is_delivered_again) {
+TEST(ScheduleRecovery, redelivers_records_lost_by_target) {
   for (const int64_t kept : {0, 1}) {
     CrashingMachine machine;
     machine.run_until_crash([kept](TestBroker& broker) { return lose_end_of_target(broker, kept); });
@@ -182,7 +182,7 @@ TEST(ScheduleRecovery, new_records_at_truncated_offsets_are_delivered) {
   machine.expect_target({"a", "b", "c", "new", "late"});
 }
 
-TEST(ScheduleRecovery, a_damaged_record_is_neither_copied_nor_in_the_way) {
+TEST(ScheduleRecovery, corrupt_record_is_not_delivered_and_does_not_block_others) {
   CrashingMachine machine;
   machine.run_until_crash([&machine](TestBroker& broker) -> task<void> {
     co_await create_topics(broker);
@@ -191,11 +191,11 @@ TEST(ScheduleRecovery, a_damaged_record_is_neither_copied_nor_in_the_way) {
     co_await sleep_ms(100);
     machine.node.disk.flip_bit("/a/s-0/00000000000000000000.log", 100, 0);
     EXPECT_THAT(co_await Consumer{broker}.read(3'000), ElementsAre("sound"));
-    EXPECT_THAT((co_await status(broker)).first_undeliverable, HasSubstr("offset 0: the log is damaged"));
+    EXPECT_THAT((co_await status(broker)).first_undeliverable, HasSubstr("offset 0: the log is corrupt"));
   });
 }
 
-TEST(ScheduleRecovery, failed_batches_make_room_for_those_of_other_schedules) {
+TEST(ScheduleRecovery, failed_batches_release_transfer_budget) {
   CrashingMachine().run_until_crash([](TestBroker& broker) -> task<void> {
     co_await replicas::create(broker, "t", 1);
     {
@@ -216,7 +216,7 @@ TEST(ScheduleRecovery, failed_batches_make_room_for_those_of_other_schedules) {
   });
 }
 
-TEST(ScheduleRecovery, what_was_written_in_an_epoch_that_this_log_lacks_is_not_done) {
+TEST(ScheduleRecovery, offsets_from_divergent_leader_epoch_are_not_done) {
   CrashingMachine machine;
   machine.run(deliver_three, durable_node);
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
@@ -229,7 +229,7 @@ TEST(ScheduleRecovery, what_was_written_in_an_epoch_that_this_log_lacks_is_not_d
   });
 }
 
-TEST(ScheduleRecovery, an_intent_that_smaller_batches_have_replaced_is_given_up) {
+TEST(ScheduleRecovery, drops_intent_superseded_by_smaller_batches) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {}, {{"max.decompressed.message.bytes", "1000"}});
@@ -244,12 +244,12 @@ TEST(ScheduleRecovery, an_intent_that_smaller_batches_have_replaced_is_given_up)
   machine.expect_target({"a", std::string(2'000, 'x'), "late"});
 }
 
-TEST(ScheduleRecovery, a_loss_is_not_forgotten_when_others_refill_the_target) {
+TEST(ScheduleRecovery, detects_loss_even_if_other_producers_refill_target) {
   CrashingMachine machine;
   machine.run_until_crash([](TestBroker& broker) { return lose_end_of_target(broker, 0); });
   machine.run_until_crash([](TestBroker& broker) -> task<void> {
     co_await sleep_ms(2'000);
-    co_await set(broker, "t", "retention.ms", "-1");  // these have old timestamps
+    co_await set(broker, "t", "retention.ms", "-1");  // the following records have old timestamps
     for (int i = 0; i < 3; ++i) (void)co_await replicas::produce(broker, "t", 0, "x");
     EXPECT_THAT(co_await Consumer{broker}.read(10'000), ElementsAre("x", "x", "x", "a", "b", "c"));
   });

@@ -1,4 +1,4 @@
-// What arrives in the target, and when.
+// Tests which records are delivered to the target, and when.
 #include "protocol/messages/end_txn_request.h"
 #include "protocol/messages/end_txn_response.h"
 #include "protocol/messages/find_coordinator_request.h"
@@ -34,7 +34,7 @@ task<protocol::EndTxnRequest> write_in_transaction(TestBroker& broker, std::stri
 task<void> end_transaction(TestBroker& broker, protocol::EndTxnRequest request, bool commits) {
   request.committed = commits;
   EXPECT_EQ((co_await broker.ask<protocol::EndTxnResponse>(request, 5)).error_code, ErrorCode::none);
-  co_await sleep_ms(500);  // for the marker
+  co_await sleep_ms(500);  // wait for the transaction marker
 }
 
 task<int64_t> cancel(TestBroker& broker, int64_t from, int64_t end) {
@@ -56,7 +56,7 @@ TEST(Schedule, delivers_each_record_once_when_it_is_due) {
   });
 }
 
-TEST(Schedule, overdue_records_come_in_the_order_of_their_times_and_expired_ones_are_counted) {
+TEST(Schedule, delivers_overdue_records_in_due_order_and_counts_expired_ones) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"compression.type", "lz4"}});
     const auto at = [](const char* time) { return Pairs{{"moldau.deliver.at", time}}; };
@@ -67,7 +67,7 @@ TEST(Schedule, overdue_records_come_in_the_order_of_their_times_and_expired_ones
   });
 }
 
-TEST(Schedule, a_new_delay_applies_to_the_records_that_wait) {
+TEST(Schedule, changed_delay_applies_to_waiting_records) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"moldau.schedule.delay.ms", "60000"}});
     (void)co_await write_batch(broker, {{"patient", {}}, {"now", after(0)}});
@@ -78,7 +78,7 @@ TEST(Schedule, a_new_delay_applies_to_the_records_that_wait) {
   });
 }
 
-TEST(Schedule, a_transaction_waits_for_its_commit_and_holds_up_nobody) {
+TEST(Schedule, transactional_records_wait_for_commit_without_blocking_others) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker);
     co_await start_coordinator(broker, 1);
@@ -93,7 +93,7 @@ TEST(Schedule, a_transaction_waits_for_its_commit_and_holds_up_nobody) {
   });
 }
 
-TEST(Schedule, lanes_drain_at_the_pace_of_the_group) {
+TEST(Schedule, group_commits_pace_delivery_by_priority) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"moldau.schedule.priorities", "3"},
                                     {"moldau.schedule.group", "g"},
@@ -113,7 +113,7 @@ TEST(Schedule, lanes_drain_at_the_pace_of_the_group) {
   });
 }
 
-TEST(Schedule, only_cancelling_removes_a_waiting_record) {
+TEST(Schedule, only_cancellation_removes_a_waiting_record) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {{"retention.ms", "1000"}});
     (void)co_await write_batch(broker, {{"done", {}}, {"cancelled", after(60'000)}, {"kept", after(60'000)}});
@@ -126,7 +126,7 @@ TEST(Schedule, only_cancelling_removes_a_waiting_record) {
   });
 }
 
-TEST(Schedule, a_producer_learns_that_its_record_cannot_be_delivered) {
+TEST(Schedule, rejects_undeliverable_records_at_produce_time) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {}, {{"max.message.bytes", "1000"}});
     EXPECT_EQ(co_await write_batch(broker, {{"x", after(-1)}}), ErrorCode::invalid_record);
@@ -139,7 +139,7 @@ TEST(Schedule, a_producer_learns_that_its_record_cannot_be_delivered) {
   });
 }
 
-TEST(Schedule, a_record_that_the_target_rejects_is_kept_and_blocks_no_other) {
+TEST(Schedule, record_rejected_by_target_is_retained_and_does_not_block_others) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker, {}, {{"max.decompressed.message.bytes", "1000"}});
     const std::string large(2'000, 'x');
@@ -152,7 +152,7 @@ TEST(Schedule, a_record_that_the_target_rejects_is_kept_and_blocks_no_other) {
   });
 }
 
-TEST(Schedule, records_wait_for_a_target_that_was_deleted) {
+TEST(Schedule, delivery_stalls_until_deleted_target_is_recreated) {
   on_node([](TestBroker& broker) -> task<void> {
     co_await create_topics(broker);
     (void)co_await write_batch(broker, {{"before", {}}, {"meanwhile", after(2'000)}});
@@ -166,7 +166,7 @@ TEST(Schedule, records_wait_for_a_target_that_was_deleted) {
   });
 }
 
-TEST(Schedule, a_cancellation_outlives_the_deletion_and_the_retention_of_the_journal) {
+TEST(Schedule, cancellation_survives_journal_deletion_and_retention) {
   replicas::Machine machine;
   const server::Story before = [](TestBroker& broker) -> task<void> {
     const std::string journal(protocol::schedule_state_topic);

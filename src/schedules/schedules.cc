@@ -13,7 +13,8 @@ using runtime::task;
 struct Schedules::OfShard {
   Context context;
   std::unordered_map<replicas::PartitionKey, std::shared_ptr<Schedule>, replicas::PartitionKeyHash> schedules{};
-  // Also has those that were stopped during a request: a change of the metadata must not wait for other brokers.
+  // Includes stopped schedules with a request still in flight, because applying a metadata change must not wait for
+  // other brokers.
   runtime::Scope running{};
   bool is_stopped = false;
 };
@@ -21,7 +22,7 @@ struct Schedules::OfShard {
 Schedules::Schedules(replicas::Replicas& replicas, coordinators::GroupCoordinators& groups,
                      coordinators::ShareCoordinators& shares, coordinators::CreateTopic create_topic)
     : create_topic_(std::move(create_topic)),
-      peers_(replicas, {.client_id = "__admin_client",  // no other may write to an internal topic
+      peers_(replicas, {.client_id = "__admin_client",  // the only client id that may produce to internal topics
                         .connect_timeout_ms = 3'000,
                         .request_timeout_ms = 10'000,
                         .max_in_flight = 100,
@@ -84,7 +85,7 @@ task<std::vector<MetricFamily>> Schedules::describe() {
     return found;
   });
   std::vector<MetricFamily> families;
-  // A negative value is unknown.
+  // A negative value means unknown, and is omitted.
   const auto add = [&](std::string name, std::string help, std::function<double(const ScheduleStatus&)> value_of) {
     const MetricKind kind = name.ends_with("_total") ? MetricKind::counter : MetricKind::gauge;
     families.push_back({std::move(name), std::move(help), kind, {}});
@@ -93,19 +94,19 @@ task<std::vector<MetricFamily>> Schedules::describe() {
         if (const double value = value_of(status); value >= 0)
           families.back().samples.push_back({.labels = labels, .value = value});
   };
-  add("moldau_schedule_waiting_records", "Records of a schedule topic that are not delivered yet.",
+  add("moldau_schedule_waiting_records", "Records of a schedule topic that have not been delivered yet.",
       &ScheduleStatus::waiting_count);
-  add("moldau_schedule_due_records", "Waiting records whose time has come, without undeliverable ones.",
+  add("moldau_schedule_due_records", "Waiting records that are due, excluding undeliverable ones.",
       [](const ScheduleStatus& status) { return std::min(status.due_count, status.waiting_count); });
   add("moldau_schedule_undeliverable_records", "Waiting records that the target rejects, or that cannot be read.",
       [](const ScheduleStatus& status) { return std::min(status.undeliverable_count, status.waiting_count); });
   add("moldau_schedule_next_due_timestamp_seconds", "The earliest due time of a waiting record.",
       [](const ScheduleStatus& status) { return static_cast<double>(status.next_due_timestamp) / 1000; });
-  add("moldau_schedule_stalled", "1 while a partition of a schedule topic can deliver nothing.",
+  add("moldau_schedule_stalled", "1 while delivery from a schedule topic partition is stalled.",
       [](const ScheduleStatus& status) { return status.stall.empty() ? 0 : 1; });
   add("moldau_schedule_delivered_records_total", "Records that this leader has appended to the target.",
       &ScheduleStatus::delivered_count);
-  add("moldau_schedule_expired_records_total", "Records that had expired when their turn came.",
+  add("moldau_schedule_expired_records_total", "Records that expired before they could be delivered.",
       &ScheduleStatus::expired_count);
   co_return families;
 }

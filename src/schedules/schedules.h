@@ -1,4 +1,4 @@
-// Schedules: a Schedule for each partition of a schedule topic that this node leads. docs/delivery-times.md
+// Schedules: runs a Schedule for each schedule topic partition that this node leads. See docs/delivery-times.md.
 //
 // Owned by the node. Call stop() before it is destroyed.
 #pragma once
@@ -27,9 +27,10 @@ class Schedules final : public replicas::Subscriber {
   runtime::task<void> resigned(replicas::ReplicaShard& shard, replicas::Partition& partition) override;
   [[nodiscard]] runtime::task<void> stop();
 
-  // On the partition's home shard. Null if it is of no schedule topic, or this node does not lead it.
+  // Call on the partition's owning shard. Returns null if it is not a schedule partition or this node is not its
+  // leader.
   [[nodiscard]] std::shared_ptr<Schedule> find(const replicas::Partition& partition) const;
-  // For a scrape.
+  // Collects metrics for a scrape.
   [[nodiscard]] runtime::task<std::vector<MetricFamily>> describe();
 
  private:

@@ -14,7 +14,7 @@ using delivery::OffsetSet;
 using protocol::ErrorCode;
 using protocol::RecordBatchHeader;
 
-// Takes the part of the next range that lies below `end`.
+// Consumes the part of the next range that is below `end`.
 static OffsetRange take_below(OffsetSet::Cursor& wanted, int64_t end) {
   const OffsetRange taken{wanted->first, std::min(wanted->end, end)};
   wanted.skip_to(taken.end);
@@ -23,7 +23,7 @@ static OffsetRange take_below(OffsetSet::Cursor& wanted, int64_t end) {
 
 runtime::task<void> Source::stop() {
   is_stopped_ = true;
-  log().release_before(Offset(0));  // a follower deletes what its leader has deleted
+  log().release_before(Offset(0));  // a follower only follows the leader's log start offset
   const runtime::Mutex::Held last_read = co_await in_use_.lock();
 }
 
@@ -33,7 +33,8 @@ OffsetSet Source::surviving(const OffsetSet& offsets, int32_t leader_epoch) cons
   if (MOLDAU_MUTANT("truncated-offsets-stay-done")) return offsets;
   const auto end = log().end_offset_for_epoch(LeaderEpoch(leader_epoch));
   int64_t common_end = (end ? end->end_offset : log().log_end_offset()).value();
-  // After an unclean election this log may lack that epoch, and have older records in its place.
+  // After an unclean leader election, this log may lack that epoch and have records of an older epoch at the same
+  // offsets.
   const auto start = former_epoch_starts_.upper_bound(end ? end->epoch.value() : INT32_MAX);
   if (start != former_epoch_starts_.end() && start->first <= leader_epoch)
     common_end = std::min(common_end, start->second);
@@ -57,7 +58,7 @@ Attempt<Source::Chunk> Source::read(OffsetSet::Cursor& wanted) {
     chunk.skipped.add(take_below(wanted, log().log_start_offset().value()));
     co_return chunk;
   }
-  // Reads ahead only as long as that pays.
+  // Grow the readahead only while access is roughly sequential.
   const bool is_near =
       from.value() >= last_read_.first && from.value() - last_read_.end <= last_read_.end - last_read_.first;
   read_bytes_ = std::clamp<uint64_t>(is_near ? 2 * read_bytes_ : 0, 4 << 10, 256 << 10);
@@ -71,7 +72,7 @@ Attempt<Source::Chunk> Source::read(OffsetSet::Cursor& wanted) {
       }
   if (read.error != ErrorCode::none) co_return fail(unreadable(from.value(), read.error));
   if (from >= high_watermark) co_return fail(unreadable(from.value(), ErrorCode::offset_not_available));
-  if (read.size_bytes == 0) {  // the log ends with a gap; the next record will show whether that is damage
+  if (read.size_bytes == 0) {  // the log ends with a gap; the next record will show whether that is corruption
     chunk.damaged = take_below(wanted, high_watermark.value());
     co_return chunk;
   }
@@ -83,8 +84,8 @@ Attempt<Source::Chunk> Source::read(OffsetSet::Cursor& wanted) {
   co_return chunk;
 }
 
-// The log does not verify every read, and a copy would give damaged bytes a new checksum. So this stops before a batch
-// with a wrong checksum or offset. If that is the first one, it has the log quarantine it.
+// The log does not verify every read, and delivery would give corrupt data a valid new CRC. So this stops at the first
+// batch with an invalid CRC or offset. If no valid batch precedes it, the log is asked to quarantine it.
 Attempt<> Source::slice(Chunk& chunk, OffsetSet::Cursor& wanted) {
   const std::shared_ptr<storage::Log> log = partition_->shared_log();
   const int64_t from = wanted->first;
@@ -113,7 +114,8 @@ Attempt<> Source::slice(Chunk& chunk, OffsetSet::Cursor& wanted) {
   co_return fail(unreadable(from, ErrorCode::corrupt_message));
 }
 
-// Markers are not read: they may be damaged, or lie among millions of records that are done.
+// Filters like a read_committed consumer, but without reading the transaction markers: they may be corrupt, or buried
+// among millions of records that are already done.
 Attempt<> Source::keep_committed(Chunk& chunk) const {
   bool has_decided = false;
   std::erase_if(chunk.slices, [&](const BatchSlice& slice) {

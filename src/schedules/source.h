@@ -1,4 +1,5 @@
-// Source: a schedule partition, as its Schedule reads it during one leader epoch. On the partition's home shard.
+// Source: a Schedule's read access to its schedule partition during one leader epoch. Used on the partition's owning
+// shard.
 #pragma once
 
 #include <map>
@@ -35,23 +36,26 @@ class Source {
   [[nodiscard]] int64_t now_ms() const { return log().expiry_now_ms(); }
 
   [[nodiscard]] int64_t epoch_start() const { return epoch_start_; }
-  // Where the epoch of a former leader began in that leader's log.
+  // Records the start offset that a previous leader's epoch had in that leader's log.
   void note_former_epoch(int32_t leader_epoch, int64_t start) { former_epoch_starts_[leader_epoch] = start; }
-  // Those offsets that still have the records which the leader of this epoch saw there (KIP-101).
+  // Returns the subset of `offsets` at which this log still has the same records that the leader of `leader_epoch` had
+  // (KIP-101). Offsets past the divergence point were truncated and may now hold different records, which must not be
+  // treated as delivered.
   [[nodiscard]] delivery::OffsetSet surviving(const delivery::OffsetSet& offsets, int32_t leader_epoch) const;
-  // Where the first transaction of this producer begins whose outcome is not committed yet; INT64_MAX if none does.
+  // Returns the first offset of this producer's earliest transaction whose marker is not yet committed, or INT64_MAX if
+  // there is none.
   [[nodiscard]] int64_t undecided_from(ProducerId producer) const;
 
-  // Each offset that was read is in one of these.
+  // Each offset that was read falls into exactly one of these categories.
   struct Chunk {
     Bytes bytes;
-    std::vector<delivery::BatchSlice> slices;  // into `bytes`
-    bool takes_long = false;                   // to decompress
-    delivery::OffsetSet skipped;               // deleted, aborted, or markers
+    std::vector<delivery::BatchSlice> slices;  // views into `bytes`
+    bool takes_long = false;                   // needs decompression
+    delivery::OffsetSet skipped;               // deleted, aborted, or transaction markers
     delivery::OffsetRange damaged;             // beyond repair
     std::vector<std::pair<ProducerId, delivery::OffsetRange>> undecided;
   };
-  // Reads some of the next offsets of `wanted`, which are below the high watermark, and moves it past them.
+  // Reads the next chunk of offsets from `cursor`, which must be below the high watermark, and advances it past them.
   [[nodiscard]] Attempt<Chunk> read(delivery::OffsetSet::Cursor& wanted);
 
  private:
