@@ -1,6 +1,6 @@
-// Decisions agree with those of Apache Kafka 4.4.0, whose StandardAuthorizer was asked about the same 10,000 random
-// sets of ACLs (tests/programs/apache-kafka/AclAnswers.java). testdata/acl_answers.txt has a digit for each set, with a
-// bit for each of four questions; the last one is for any resource of a type.
+// Compares decisions with those of Apache Kafka 4.4.0's StandardAuthorizer on the same 10,000 random ACL sets
+// (tests/programs/apache-kafka/AclAnswers.java). testdata/acl_answers.txt has one hex digit per set, with one bit for
+// each of four queries. The last query authorizes by resource type.
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -80,7 +80,7 @@ int answers_to(uint64_t seed) {
   return answers;
 }
 
-TEST(AclAnswers, are_those_of_apache_kafka) {
+TEST(AclDecisions, match_apache_kafka) {
   std::ifstream file(std::string(MOLDAU_SOURCE_DIR) + "/src/security/testdata/acl_answers.txt");
   uint64_t seed = 0;
   for (char digit = 0; file >> digit; ++seed)

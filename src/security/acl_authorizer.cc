@@ -44,11 +44,11 @@ bool AclAuthorizer::may_for_any(const Caller& caller, Operation operation, Resou
 }
 
 std::string AclAuthorizer::reason_against(const Caller& caller, const Action& action) const {
-  if (acls_ == nullptr) return "the ACLs are not loaded yet, and it is none of super.users";
+  if (acls_ == nullptr) return "the ACLs are not loaded yet, and the principal is not in super.users";
   if (const metadata::Acl* acl = acls_->denying_acl(caller, action))
     return "there is an ACL to " + metadata::describe_acl(*acl);
   if (action.operation == Operation::cluster_action)
-    return "no ACL allows it. If this is a broker or a controller of the cluster, add it to super.users";
+    return "no ACL allows it. If this is one of the cluster's brokers or controllers, add it to super.users";
   return "no ACL allows it";
 }
 

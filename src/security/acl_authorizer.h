@@ -1,4 +1,4 @@
-// AclAuthorizer: decides by the cluster's ACLs, as Kafka's StandardAuthorizer does (KIP-801). Denials go to the log.
+// AclAuthorizer: authorizes against the cluster's ACLs, like Kafka's StandardAuthorizer (KIP-801). Denials are logged.
 #pragma once
 
 #include <functional>
@@ -14,8 +14,8 @@ namespace moldau::security {
 
 class AclAuthorizer final : public Authorizer {
  public:
-  // Before use() it allows only super users anything. `now_ms` is monotonic. `count_denial` hears of each denial that
-  // is an answer to a client, with the API that it asked.
+  // Until set_acls() is called, only super users are authorized. `now_ms` is monotonic. `count_denial` is called with
+  // the API key for each denial that is returned to a client.
   AclAuthorizer(const metadata::AuthorizerConfig& config, std::function<int64_t()> now_ms,
                 std::function<void(protocol::ApiKey)> count_denial = {});
 

@@ -46,7 +46,7 @@ const metadata::Acl denial{.id = {1, 1},
                            .operation = 4,
                            .permission_type = 2};
 
-TEST_F(AclAuthorizerTest, lets_only_super_users_pass_before_the_acls_are_known) {
+TEST_F(AclAuthorizerTest, allows_only_super_users_before_acls_are_loaded) {
   AclAuthorizer authorizer = make(true);
   EXPECT_TRUE(authorizer.may({&admin, "10.0.0.1"}, writing));
   EXPECT_FALSE(authorizer.may({&alice, "10.0.0.1"}, writing));
@@ -54,7 +54,7 @@ TEST_F(AclAuthorizerTest, lets_only_super_users_pass_before_the_acls_are_known) 
   EXPECT_TRUE(authorizer.may({&alice, "10.0.0.1"}, writing));
 }
 
-TEST_F(AclAuthorizerTest, tells_who_was_denied_what_and_why) {
+TEST_F(AclAuthorizerTest, logs_denials_with_their_reason) {
   AclAuthorizer authorizer = make();
   authorizer.use(with(denial));
   EXPECT_FALSE(authorizer.may({&alice, "10.0.0.1"}, writing));
@@ -85,7 +85,7 @@ TEST_F(AclAuthorizerTest, does_not_let_clients_flood_the_log) {
                           HasSubstr("951 other requests from 10.0.0.1"), HasSubstr("may not Write Topic:orders")));
 }
 
-TEST_F(AclAuthorizerTest, counts_denials_by_request) {
+TEST_F(AclAuthorizerTest, counts_denials_by_api) {
   std::vector<protocol::ApiKey> denied;
   AclAuthorizer authorizer({}, [] { return 0; }, [&denied](protocol::ApiKey api) { denied.push_back(api); });
   const Caller caller{.principal = &alice, .host = "10.0.0.1", .api = protocol::ApiKey::fetch};
@@ -95,7 +95,7 @@ TEST_F(AclAuthorizerTest, counts_denials_by_request) {
   EXPECT_THAT(denied, ElementsAre(protocol::ApiKey::fetch, protocol::ApiKey::fetch));
 }
 
-TEST_F(AclAuthorizerTest, any_resource_will_do_unless_it_is_denied_there) {
+TEST_F(AclAuthorizerTest, authorizes_by_resource_type_unless_denied) {
   AclAuthorizer authorizer = make();
   metadata::Acl permission = denial;
   permission.permission_type = 3;

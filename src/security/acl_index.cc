@@ -16,7 +16,7 @@ namespace {
 constexpr uint32_t every_principal = 0;  // User:*
 constexpr uint32_t unnamed_principal = UINT32_MAX;
 
-// Hosts are numbered so that a principal's rules begin with the one for every host, and subnets come last.
+// Host ids are assigned so that, within a principal's rules, the wildcard host sorts first and subnets sort last.
 constexpr uint32_t every_host = 0;
 constexpr uint32_t first_subnet = 1U << 31;
 constexpr uint32_t no_host = UINT32_MAX;
@@ -43,8 +43,8 @@ AclIndex::AclIndex(Acls acls) : acls_(std::move(acls)) {
       rows.push_back(row_of(acl, subnets));
   std::ranges::sort(rows, {}, &Row::place);
 
-  // The rights of one principal from one host on one pattern are one rule. Entries refer to the rules, so these must
-  // not move any more.
+  // Merge ACLs with the same pattern, principal and host into one rule. Entries point into rules_, so it must not be
+  // reallocated afterwards.
   std::vector<Row> joined;
   joined.reserve(rows.size());
   for (const Row& row : rows) {
@@ -69,13 +69,13 @@ AclIndex::Row AclIndex::row_of(const metadata::Acl& acl, std::map<Subnet, uint32
       return known->second;
     }
     const auto address = parse_ip_address(acl.host);
-    if (!address) return no_host;  // a client has an address, never a name
+    if (!address) return no_host;  // clients are matched by address, never by host name
     return hosts_.emplace(address->unmapped(), static_cast<uint32_t>(hosts_.size() + 1)).first->second;
   };
   const std::string_view principal = acl.principal;
   const size_t colon = std::min(principal.find(':'), principal.size());
   const PrincipalName name{principal.substr(0, colon), principal.substr(std::min(colon + 1, principal.size()))};
-  const bool is_known = acl.operation >= 0 && acl.operation < 32;  // or of a later release
+  const bool is_known = acl.operation >= 0 && acl.operation < 32;  // a newer release may define higher codes
   const uint32_t operations = acl.operation == metadata::all_operations ? ~0U : is_known ? 1U << acl.operation : 0;
   const bool allows = acl.permission_type == static_cast<int8_t>(AclPermission::allow);
   return {.type = acl.resource_type,
@@ -94,7 +94,7 @@ void AclIndex::add_entries(std::span<const Row> rows) {
     const Rules rules = Rules(rules_).subspan(begin, end - begin);
     OfType& of = types_[static_cast<size_t>(first.type)];
     if (of.entries.empty() || of.entries.back().name != first.name) {
-      // Names that begin this one stand before it, and each begins the next longer one.
+      // All prefixes of this name sort before it and are on the previous entry's parent chain.
       int32_t parent = static_cast<int32_t>(of.entries.size()) - 1;
       while (parent >= 0 && !first.name.starts_with(of.entries[static_cast<size_t>(parent)].name))
         parent = of.entries[static_cast<size_t>(parent)].parent;
@@ -152,7 +152,7 @@ AclIndex::Verdict AclIndex::decide(const Caller& caller, const Action& action) c
   Rights rights = rights_in(of.everywhere, who);
   bool has_acls = !of.everywhere.empty();
 
-  // Every name that begins this one is the last entry up to it, or one of that entry's parents.
+  // Every entry that is a prefix of the name is either the last entry <= name or one of that entry's ancestors.
   const auto after = std::ranges::upper_bound(of.entries, action.name, {}, &Entry::name);
   for (auto at = static_cast<int32_t>(after - of.entries.begin()) - 1; at >= 0;) {
     const Entry& entry = of.entries[static_cast<size_t>(at)];

@@ -1,7 +1,8 @@
-// AclIndex: the cluster's ACLs, arranged for decisions. Immutable, so all shards share one; made anew when ACLs change.
+// AclIndex: the cluster's ACLs, indexed for authorization. Immutable and shared by all shards; rebuilt when ACLs
+// change.
 //
-// A decision searches the names of resources, then the rules of each pattern that applies. It does not allocate, and
-// its cost hardly grows with the number of ACLs.
+// A lookup searches the resource names, then the rules of each matching pattern. It does not allocate, and its cost
+// barely grows with the number of ACLs.
 #pragma once
 
 #include <array>
@@ -26,21 +27,21 @@ class AclIndex {
 
   enum class Verdict : uint8_t {
     allowed,
-    denied,       // by an ACL
+    denied,       // by a DENY ACL
     not_allowed,  // the resource has ACLs, but none allows it
-    no_acls,      // the resource has none, for anybody
+    no_acls,      // the resource has no ACLs for any principal
   };
   [[nodiscard]] Verdict decide(const Caller& caller, const Action& action) const;
-  // Whether an ACL allows the operation on a resource of the type, and none denies it there. Unlike in decide(), no
-  // other operation implies DESCRIBE or DESCRIBE_CONFIGS: Kafka does the same.
+  // Whether the operation is allowed, and not denied, on at least one resource of the type. Unlike in decide(), other
+  // operations do not imply DESCRIBE or DESCRIBE_CONFIGS; this matches Kafka.
   [[nodiscard]] bool allows_any(const Caller& caller, Operation operation, ResourceType type) const;
-  // The ACL behind a verdict of `denied`; null after another verdict. Reads all ACLs.
+  // The ACL that caused a `denied` verdict; null for any other verdict. Scans all ACLs.
   [[nodiscard]] const metadata::Acl* denying_acl(const Caller& caller, const Action& action) const;
 
   [[nodiscard]] size_t size() const { return acls_.size(); }
 
  private:
-  // What a principal may do from a host: bits by operation number.
+  // A principal's permissions from one host, as bit masks indexed by operation code.
   struct Rule {
     uint32_t principal;
     uint32_t host;
@@ -49,16 +50,16 @@ class AclIndex {
   };
   using Rules = std::span<const Rule>;  // sorted by principal and host
 
-  // The resources with one name, and those whose names begin with it.
+  // The literal and prefixed rules for one resource name.
   struct Entry {
     std::string_view name;
-    int32_t parent = -1;  // the entry with the longest name that begins this one's; -1: none
+    int32_t parent = -1;  // the entry whose name is the longest proper prefix of this one's; -1: none
     Rules literal;
     Rules prefixed;
   };
   struct OfType {
     std::vector<Entry> entries;  // sorted by name
-    Rules everywhere;            // of the literal `*`
+    Rules everywhere;            // rules for the literal `*`
   };
   struct PrincipalName {
     std::string_view type;
@@ -70,7 +71,7 @@ class AclIndex {
       return std::hash<std::string_view>{}(principal.type) ^ std::hash<std::string_view>{}(principal.name) * 31;
     }
   };
-  // A client, as the rules know it.
+  // A caller, resolved to the principal and host ids that the rules use.
   struct Who {
     uint32_t principal;
     uint32_t host;
@@ -80,7 +81,7 @@ class AclIndex {
     uint32_t allowed = 0;
     uint32_t denied = 0;
   };
-  struct Row;  // while the index is made
+  struct Row;  // used only while building the index
 
   [[nodiscard]] Row row_of(const metadata::Acl& acl, std::map<Subnet, uint32_t>& subnets);
   void add_entries(std::span<const Row> rows);

@@ -1,7 +1,7 @@
-// What a decision costs with 0 to 10,000 ACLs, and what it costs to arrange them after a change.
+// Benchmarks authorization with 0 to 10,000 ACLs, and rebuilding the index after a change.
 //
-// Half of the ACLs are for topics by name, half for prefixes, of 100 principals; one in ten has a subnet. The caller's
-// own right comes from a prefix.
+// Half of the ACLs are literal and half prefixed, across 100 principals; one in ten has a subnet host. The caller is
+// allowed by a prefixed ACL.
 #include <benchmark/benchmark.h>
 
 #include "metadata/acl_terms.h"
@@ -38,13 +38,13 @@ void decide(benchmark::State& state) {
   }
 }
 
-void arrange(benchmark::State& state) {
+void build_index(benchmark::State& state) {
   const AclIndex::Acls acls = acls_of_teams(state.range(0));
   for ([[maybe_unused]] auto _ : state) benchmark::DoNotOptimize(AclIndex(acls));
 }
 
 BENCHMARK(decide)->Arg(0)->Arg(100)->Arg(10'000)->Unit(benchmark::kNanosecond);
-BENCHMARK(arrange)->Arg(10'000)->Unit(benchmark::kMillisecond);
+BENCHMARK(build_index)->Arg(10'000)->Unit(benchmark::kMillisecond);
 
 }  // namespace
 }  // namespace moldau::security

@@ -1,4 +1,4 @@
-// AclIndex decides as the plain rules of acl_match.h do, whatever the ACLs are.
+// AclIndex must agree with the reference rules in acl_match.h for any set of ACLs.
 #include "security/acl_index.h"
 
 #include <gtest/gtest.h>
@@ -48,7 +48,7 @@ Verdict ask(const AclIndex& index, std::string user, Operation operation, std::s
   return index.decide({&principal, host}, {operation, ResourceType::topic, topic});
 }
 
-TEST(AclIndex, a_denial_comes_first) {
+TEST(AclIndex, deny_takes_precedence) {
   const AclIndex index = Rules()
                              .add(allow, "User:alice", everything, literal, "orders")
                              .add(deny, "User:*", code(write), prefixed, "ord")
@@ -59,7 +59,7 @@ TEST(AclIndex, a_denial_comes_first) {
   EXPECT_EQ(ask(index, "bob", read, "payments"), Verdict::no_acls);
 }
 
-TEST(AclIndex, every_shorter_prefix_counts) {
+TEST(AclIndex, all_matching_prefixes_apply) {
   const AclIndex index = Rules()
                              .add(allow, "User:alice", code(read), prefixed, "a")
                              .add(allow, "User:bob", code(read), literal, "ab")
@@ -87,7 +87,7 @@ TEST(AclIndex, hosts_are_addresses_or_subnets) {
   EXPECT_EQ(ask(index, "x", read, "t", ""), Verdict::not_allowed);
 }
 
-TEST(AclIndex, what_a_later_release_allows_gives_no_permission) {
+TEST(AclIndex, unknown_operations_and_permission_types_grant_nothing) {
   const AclIndex index = Rules()
                              .add(allow, "User:*", 40, literal, "t")
                              .add(static_cast<AclPermission>(9), "User:*", code(write), literal, "t")
@@ -96,7 +96,7 @@ TEST(AclIndex, what_a_later_release_allows_gives_no_permission) {
     EXPECT_NE(ask(index, "x", operation, "t"), Verdict::allowed);
 }
 
-// Few names, so that rules meet.
+// Draws from a small set of names, so that rules overlap.
 class Draw {
  public:
   explicit Draw(uint64_t seed) : random_(seed) {}
@@ -132,7 +132,7 @@ Verdict plain_decision(const AclIndex::Acls& acls, const Caller& caller, const A
   return verdict;
 }
 
-TEST(AclIndex, decides_as_the_plain_rules_do) {
+TEST(AclIndex, matches_the_reference_implementation) {
   std::array<int, 4> seen{};
   for (uint64_t seed = 0; seed < 300; ++seed) {
     Draw draw(seed);

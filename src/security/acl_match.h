@@ -1,4 +1,5 @@
-// Whether an ACL applies to an action: Kafka's rules, written down plainly. AclIndex gives the same answers fast.
+// A reference implementation of Kafka's rules for whether an ACL applies to an action. AclIndex gives the same results
+// faster.
 #pragma once
 
 #include "metadata/image.h"
@@ -6,13 +7,13 @@
 
 namespace moldau::security {
 
-// Whether the ACL is for this principal, host and resource.
+// Whether the ACL matches this principal, host and resource.
 [[nodiscard]] bool is_about(const metadata::Acl& acl, const Caller& caller, ResourceType type, std::string_view name);
-// Whether it allows or denies the operation there. An ACL that allows READ, WRITE, DELETE or ALTER allows DESCRIBE too,
-// and ALTER_CONFIGS allows DESCRIBE_CONFIGS; one that denies them does not deny those.
+// Whether the ACL covers the operation. Allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, and allowing
+// ALTER_CONFIGS implies DESCRIBE_CONFIGS. DENY ACLs have no such implications.
 [[nodiscard]] bool is_for(const metadata::Acl& acl, Operation operation);
 
-// The operations that give permission for `operation`, as bits.
+// The bit mask of operations that imply `operation`, including itself.
 [[nodiscard]] constexpr uint32_t permitting(Operation operation) {
   constexpr auto bits = [](auto... operations) { return (0U | ... | (1U << static_cast<int>(operations))); };
   using enum Operation;

@@ -1,6 +1,6 @@
 // Authorizer: decides whether a principal may perform an operation on a resource. One per shard, used only there.
 //
-// Called for every resource of every request, so it must not wait and should not allocate.
+// Called for every resource of every request, so it must not block and should not allocate.
 #pragma once
 
 #include <memory>
@@ -18,7 +18,7 @@ class AclIndex;
 struct Caller {
   const Principal* principal = nullptr;
   std::string_view host;                             // the client's address
-  protocol::ApiKey api = protocol::ApiKey::produce;  // what it asks; the gate knows
+  protocol::ApiKey api = protocol::ApiKey::produce;  // the request's API; set by the Gate
 };
 
 struct Action {
@@ -34,7 +34,7 @@ class Authorizer {
   [[nodiscard]] virtual bool may(const Caller& caller, const Action& action) const = 0;
   // Whether the caller may perform the operation on at least one resource of this type, existing or not (KIP-679).
   [[nodiscard]] virtual bool may_for_any(const Caller& caller, Operation operation, ResourceType type) const = 0;
-  // The cluster's ACLs, from now on.
+  // Replaces the ACLs.
   virtual void use(std::shared_ptr<const AclIndex> /*acls*/) {}
 };
 

@@ -7,7 +7,7 @@
 
 namespace moldau::security {
 
-// Clients choose names, and a group's may have any character and 32 kB.
+// Names are client-controlled: a group id may contain any character and be 32 kB long.
 static std::string shown(std::string_view name) {
   constexpr size_t max_bytes = 250;
   return printable(name.substr(0, max_bytes)) + (name.size() > max_bytes ? "..." : "");

@@ -1,5 +1,5 @@
-// DenialLog: tells the operator who was denied what, from where, and by which rule, as Kafka's kafka.authorizer.logger
-// does. Clients retry, and strangers probe, so it repeats nothing within a minute.
+// DenialLog: logs each authorization denial with its principal, action, host and reason, like Kafka's
+// kafka.authorizer.logger. Clients retry and attackers probe, so duplicates are suppressed for a minute.
 //
 // One per shard, used only there.
 #pragma once
@@ -18,7 +18,7 @@ class DenialLog {
   // `now_ms` is monotonic.
   explicit DenialLog(std::function<int64_t()> now_ms) : limit_(std::move(now_ms)) {}
 
-  // `reason` gives a clause; it is called only if there will be a line.
+  // `reason` returns a clause for the message. It is called only if the line is logged.
   void add(const Caller& caller, const Action& action, const std::function<std::string()>& reason);
 
  private:

@@ -47,11 +47,11 @@ struct Resource {
   std::string_view name;
 };
 
-// The result of sifting the resources of a request.
+// The result of filtering a request's resources by authorization.
 template <class T>
 struct Sifted {
   Authorized kept;        // covers everything that was kept
-  std::vector<T> denied;  // in the order of the request
+  std::vector<T> denied;  // in request order
 };
 
 template <protocol::ApiKey api>
@@ -62,7 +62,7 @@ class Gate {
   }
 
   // Whether schema/access.table lists this check for the API.
-  [[nodiscard]] static constexpr bool asks(Operation operation, ResourceType type) {
+  [[nodiscard]] static constexpr bool lists_check(Operation operation, ResourceType type) {
     return std::ranges::any_of(AccessOf<api>::checks, [=](const Check& check) {
       return check.operation == operation && check.resource == type;
     });
@@ -70,7 +70,7 @@ class Gate {
 
   template <Operation operation, ResourceType type>
   [[nodiscard]] std::optional<Authorized> may(std::string_view name, bool log_if_denied = true) const {
-    static_assert(asks(operation, type), "schema/access.table does not list this check for this API");
+    static_assert(lists_check(operation, type), "schema/access.table does not list this check for this API");
     if (!authorizer_->may(caller_, {operation, type, name, log_if_denied})) return std::nullopt;
     return Authorized(operation, type, name);
   }
@@ -82,19 +82,19 @@ class Gate {
 
   template <Operation operation, ResourceType type>
   [[nodiscard]] bool may_for_any() const {
-    static_assert(asks(operation, type), "schema/access.table does not list this check for this API");
+    static_assert(lists_check(operation, type), "schema/access.table does not list this check for this API");
     return authorizer_->may_for_any(caller_, operation, type);
   }
 
-  // Removes from `things` everything that the caller has no access to. `resource_of` returns the Resource of a thing,
-  // or nothing if no check is necessary because the request will be refused for another reason.
+  // Removes from `items` everything that the caller is not authorized for. `resource_of` returns an item's Resource, or
+  // nullopt if no check is needed because the item will be rejected for another reason.
   template <Operation operation, class T, class ResourceOf>
   [[nodiscard]] Sifted<T> sift(std::vector<T>& things, ResourceOf resource_of) const {
     Sifted<T> sifted{Authorized(operation, ResourceType::cluster, {}), {}};
     auto kept_end = things.begin();
     for (auto at = things.begin(); at != things.end(); ++at) {
       const std::optional<Resource> resource = resource_of(std::as_const(*at));
-      MOLDAU_ASSERT(!resource || asks(operation, resource->type));
+      MOLDAU_ASSERT(!resource || lists_check(operation, resource->type));
       if (resource && !authorizer_->may(caller_, {operation, resource->type, resource->name, true})) {
         sifted.denied.push_back(std::move(*at));
         continue;

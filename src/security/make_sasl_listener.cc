@@ -32,7 +32,7 @@ metadata::ConfigMap sasl_settings(const metadata::ConfigMap& config, std::string
   for (const std::string& prefix : {of_listener, fmt::format("{}{}.", of_listener, lower_case(mechanism))})
     for (auto at = config.lower_bound(prefix); at != config.end() && at->first.starts_with(prefix); ++at) {
       std::string name = at->first.substr(prefix.size());
-      // Only the prefixes that Kafka knows for a key have been validated.
+      // Prefixed values have been validated only where Kafka supports that prefix for the key.
       const metadata::ConfigKey* key = metadata::find_node_key(name);
       if (key == nullptr || metadata::parse_config_value(*key, at->second))
         settings.insert_or_assign(std::move(name), at->second);
@@ -49,21 +49,21 @@ result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& con
   if (text == nullptr) return fail(fmt::format("{}: not set, {}", key, if_missing));
   auto login = sasl::parse_jaas_config(*text);
   if (!login) return fail(fmt::format("{}: {}", key, login.error()));
-  // A class of the same name in another package may check passwords elsewhere. The name is not quoted, because in a
-  // mistyped value it may be a secret.
+  // Require the fully qualified name: a class with the same simple name may verify passwords differently. The error
+  // omits the name because, in a mistyped value, it may be a secret.
   if (std::ranges::find(built_in_login_modules, login->name) == std::end(built_in_login_modules))
-    return fail(fmt::format("{}: its login module cannot run here, because Moldau loads no Java classes. Built in: {}",
-                            key, fmt::join(built_in_login_modules, ", ")));
+    return fail(fmt::format("{}: unsupported login module, because Moldau loads no Java classes. Built in: {}", key,
+                            fmt::join(built_in_login_modules, ", ")));
   return login;
 }
 
-// The node's own key and principal are options of the login module.
+// The node's keytab and principal are login module options.
 static result<Begin, std::string> begin_gssapi(const metadata::ConfigMap& config, std::string_view listener_name) {
   MOLDAU_TRY(const sasl::LoginModule module,
              read_login(config, listener_name, sasl::gssapi_mechanism,
-                        "but GSSAPI needs the node's key there: com.sun.security.auth.module.Krb5LoginModule required "
-                        "useKeyTab=true keyTab=\"/path/to/keytab\" principal=\"kafka/HOST@REALM\"; "
-                        "To use another mechanism, set sasl.enabled.mechanisms"));
+                        "but GSSAPI needs the node's keytab there: com.sun.security.auth.module.Krb5LoginModule "
+                        "required useKeyTab=true keyTab=\"/path/to/keytab\" principal=\"kafka/HOST@REALM\"; To use "
+                        "another mechanism, set sasl.enabled.mechanisms"));
   const auto login = sasl::read_kerberos_login(module, true);
   if (!login) return fail(fmt::format("listener {}: {}", listener_name, login.error()));
   const metadata::ConfigMap settings = sasl_settings(config, listener_name, sasl::gssapi_mechanism);
@@ -73,17 +73,16 @@ static result<Begin, std::string> begin_gssapi(const metadata::ConfigMap& config
   return [acceptor = *acceptor](const metadata::MetadataImagePtr&) { return acceptor->begin(); };
 }
 
-// The users are options of the login module: user_NAME="PASSWORD".
+// Users are defined as login module options: user_NAME="PASSWORD".
 static result<Begin, std::string> begin_plain(const metadata::ConfigMap& config, std::string_view listener_name) {
   MOLDAU_TRY(sasl::LoginModule module,
              read_login(config, listener_name, sasl::plain_mechanism,
-                        "so nobody could log in with PLAIN: name the users there, as in "
+                        "so no client could authenticate with PLAIN: define the users there, as in "
                         "org.apache.kafka.common.security.plain.PlainLoginModule required user_alice=\"PASSWORD\";"));
   if (!module.is("PlainLoginModule"))
-    return fail(
-        fmt::format("listener {}: the sasl.jaas.config of PLAIN needs "
-                    "org.apache.kafka.common.security.plain.PlainLoginModule",
-                    listener_name));
+    return fail(fmt::format(
+        "listener {}: sasl.jaas.config for PLAIN must use org.apache.kafka.common.security.plain.PlainLoginModule",
+        listener_name));
   return [login = std::make_shared<const sasl::LoginModule>(std::move(module))](const metadata::MetadataImagePtr&) {
     return std::make_unique<sasl::PlainServer>([login](const std::string& user, std::string_view password) {
       const auto expected = login->option("user_" + user);
@@ -97,9 +96,9 @@ static Begin begin_scram(sasl::ScramMechanism mechanism, std::function<std::stri
   return [mechanism, cluster_id = std::move(cluster_id), wall_clock_ms = std::move(wall_clock_ms),
           token_secret = std::move(token_secret),
           node_password = std::move(node_password)](metadata::MetadataImagePtr image) {
-    // Every node must give an unknown user the same salt at all times, which nobody else can foretell, and the
-    // iterations that others have. Without a secret that the nodes share, a user's key must do, although the salts
-    // change with it.
+    // To prevent user enumeration, an unknown user gets a real user's iteration count and a salt that is unpredictable
+    // but stable across nodes and over time. If the nodes share no secret, a user's server key is used instead,
+    // although the salts then change with that key.
     const std::string& shared_secret = token_secret.empty() ? node_password : token_secret;
     sasl::ScramDecoy decoy{.secret = cluster_id() + shared_secret};
     if (shared_secret.empty() && !image->scram_credentials.empty())
@@ -132,7 +131,7 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
                                                         std::string_view listener_name,
                                                         std::function<std::string()> cluster_id,
                                                         const SaslSurroundings& node) {
-  // For errors: the listener's own key if it is set, else that of the node.
+  // The key to report in errors: the listener-prefixed key if it is set, otherwise the plain key.
   const auto setting = [&](std::string_view key) {
     std::string prefixed = fmt::format("listener.name.{}.{}", lower_case(listener_name), key);
     return metadata::find_given(config, prefixed) == nullptr ? std::string(key) : std::move(prefixed);
@@ -160,7 +159,8 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
       mechanism.begin = [begin = node.begin_oauthbearer](const metadata::MetadataImagePtr&) { return begin(); };
     } else {
       return fail(
-          fmt::format("{}: unknown mechanism {}; PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and GSSAPI are known",
+          fmt::format("{}: unknown mechanism {}; the supported mechanisms are PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, "
+                      "OAUTHBEARER and GSSAPI",
                       setting("sasl.enabled.mechanisms"), name));
     }
     mechanism.max_reauth_ms = metadata::node_integer(settings, "connections.max.reauth.ms");
@@ -168,18 +168,18 @@ result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMa
   }
   if (listener.mechanisms.empty())
     return fail(
-        fmt::format("{}: name at least one mechanism, such as SCRAM-SHA-512", setting("sasl.enabled.mechanisms")));
+        fmt::format("{}: specify at least one mechanism, such as SCRAM-SHA-512", setting("sasl.enabled.mechanisms")));
   return std::make_shared<const SaslListener>(std::move(listener));
 }
 
 result<void, std::string> check_mechanism_of_nodes(const SaslListener& listener, std::string_view listener_name,
                                                    std::string_view key, const std::string& mechanism) {
   if (listener.find(mechanism) != nullptr) return {};
-  return fail(fmt::format(
-      "{}: nodes would log in at listener {} with {}, which it does not offer. Set this key to one of {}, or add {} to "
-      "listener.name.{}.sasl.enabled.mechanisms",
-      key, listener_name, mechanism, fmt::join(listener.mechanism_names(), ", "), mechanism,
-      lower_case(listener_name)));
+  return fail(
+      fmt::format("{}: nodes would authenticate on listener {} with {}, which is not enabled there. Set this key to "
+                  "one of {}, or add {} to listener.name.{}.sasl.enabled.mechanisms",
+                  key, listener_name, mechanism, fmt::join(listener.mechanism_names(), ", "), mechanism,
+                  lower_case(listener_name)));
 }
 
 }  // namespace moldau::security

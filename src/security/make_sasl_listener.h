@@ -1,4 +1,4 @@
-// From the sasl.* settings of a listener to what it offers.
+// Builds a SaslListener from a listener's sasl.* configs.
 #pragma once
 
 #include <functional>
@@ -11,30 +11,32 @@
 
 namespace moldau::security {
 
-// What some mechanisms need of the node. Without it they are refused, or nobody can log in with them.
+// Node services that some mechanisms need. Without them, the mechanism is rejected or its authentications fail.
 struct SaslSurroundings {
   std::function<int64_t()> wall_clock_ms;  // for delegation tokens
-  // For OAUTHBEARER: begins an exchange with the keys of the listener's identity provider.
+  // For OAUTHBEARER: starts an exchange that uses the keys of the listener's identity provider.
   std::function<std::unique_ptr<sasl::ServerExchange>()> begin_oauthbearer;
 };
 
-// Settings with the prefix `listener.name.LISTENER.` come first, as in Kafka; sasl.jaas.config and
-// connections.max.reauth.ms may also name the mechanism. `cluster_id` is asked later, when clients log in. The error is
-// a sentence that names the key and says what to do.
+// Configs prefixed with `listener.name.LISTENER.` take precedence, as in Kafka; sasl.jaas.config and
+// connections.max.reauth.ms may also have a mechanism prefix. `cluster_id` is called later, when clients authenticate.
+// The error message includes the config key and how to fix it.
 [[nodiscard]] result<SaslListenerPtr, std::string> make_sasl_listener(const metadata::ConfigMap& config,
                                                                       std::string_view listener_name,
                                                                       std::function<std::string()> cluster_id,
                                                                       const SaslSurroundings& node = {});
 
-// Fails if the listener does not offer `mechanism`, which `key` names: nodes could not log in at each other.
+// Fails if `mechanism`, configured by `key`, is not enabled on the listener: nodes could not authenticate to each
+// other.
 [[nodiscard]] result<void, std::string> check_mechanism_of_nodes(const SaslListener& listener,
                                                                  std::string_view listener_name, std::string_view key,
                                                                  const std::string& mechanism);
 
-// The settings of a mechanism on a listener, else those of the listener, else those of the node; without prefixes.
+// Returns the effective configs under unprefixed keys. Mechanism-level values override listener-level values, which
+// override the node's.
 [[nodiscard]] metadata::ConfigMap sasl_settings(const metadata::ConfigMap& config, std::string_view listener_name,
                                                 std::string_view mechanism);
-// Their sasl.jaas.config. `if_missing` ends the error "KEY: not set, ...".
+// Parses the effective sasl.jaas.config. `if_missing` completes the error message "KEY: not set, ...".
 [[nodiscard]] result<sasl::LoginModule, std::string> read_login(const metadata::ConfigMap& config,
                                                                 std::string_view listener_name,
                                                                 std::string_view mechanism,

@@ -8,9 +8,9 @@ namespace moldau::security {
 struct Principal {
   std::string type = "User";
   std::string name = "ANONYMOUS";  // until authenticated; PLAINTEXT has no authentication
-  bool is_by_token = false;        // it logged in with a delegation token, and may not get another with it
+  bool is_by_token = false;        // authenticated with a delegation token, so may not create another (KIP-48)
 
-  // Whoever logs in with a token is the same principal as with a password.
+  // Equality ignores whether the principal authenticated with a token.
   friend bool operator==(const Principal& a, const Principal& b) { return a.type == b.type && a.name == b.name; }
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 bool is_digit(char each) { return each >= '0' && each <= '9'; }
 
-// Up to the next '/' without a backslash before it, which is removed from `rest` too. Nothing if there is none.
+// Consumes `rest` through the next unescaped '/' and returns the part before it, or nullopt if there is none.
 std::optional<std::string_view> take_part(std::string_view& rest) {
   for (size_t i = 0; i < rest.size(); ++i) {
     if (rest[i] == '\\') {
@@ -30,7 +30,8 @@ void skip_spaces(std::string_view& rest) {
   rest.remove_prefix(std::min(rest.find_first_not_of(" \t\r\n"), rest.size()));
 }
 
-// As Java does it: a reference takes as many digits as there are groups; one to no group stands for itself.
+// As in Java, a group reference consumes digits as long as they form a valid group number. A reference to a nonexistent
+// group is kept literally.
 std::string fill_in(std::string_view replacement, std::span<const re2::StringPiece> groups) {
   std::string text;
   for (size_t i = 0; i < replacement.size(); ++i) {
@@ -73,28 +74,27 @@ result<PrincipalMapping, std::string> PrincipalMapping::parse(std::string_view r
       rest.remove_prefix(rule_mark.size());
       const auto pattern = take_part(rest);
       const auto replacement = pattern ? take_part(rest) : std::nullopt;
-      if (!replacement)
-        return wrong("a rule is not of the form RULE:PATTERN/REPLACEMENT/ with L, U or nothing behind it");
+      if (!replacement) return wrong("expected RULE:PATTERN/REPLACEMENT/, optionally followed by L or U,");
       Rule rule{.pattern = std::make_shared<const re2::RE2>(*pattern, re2::RE2::Quiet),
                 .replacement = std::string(*replacement)};
       if (!rule.pattern->ok())
-        return wrong(fmt::format("{} (a pattern may not look around or refer back)", rule.pattern->error()));
+        return wrong(fmt::format("{} (lookaround and backreferences are not supported)", rule.pattern->error()));
       if (!rest.empty() && (rest.front() == 'L' || rest.front() == 'U')) {
         rule.letters = static_cast<Case>(rest.front());
         rest.remove_prefix(1);
       }
       mapping.rules_.push_back(std::move(rule));
     } else if (rest.front() != ',') {
-      return wrong("neither DEFAULT nor RULE: stands");
+      return wrong("expected DEFAULT or RULE:");
     }
     skip_spaces(rest);
-    if (!rest.empty() && rest.front() != ',') return wrong("a comma is missing behind the rule");
+    if (!rest.empty() && rest.front() != ',') return wrong("missing comma after the rule");
     if (!rest.empty()) rest.remove_prefix(1);
   }
 }
 
-// Kafka replaces each match within the name, of which there may be several although one spans it all: behind a
-// non-empty match there may be an empty one.
+// Kafka replaces every match in the name. There can be several even if one spans the whole name, because an empty match
+// may follow a non-empty one.
 std::string PrincipalMapping::replace_all(const Rule& rule, const std::string& name) {
   std::vector<re2::StringPiece> groups(static_cast<size_t>(rule.pattern->NumberOfCapturingGroups()) + 1);
   std::string text;

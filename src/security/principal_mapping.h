@@ -1,11 +1,11 @@
-// PrincipalMapping: from the name in a client's certificate to that of its principal, by the rules of
-// ssl.principal.mapping.rules:
+// PrincipalMapping: maps a client certificate's distinguished name to a principal name, according to
+// ssl.principal.mapping.rules (KIP-371):
 //
 //   DEFAULT                      the whole name
-//   RULE:PATTERN/REPLACEMENT/    what REPLACEMENT makes of a name that PATTERN matches from end to end; $1 is the
-//                                pattern's first group. L or U behind it: in lower or upper case
+//   RULE:PATTERN/REPLACEMENT/    applies REPLACEMENT to a name that PATTERN matches in full; $1 is the
+//                                first capture group. A trailing L or U converts to lower or upper case
 //
-// Rules are separated by commas; the first that matches counts. Immutable; any shard.
+// Rules are comma-separated; the first match wins. Immutable and safe to use from any shard.
 #pragma once
 
 #include <memory>
@@ -24,10 +24,10 @@ namespace moldau::security {
 
 class PrincipalMapping {
  public:
-  // The error is the end of a sentence that names the rule.
+  // The error is a sentence fragment that quotes the invalid rule.
   [[nodiscard]] static result<PrincipalMapping, std::string> parse(std::string_view rules);
 
-  // Nothing if no rule matches: such a client is refused.
+  // Returns nullopt if no rule matches, in which case the client is rejected.
   [[nodiscard]] std::optional<std::string> map(const std::string& distinguished_name) const;
 
  private:

@@ -1,4 +1,4 @@
-// What a listener with SASL offers to its clients. Immutable, and shared by all connections of the listener.
+// A SASL listener's mechanisms and limits. Immutable, and shared by all of the listener's connections.
 #pragma once
 
 #include <cstdint>
@@ -14,14 +14,14 @@ namespace moldau::security {
 
 struct SaslMechanism {
   std::string name;
-  // Begins the exchange of one client. The image has the users that the cluster knows.
+  // Starts the exchange for one client. The image supplies the SCRAM credentials and delegation tokens.
   std::function<std::unique_ptr<sasl::ServerExchange>(metadata::MetadataImagePtr)> begin;
-  int64_t max_reauth_ms = 0;  // connections.max.reauth.ms; 0: a login lasts as long as its connection
+  int64_t max_reauth_ms = 0;  // connections.max.reauth.ms; 0: no limit
 };
 
 struct SaslListener {
   std::vector<SaslMechanism> mechanisms;         // in the order of sasl.enabled.mechanisms
-  uint32_t max_receive_bytes = 512 << 10;        // sasl.server.max.receive.size, for requests before the login
+  uint32_t max_receive_bytes = 512 << 10;        // sasl.server.max.receive.size, before authentication
   int64_t failed_authentication_delay_ms = 100;  // connection.failed.authentication.delay.ms
 
   [[nodiscard]] const SaslMechanism* find(std::string_view name) const;

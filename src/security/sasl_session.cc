@@ -12,7 +12,7 @@ namespace moldau::security {
 using protocol::ApiKey;
 using protocol::ErrorCode;
 
-static constexpr int64_t longest_lifetime_ms = int64_t{100} * 365 * 86'400'000;  // beyond that a login has no end
+static constexpr int64_t longest_lifetime_ms = int64_t{100} * 365 * 86'400'000;  // longer lifetimes count as unlimited
 
 const SaslMechanism* SaslListener::find(std::string_view name) const {
   const auto found = std::ranges::find(mechanisms, name, &SaslMechanism::name);
@@ -47,7 +47,7 @@ ErrorCode SaslSession::begin(const std::string& mechanism, int16_t version, meta
   return ErrorCode::none;
 }
 
-// Whether what the client has logged in with was removed or replaced since the login began.
+// Whether the client's credential was removed or replaced since the exchange started.
 static bool is_outdated(const sasl::Identity& identity, const std::string& mechanism,
                         const metadata::MetadataImage& then, const metadata::MetadataImage& now) {
   if (!identity.token_id.empty()) return now.delegation_tokens.find(identity.token_id) == nullptr;
@@ -70,7 +70,7 @@ result<SaslSession::Progress, sasl::Failure> SaslSession::take(ByteView token, c
     return fail(sasl::Failure{
         .for_client =
             "Authentication failed during authentication due to invalid credentials with SASL mechanism " + mechanism_,
-        .for_log = "the credentials of " + step->identity->user + " changed meanwhile"});
+        .for_log = "the credentials of " + step->identity->user + " changed during authentication"});
   auto lifetime_ms = accept(std::move(*step->identity), now);
   if (!lifetime_ms) return fail(std::move(lifetime_ms).error());
   progress.session_lifetime_ms = *lifetime_ms;

@@ -1,8 +1,9 @@
-// SaslSession: the SASL states of one connection (KIP-43, KIP-152, KIP-368): which requests it may send now, and who
-// its client is.
+// SaslSession: the SASL state machine of one connection (KIP-43, KIP-152, KIP-368). Tracks which requests are currently
+// allowed, and the authenticated principal.
 //
-// A client asks for a mechanism with SaslHandshake, sends tokens until it is authenticated, and may then send anything.
-// If a login has an end, the client repeats both before it, with the same mechanism and as the same principal.
+// A client selects a mechanism with SaslHandshake, exchanges tokens until it is authenticated, and may then send any
+// request. If the session has a limited lifetime, the client re-authenticates before it expires, with the same
+// mechanism and principal.
 #pragma once
 
 #include <cstdint>
@@ -21,14 +22,14 @@ class SaslSession {
  public:
   struct Now {
     int64_t wall_clock_ms = 0;
-    int64_t clock_us = 0;                        // of the shard; never jumps
-    metadata::MetadataImagePtr users = nullptr;  // null: those with which the login began
+    int64_t clock_us = 0;                        // the shard's monotonic clock
+    metadata::MetadataImagePtr users = nullptr;  // null: use the image from the start of the exchange
   };
 
   explicit SaslSession(SaslListenerPtr listener) : listener_(std::move(listener)) {}
 
-  // Returns the listener's settings as they are now, or null. Each login begins with them, so that a removed user or
-  // key does not outlive re-authentication.
+  // Returns the listener's current configuration, or null. Each authentication uses it, so that a removed user or key
+  // does not survive re-authentication.
   std::function<SaslListenerPtr()> current_listener;
 
   [[nodiscard]] const SaslListener& listener() const { return *listener_; }
@@ -36,14 +37,14 @@ class SaslSession {
   [[nodiscard]] bool is_expired(int64_t clock_us) const { return expires_us_ && clock_us >= *expires_us_; }
   // On the shard's clock; INT64_MAX: never.
   [[nodiscard]] int64_t expires_us() const { return expires_us_.value_or(INT64_MAX); }
-  // Whether the client may send this request in the present state.
+  // Whether the client may send this request in the current state.
   [[nodiscard]] bool may_send(protocol::ApiKey api, int64_t clock_us) const;
   [[nodiscard]] bool is_exchanging() const { return exchange_ != nullptr; }
-  // Whether the next frame is a token without a request around it, as after version 0 of SaslHandshake.
+  // Whether the next frame is a raw SASL token with no request header, as after SaslHandshake v0.
   [[nodiscard]] bool expects_bare_token() const { return exchange_ != nullptr && has_bare_tokens_; }
 
-  // SaslHandshake. After an error the connection must be closed, except that a client without a limited login gets
-  // ILLEGAL_SASL_STATE and goes on.
+  // Handles SaslHandshake. After an error the connection must be closed, with one exception: an authenticated client
+  // whose session never expires gets ILLEGAL_SASL_STATE and may continue.
   [[nodiscard]] protocol::ErrorCode begin(const std::string& mechanism, int16_t version,
                                           metadata::MetadataImagePtr users);
 
@@ -51,9 +52,9 @@ class SaslSession {
     Bytes answer;
     int64_t session_lifetime_ms = 0;  // 0: no limit, or not authenticated yet
   };
-  // Takes a token of the client. After a failure the connection must be closed.
+  // Processes a token from the client. After a failure the connection must be closed.
   [[nodiscard]] result<Progress, sasl::Failure> take(ByteView token, const Now& now);
-  // Whether take() may wait for a file or compute for milliseconds, so that it must not run on a shard.
+  // Whether evaluate() may block on file I/O or compute for milliseconds, and so must not run on a shard.
   [[nodiscard]] bool may_block() const { return exchange_ != nullptr && exchange_->may_block(); }
 
   [[nodiscard]] const Principal& principal() const { return *principal_; }
@@ -63,8 +64,8 @@ class SaslSession {
   [[nodiscard]] result<int64_t, sasl::Failure> accept(sasl::Identity identity, const Now& now);
 
   SaslListenerPtr listener_;
-  std::unique_ptr<sasl::ServerExchange> exchange_;  // while it is under way
-  metadata::MetadataImagePtr users_;                // when it began
+  std::unique_ptr<sasl::ServerExchange> exchange_;  // non-null while an exchange is in progress
+  metadata::MetadataImagePtr users_;                // the image at the start of the exchange
   std::string mechanism_;
   bool has_bare_tokens_ = false;
   std::optional<Principal> principal_;

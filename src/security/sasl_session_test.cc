@@ -1,4 +1,4 @@
-// The states of a login, as a client sees them.
+// The SASL state machine, from a client's point of view.
 #include "security/sasl_session.h"
 
 #include <gmock/gmock.h>
@@ -49,7 +49,7 @@ struct Login {
   }
 };
 
-TEST(SaslSession, an_unknown_user_has_the_iterations_of_the_others) {
+TEST(SaslSession, unknown_user_gets_a_real_iteration_count) {
   metadata::MetadataImage image;
   image.scram_credentials.insert_or_assign(
       {.mechanism = 1, .user = "alice"},
@@ -62,7 +62,7 @@ TEST(SaslSession, an_unknown_user_has_the_iterations_of_the_others) {
   EXPECT_THAT(std::string(as_text(progress->answer)), HasSubstr(",i=8192"));
 }
 
-TEST(SaslSession, serves_only_the_login_until_it_is_done) {
+TEST(SaslSession, allows_only_authentication_requests_until_authenticated) {
   Login login;
   EXPECT_THAT(login.allowed(), testing::ElementsAre(ApiKey::api_versions, ApiKey::sasl_handshake));
   EXPECT_EQ(login.begin("PLAIN"), ErrorCode::none);
@@ -71,11 +71,11 @@ TEST(SaslSession, serves_only_the_login_until_it_is_done) {
   EXPECT_EQ(login.take("\0alice\0a"sv), "0");
   EXPECT_EQ(login.session.principal(), (Principal{.name = "alice"}));
   EXPECT_EQ(login.allowed().size(), 4);
-  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::illegal_sasl_state);  // this login has no end
+  EXPECT_EQ(login.begin("PLAIN"), ErrorCode::illegal_sasl_state);  // this session never expires
   EXPECT_EQ(login.allowed().size(), 4);
 }
 
-TEST(SaslSession, takes_tokens_without_headers_after_the_oldest_handshake) {
+TEST(SaslSession, accepts_raw_tokens_after_handshake_v0) {
   Login login;
   EXPECT_EQ(login.begin("GSSAPI"), ErrorCode::unsupported_sasl_mechanism);
   EXPECT_EQ(login.begin("PLAIN", 0), ErrorCode::none);
@@ -84,7 +84,7 @@ TEST(SaslSession, takes_tokens_without_headers_after_the_oldest_handshake) {
   EXPECT_FALSE(login.session.is_authenticated());
 }
 
-TEST(SaslSession, a_limited_login_must_be_repeated_as_the_same_principal) {
+TEST(SaslSession, expiring_session_must_reauthenticate_as_the_same_principal) {
   metadata::ConfigMap config = plain_config();
   config["listener.name.clients.plain.connections.max.reauth.ms"] = "1000";
   Login login(config);
@@ -105,7 +105,7 @@ TEST(SaslSession, a_limited_login_must_be_repeated_as_the_same_principal) {
   EXPECT_EQ(login.session.principal().name, "alice");
 }
 
-TEST(SaslSession, a_user_who_was_removed_from_the_settings_cannot_re_authenticate) {
+TEST(SaslSession, user_removed_from_config_cannot_reauthenticate) {
   metadata::ConfigMap config = plain_config();
   config["listener.name.clients.plain.connections.max.reauth.ms"] = "1000";
   Login login(config);
@@ -118,7 +118,7 @@ TEST(SaslSession, a_user_who_was_removed_from_the_settings_cannot_re_authenticat
   EXPECT_THAT(login.take("\0alice\0a"sv), HasSubstr("Invalid username or password"));
 }
 
-TEST(SaslSession, ends_with_the_credential) {
+TEST(SaslSession, expires_with_the_credential) {
   class Expiring final : public sasl::ServerExchange {
     result<sasl::ServerStep, sasl::Failure> step(ByteView) override {
       return sasl::ServerStep{.answer = {}, .identity = sasl::Identity{.user = "alice", .expires_at_ms = 1'000'700}};
@@ -131,7 +131,7 @@ TEST(SaslSession, ends_with_the_credential) {
   EXPECT_EQ(session.take({}, {.wall_clock_ms = 1'000'000, .clock_us = 0})->session_lifetime_ms, 700);
 }
 
-TEST(MakeSaslListener, says_what_is_missing) {
+TEST(MakeSaslListener, reports_missing_and_invalid_configs) {
   const auto problem = [](const metadata::ConfigMap& config) {
     const auto made = make_sasl_listener(config, "CLIENTS", [] { return std::string(); });
     return made ? std::string() : made.error();
@@ -144,7 +144,7 @@ TEST(MakeSaslListener, says_what_is_missing) {
   EXPECT_THAT(problem({{"sasl.enabled.mechanisms", "MD5"}}), HasSubstr("unknown mechanism MD5"));
 }
 
-TEST(SaslSession, a_login_fails_if_its_user_is_removed_meanwhile) {
+TEST(SaslSession, fails_if_user_is_removed_during_the_exchange) {
   const auto log_in = [](bool is_removed) {
     metadata::MetadataImage with_alice;
     const Bytes salt = sasl::scram_salt();

@@ -1,5 +1,5 @@
-// Lets clients log in with a delegation token (KIP-48): by SCRAM with `tokenauth=true`, the token's id as their name
-// and its secret as their password. They are then its owner, until it expires.
+// Delegation token authentication (KIP-48): SCRAM with the `tokenauth=true` extension, the token id as the username and
+// its HMAC as the password. The client acts as the token's owner until the token expires.
 #pragma once
 
 #include <cstdint>

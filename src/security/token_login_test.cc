@@ -18,7 +18,7 @@ struct TokenLogin : testing::Test {
                                                                              .expiration_timestamp_ms = expires_ms,
                                                                              .token_id = "id"});
   }
-  // Who the client is; null if it is refused.
+  // Returns the authenticated identity, or null if authentication fails.
   std::optional<sasl::Identity> log_in(const std::string& password, int64_t now_ms = expires_ms) {
     const auto mechanism = sasl::ScramMechanism::sha512;
     sasl::ScramServer server(mechanism,
@@ -37,7 +37,7 @@ struct TokenLogin : testing::Test {
   }
 };
 
-TEST_F(TokenLogin, makes_the_client_the_owner_until_the_token_expires) {
+TEST_F(TokenLogin, authenticates_as_the_owner_until_the_token_expires) {
   const auto identity = log_in(sasl::token_password("secret", "id"));
   ASSERT_TRUE(identity);
   EXPECT_EQ(identity->user, "al:ice");
@@ -45,8 +45,8 @@ TEST_F(TokenLogin, makes_the_client_the_owner_until_the_token_expires) {
   EXPECT_TRUE(identity->is_by_token);
 }
 
-// Deriving the keys takes milliseconds: not on a shard, and not before the client has shown a proof.
-TEST_F(TokenLogin, shows_nobody_which_tokens_exist) {
+// Key derivation takes milliseconds, so it runs off the shard, and only after the client has sent its proof.
+TEST_F(TokenLogin, does_not_reveal_which_tokens_exist) {
   std::vector<std::string> answers;
   for (const bool exists : {true, false}) {
     if (!exists) image.delegation_tokens.erase("id");
@@ -63,7 +63,7 @@ TEST_F(TokenLogin, shows_nobody_which_tokens_exist) {
   EXPECT_EQ(answers[0], answers[1]);
 }
 
-TEST_F(TokenLogin, needs_the_secret_of_a_living_token) {
+TEST_F(TokenLogin, requires_the_hmac_of_an_unexpired_token) {
   EXPECT_FALSE(log_in(sasl::token_password("other", "id")));
   EXPECT_FALSE(log_in(sasl::token_password("secret", "id"), expires_ms + 1));
   image.delegation_tokens.erase("id");
