@@ -18,11 +18,12 @@ using Outcome = result<void, std::string>;
 
 static constexpr int64_t log_interval_us = 60'000'000;
 
-// What the operator can do if a listener cannot be bound.
+// Advice for the operator when a listener cannot be bound.
 static const char* advice_for(int error_number) {
   switch (error_number) {
     case EADDRINUSE:
-      return ". Another program uses this port (find it with `ss -ltnp`): stop it, or give this listener another port";
+      return ". Another process is using this port (find it with `ss -ltnp`): stop it, or give this listener another "
+             "port";
     case EADDRNOTAVAIL:
       return ". This machine does not have that address: set listeners to a local address, and advertised.listeners to "
              "the one that clients connect to";
@@ -39,12 +40,12 @@ struct Acceptor::State {
       : home(shard),
         quotas(0),
         refused(metrics.counter("moldau_connections_refused_total",
-                                "Connections closed because their address had too many, or opened them too fast.")),
+                                "Connections rejected by a per-IP connection limit or connection rate quota.")),
         closed_for_others(metrics.counter("moldau_connections_closed_for_others_total",
-                                          "Idle connections closed because the node had more than max.connections.")) {
+                                          "Idle connections closed because the node exceeded max.connections.")) {
     const auto held = [&metrics](const char* bound) {
       return &metrics.counter("moldau_connections_held_total",
-                              "Times that new connections had to wait, by the limit that was reached.",
+                              "Number of times new connections were delayed, by the limit that was reached.",
                               {{"bound", bound}});
     };
     of_bound[static_cast<size_t>(Bound::node)] = held("node");
@@ -72,11 +73,11 @@ struct Acceptor::State {
   Counter* of_bound[4] = {};
   std::vector<runtime::Listener*> open;
   std::function<void()> close_one;
-  bool closing = false;  // close_one() was called, and no place is free yet: do not close another connection
+  bool closing = false;  // close_one() is pending, so do not close another connection until a slot is released
   int64_t next_log_us = 0;
 };
 
-// A connection's place within the limits.
+// Holds a connection's slot in the quotas.
 class Acceptor::Ticket {
  public:
   Ticket(std::shared_ptr<State> state, size_t listener, std::string host);
@@ -118,8 +119,8 @@ class Acceptor::Door final : public runtime::Admission {
 
   [[nodiscard]] const std::string& name() const { return name_; }
 
-  std::unique_ptr<runtime::Listener> listener;  // null while it is closed
-  metadata::ListenerEndpoint endpoint;          // of `listener`, with the bound port
+  std::unique_ptr<runtime::Listener> listener;  // null while closed
+  metadata::ListenerEndpoint endpoint;          // the listener's endpoint, with the bound port
   std::string bound_host;
 
  private:
@@ -128,8 +129,8 @@ class Acceptor::Door final : public runtime::Admission {
     state_->next_log_us = state_->home.now_us() + log_interval_us;
     const char* key = bound == Bound::rate   ? "max.connection.creation.rate"
                       : bound == Bound::node ? "max.connections, moldau.connections.max or ulimit -n"
-                                             : "max.connections of the listener";
-    log_warning("new connections on listener {} must wait: the limit {} is reached ({} connections are open)", name_,
+                                             : "max.connections for this listener";
+    log_warning("delaying new connections on listener {}: reached the limit set by {} ({} connections are open)", name_,
                 key, state_->quotas.total());
   }
 

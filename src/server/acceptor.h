@@ -1,9 +1,9 @@
 // Acceptor: binds listeners and enforces their connection limits. The node has one acceptor for the broker's
 // listeners and one for the controller's, and counts their connections separately.
 //
-// The acceptor consults ConnectionQuotas before it accepts a connection, and gives each connection a ticket for its
-// place. When the connection is destroyed, the ticket frees the place. The acceptor lives on shard 0; connections and
-// their tickets may end on any shard. See docs/internals/connections.md.
+// The acceptor consults ConnectionQuotas before accepting a connection, and gives each connection a ticket for its
+// slot. When the connection is destroyed, the ticket releases the slot. The acceptor runs on shard 0; connections and
+// their tickets may be destroyed on any shard. See docs/internals/connections.md.
 #pragma once
 
 #include <functional>
@@ -31,22 +31,21 @@ class Acceptor {
   Acceptor(runtime::Environment& environment, const metadata::NodeConfig& config, MetricRegistry& metrics, Serve serve);
   ~Acceptor();
 
-  // Binds a listener to the first of `hosts` that works, or moves the one of this name; its connections stay open. If
-  // that fails, it keeps its former address. A host name blocks the shard: see Network::resolve_host. Call set_limits()
-  // before the shard's next turn. The error is a sentence that says what to do.
+  // Binds a listener to the first usable address in `hosts`. An existing listener with this name is rebound and keeps
+  // its connections; on failure, it keeps its previous address. Resolving a host name blocks the shard; see
+  // Network::resolve_host. Call set_limits() before the shard's next turn. The error includes advice for the operator.
   [[nodiscard]] result<void, std::string> listen(const metadata::ListenerEndpoint& endpoint,
                                                  const std::vector<std::string>& hosts);
   // Stops accepting on one listener; its connections stay open.
   void close(std::string_view listener_name);
-  // `quotas`: what the cluster's metadata allows each address (KIP-612).
+  // `quotas` supplies the per-IP connection rate quotas from the cluster metadata (KIP-612).
   void set_limits(const metadata::EffectiveConfig& effective, const quotas::ClientQuotas& quotas);
-  // `close_one` is called on shard 0 when there are more connections than max.connections, and must close one of a
-  // client's.
+  // `close_one` is called on shard 0 when max.connections is exceeded, and must close one client connection.
   void on_excess(std::function<void()> close_one);
   void close();
 
   struct Binding {
-    metadata::ListenerEndpoint endpoint;  // as it was configured, but with the actual port
+    metadata::ListenerEndpoint endpoint;  // as configured, but with the bound port
     runtime::Address address;
   };
   // Null if the listener is closed.
@@ -66,7 +65,7 @@ class Acceptor {
   const metadata::NodeConfig& config_;
   Serve serve_;
   std::shared_ptr<State> state_;
-  std::vector<std::unique_ptr<Door>> doors_;  // also closed ones, whose connections may still hold tickets
+  std::vector<std::unique_ptr<Door>> doors_;  // includes closed listeners, which may still have tickets
 };
 
 }  // namespace moldau::server

@@ -1,4 +1,4 @@
-// ACLs of a cluster whose nodes and clients are all User:ANONYMOUS, and known by their addresses.
+// ACL tests on a cluster in which all nodes and clients are User:ANONYMOUS and differ only by address.
 #include "client/acls.h"
 #include "protocol/messages/create_acls_response.h"
 #include "protocol/messages/metadata_request.h"
@@ -54,7 +54,7 @@ task<void> acls_story(Cluster& cluster) {
   constexpr int8_t describe = 8;
   co_await runtime::sleep_ms(2000);  // until every broker is in the metadata
   co_await cluster.metadata(std::nullopt);
-  // First the nodes' own right, which nobody needs before the cluster has an ACL.
+  // Authorize the nodes first. They need no ACL until the cluster resource has one.
   EXPECT_EQ(co_await create_at(cluster, 1, acl_on_cluster(all_operations, allow, "10.0.0.0/16")), ErrorCode::none);
   for (int broker = 1; broker <= 3; ++broker) {
     client::Acl acl = acl_on_cluster(describe, deny, "10.0.9.0/24");
@@ -67,7 +67,7 @@ task<void> acls_story(Cluster& cluster) {
     for (const char* topic : {"hidden-1", "hidden-2", "hidden-3"})
       EXPECT_EQ(co_await look_for_topic(cluster, broker, topic), ErrorCode::topic_authorization_failed);
 
-  // The address of the client counts, not that of the broker which passes its request on.
+  // Authorization uses the client's address, not the forwarding broker's.
   EXPECT_EQ(co_await create_at(cluster, 1, acl_on_cluster(alter, deny, "10.0.9.0/24")), ErrorCode::none);
   co_await runtime::sleep_ms(2000);
   for (int broker = 1; broker <= 3; ++broker)
@@ -75,25 +75,25 @@ task<void> acls_story(Cluster& cluster) {
               ErrorCode::cluster_authorization_failed);
 }
 
-TEST(AclsInCluster, hold_at_every_broker_and_for_forwarded_requests) {
+TEST(AclsInCluster, are_enforced_on_every_broker_and_for_forwarded_requests) {
   TestCluster cluster(3, 1, with_authorizer, TestCluster::Controllers::every_broker);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client(acls_story);
-  // The nodes still may do what they do for each other.
+  // Inter-node requests are still authorized.
   cluster.kill(2);
   cluster.start(2);
   EXPECT_TRUE(cluster.run_until_ready());
 }
 
-TEST(AclsInCluster, hold_at_the_controller_once_they_are_acknowledged) {
+TEST(AclsInCluster, are_enforced_on_controller_once_acknowledged) {
   for (int broker = 1; broker <= 3; ++broker) {
     TestCluster cluster(3, 1, with_authorizer, TestCluster::Controllers::every_broker);
     ASSERT_TRUE(cluster.run_until_ready());
-    cluster.world.off_shard_ms = 300;  // to index the ACLs
+    cluster.world.off_shard_ms = 300;  // time to index the ACLs
     cluster.run_client([broker](Cluster& client) -> task<void> {
       co_await runtime::sleep_ms(2000);
       co_await client.metadata(std::nullopt);
-      // With this ACL, only the nodes have rights.
+      // With this ACL, only the nodes are authorized.
       EXPECT_EQ(co_await create_at(client, broker, acl_on_cluster(all_operations, allow, "10.0.0.0/24")),
                 ErrorCode::none);
       EXPECT_EQ(co_await create_at(client, broker, acl_on_cluster(all_operations, allow, "10.0.9.1")),

@@ -1,4 +1,4 @@
-// Three equal nodes whose brokers do not reach each other, or reach the wrong node.
+// Three combined-mode nodes whose brokers cannot reach each other, or reach the wrong node.
 #include <gmock/gmock.h>
 
 #include <string>
@@ -35,7 +35,7 @@ struct BrokenLinks : ::testing::Test {
   static task<void> commit_twice(Cluster& client, std::string id) {
     client::TransactionalProducer producer(client, {.transactional_id = id});
     client::client_result<> done = co_await producer.init();
-    for (int round = 0; done && round < 2; ++round) {  // the second needs the markers of the first
+    for (int round = 0; done && round < 2; ++round) {  // the second transaction needs the first one's markers
       producer.begin();
       for (int32_t partition = 0; partition < 3; ++partition)
         (void)co_await producer.send({.topic = "t", .partition = partition, .value = to_bytes("v")});
@@ -58,7 +58,7 @@ struct BrokenLinks : ::testing::Test {
   }
   void pass_seconds(int seconds) { cluster.world.run_for(seconds * TestCluster::second_us); }
 
-  // From now on, connections to the broker listener of one node arrive at that of the other.
+  // Swaps the broker listener addresses of two nodes.
   void swap_addresses(int one, int other) {
     const auto first = wire.listener_at({cluster.machine(one).host, 9092});
     const auto second = wire.listener_at({cluster.machine(other).host, 9092});
@@ -72,15 +72,15 @@ struct BrokenLinks : ::testing::Test {
 
   TestCluster cluster{3, 1, "transaction.state.log.num.partitions=3\n", TestCluster::Controllers::every_broker};
   runtime::simulated::Wire& wire = cluster.world.wire();
-  std::vector<int> standbys;  // the nodes without the active controller
+  std::vector<int> standbys;  // the standby controllers
 };
 
-TEST_F(BrokenLinks, transactions_continue_while_two_nodes_are_cut_apart) {
+TEST_F(BrokenLinks, transactions_continue_during_partition_between_two_nodes) {
   const int kept = standbys.at(0);
   const int fenced = standbys.at(1);
   wire.block_both(cluster.machine(kept).host, cluster.machine(fenced).host);
   pass_seconds(18);
-  EXPECT_THAT(cluster.problems(fenced), ElementsAre(HasSubstr(fmt::format("between it and broker {}", kept))));
+  EXPECT_THAT(cluster.problems(fenced), ElementsAre(HasSubstr(fmt::format("connectivity with broker {}", kept))));
   EXPECT_THAT(cluster.problems(kept), IsEmpty());
   expect_commits();
 
@@ -90,14 +90,14 @@ TEST_F(BrokenLinks, transactions_continue_while_two_nodes_are_cut_apart) {
   expect_full_isr();
 }
 
-// Once it leads nothing, nobody has to fetch from it.
-TEST_F(BrokenLinks, a_broker_that_takes_no_connections_stays_fenced) {
+// Once it leads no partitions, no follower needs to fetch from it.
+TEST_F(BrokenLinks, broker_that_accepts_no_connections_stays_fenced) {
   const auto listener = wire.listener_at({cluster.machine(1).host, 9092});
   wire.unlisten(*listener);
   wire.break_connections(cluster.machine(1).host);
   pass_seconds(18);
   for (int second = 0; second < 30; ++second) {
-    ASSERT_THAT(cluster.problems(1), ElementsAre(HasSubstr("between it and broker 2, 3")));
+    ASSERT_THAT(cluster.problems(1), ElementsAre(HasSubstr("connectivity with broker 2, 3")));
     pass_seconds(1);
   }
   listener->closed = false;

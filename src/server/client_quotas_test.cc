@@ -32,7 +32,7 @@ const std::string windows = "quota.window.num=3\n";
 task<void> make_quota_topic(Cluster& cluster, int32_t partitions) {
   const auto made = co_await client::create_topic(cluster, {.name = "t", .partitions = partitions});
   EXPECT_TRUE(made) << made.error().to_string();
-  co_await runtime::sleep_ms(500);  // until all brokers know it
+  co_await runtime::sleep_ms(500);  // until all brokers have the topic
 }
 
 task<void> set_quota(Cluster& cluster, std::string key, double value) {
@@ -43,7 +43,7 @@ task<void> set_quota(Cluster& cluster, std::string key, double value) {
 
 int64_t now_ms() { return runtime::Shard::current().now_ms(); }
 
-// Produces as fast as it may. Returns the bytes that were acknowledged within `duration_s`.
+// Produces as fast as the quota allows. Adds the bytes acknowledged within `duration_s` to `bytes`.
 task<void> flood(Cluster& cluster, int32_t partition, int64_t duration_s, uint64_t& bytes) {
   client::Producer producer(cluster, {.batch_max_bytes = record_bytes, .buffer_max_bytes = 5 * record_bytes});
   const int64_t end_ms = now_ms() + duration_s * 1000;
@@ -59,7 +59,7 @@ task<void> flood(Cluster& cluster, int32_t partition, int64_t duration_s, uint64
   co_await producer.close();
 }
 
-// The rate of what exceeds the burst.
+// The byte rate, excluding the initial burst.
 double rate_of(uint64_t bytes, double limit) {
   return (static_cast<double>(bytes) - limit * burst_s) / static_cast<double>(measured_s);
 }
@@ -83,7 +83,7 @@ TEST(ClientQuotas, connections_of_one_client_share_its_rate) {
   EXPECT_NEAR(rate_of(bytes, limit_bytes_per_s), limit_bytes_per_s, limit_bytes_per_s / 10);
 }
 
-TEST(ClientQuotas, a_quota_holds_for_each_broker_of_a_cluster) {
+TEST(ClientQuotas, quota_applies_per_broker) {
   TestCluster world(2, 1, windows);
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
@@ -98,7 +98,7 @@ TEST(ClientQuotas, a_quota_holds_for_each_broker_of_a_cluster) {
   });
 }
 
-TEST(ClientQuotas, a_consumer_gets_its_rate) {
+TEST(ClientQuotas, consumer_is_throttled_to_its_quota) {
   TestCluster world(1, 1, windows);
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
@@ -120,7 +120,7 @@ TEST(ClientQuotas, a_consumer_gets_its_rate) {
   });
 }
 
-TEST(ClientQuotas, copies_between_brokers_have_none) {
+TEST(ClientQuotas, replication_is_exempt) {
   TestCluster world(2, 1, windows);
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
@@ -128,19 +128,19 @@ TEST(ClientQuotas, copies_between_brokers_have_none) {
     EXPECT_TRUE(made) << made.error().to_string();
     co_await set_quota(cluster, "consumer_byte_rate", 1000);
     uint64_t bytes = 0;
-    co_await flood(cluster, 0, 5, bytes);  // acknowledged by both
+    co_await flood(cluster, 0, 5, bytes);  // acknowledged by both replicas
     EXPECT_GT(bytes, 5'000'000U);
   });
 }
 
 // KIP-599.
-TEST(ClientQuotas, who_has_made_too_many_partitions_is_served_again_after_its_throttle_time) {
+TEST(ClientQuotas, mutation_quota_violator_is_served_after_throttle_time) {
   TestCluster world(1);
   world.world.wire().faults.slow = 0;
   ASSERT_TRUE(world.run_until_ready());
   world.run_client([](Cluster& cluster) -> task<void> {
     co_await set_quota(cluster, "controller_mutation_rate", 1);
-    co_await make_quota_topic(cluster, 16);  // five more than may come at once
+    co_await make_quota_topic(cluster, 16);  // five more than the burst allows
     protocol::CreateTopicsRequest request;
     request.topics.push_back({.name = "next", .num_partitions = 1, .replication_factor = 1});
     const auto refused = co_await cluster.call_any<protocol::CreateTopicsResponse>(request);
@@ -179,8 +179,8 @@ task<int32_t> throttle_time_of_producer(TestBroker& broker) {
   co_return response.throttle_time_ms;
 }
 
-// Without an authorizer, anybody may send the fetch of a replica.
-TEST(ClientQuotas, who_claims_to_be_a_broker_keeps_its_own) {
+// Without an authorizer, any client can send a replica fetch.
+TEST(ClientQuotas, client_posing_as_broker_is_still_throttled) {
   with_broker([](TestBroker& broker) -> task<void> {
     protocol::CreateTopicsRequest creation;
     auto& topic = creation.topics.emplace_back();

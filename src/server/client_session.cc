@@ -67,15 +67,15 @@ task<void> ClientSession::run() {
   timers_.stop();
 }
 
-// Connections that never log in must not take the places of those that would.
+// Connections that never authenticate must not crowd out legitimate clients.
 void ClientSession::begin_login() {
   pending_login_ = logins_.sessions.insert(logins_.sessions.end(), this);
-  // OpenSSL allocates as much as a handshake message announces, up to 170 KiB.
+  // OpenSSL allocates the declared size of a handshake message, up to 170 KiB.
   const bool is_scarce = tls_ != nullptr && broker_.replicas.environment.memory_alarm() != AlarmLevel::none;
   while (logins_.sessions.size() > limits_.max_logins / (is_scarce ? 4 : 1)) {
     ClientSession& oldest = *logins_.sessions.front();
-    oldest.refuse({broker::RefusalKind::slow, "too many connections have not logged in, and this one is the oldest"});
-    oldest.end_login();  // if it was closed before it began
+    oldest.refuse({broker::RefusalKind::slow, "too many unauthenticated connections, and this one is the oldest"});
+    oldest.end_login();  // in case it was closed before it started
   }
 }
 
@@ -86,10 +86,9 @@ void ClientSession::end_login() {
 }
 
 void ClientSession::evict() {
-  refuse({broker::RefusalKind::memory,
-          fmt::format("requests and unsent responses exceed their {} bytes of memory on this shard, and those of this "
-                      "connection take {}",
-                      shard_.request_memory.limit_bytes(), memory_.bytes())});
+  refuse({broker::RefusalKind::memory, fmt::format("requests and unsent responses exceed this shard's memory limit of "
+                                                   "{} bytes, and this connection uses {} bytes",
+                                                   shard_.request_memory.limit_bytes(), memory_.bytes())});
 }
 
 task<bool> ClientSession::authenticate() {
@@ -105,7 +104,7 @@ task<bool> ClientSession::authenticate() {
       client_.principal.name = *std::move(name);
       co_return true;
     }
-    refuse({broker::RefusalKind::tls, fmt::format("no rule of ssl.principal.mapping.rules matches {}", subject)});
+    refuse({broker::RefusalKind::tls, fmt::format("no rule in ssl.principal.mapping.rules matches {}", subject)});
   }
   if (closed_) co_return false;
   if (tls_->problem().empty())
@@ -120,7 +119,7 @@ void ClientSession::close(std::string_view reason) {
   closed_ = true;
   reading_ = false;
   log_debug("closing the connection from {}: {}", client_.peer.to_string(), reason);
-  if (buffer_.lacks_memory()) buffer_.budget().freed.notify_all();  // so that it stops waiting
+  if (buffer_.lacks_memory()) buffer_.budget().freed.notify_all();  // wakes up wait_for_memory()
   end_login();
   memory_.note_closed();
   client_.watch->close();
@@ -137,7 +136,7 @@ void ClientSession::refuse(broker::Refusal refusal) {
 
 void ClientSession::refuse_slow() {
   if (awaits_login())
-    return refuse({broker::RefusalKind::slow, "it took too long to log in (moldau.request.receive.timeout.ms)"});
+    return refuse({broker::RefusalKind::slow, "authentication timed out (moldau.request.receive.timeout.ms)"});
   refuse({broker::RefusalKind::slow, fmt::format("its request arrived too slowly: {} of {} bytes received",
                                                  buffer_.pending_bytes(), buffer_.next_frame_bytes())});
 }
@@ -156,7 +155,7 @@ task<bool> ClientSession::wait_for_memory() {
   co_return !closed_;
 }
 
-// Guesses from the first bytes which protocol a client speaks that did not send a valid frame.
+// Guesses the client's protocol from the first bytes of an invalid frame.
 static broker::Refusal describe_stranger(ByteView bytes, FrameFault fault, std::string_view limit,
                                          uint32_t max_frame_bytes) {
   using broker::RefusalKind;
@@ -184,18 +183,18 @@ bool ClientSession::is_logging_in() const {
   return awaits_login() || (client_.sasl != nullptr && client_.sasl->is_exchanging());
 }
 
-// The client has used more than its quota. It was told how long to pause, but not every client does (KIP-219). Until
-// then, what it sends stays in the sockets.
+// Mutes the connection after a quota violation. The response includes the throttle time, but not every client honors it
+// (KIP-219). In the meantime, requests stay in the socket buffers.
 task<void> ClientSession::wait_out_pause() {
-  timers_.note_incomplete(false);  // the client's time for the next request begins afterwards
+  timers_.note_incomplete(false);  // the receive timeout starts after the throttle
   buffer_.shrink();
   while (!closed_ && runtime::Shard::current().now_us() < client_.paused_until_us)
     co_await changed_.wait_until(client_.paused_until_us);
   client_.paused_until_us = 0;
 }
 
-// Requests take the most memory while they are worked on. So where many large ones arrive together, the later ones wait
-// a moment before they start to evict others. Produce requests have waited for their frames' memory already.
+// A request's memory use peaks while it is being processed. When many large requests arrive together, the later ones
+// wait briefly rather than evict other connections. Produce requests have already waited for frame memory.
 static bool is_crowded(const broker::RequestMemory& memory) {
   return memory.used_bytes() > memory.limit_bytes() / 4 * 3;
 }
@@ -226,7 +225,7 @@ task<void> ClientSession::read_requests() {
       if (is_burst(shard_.request_memory, (*next)->bytes)) co_await wait_out_burst(shard_.request_memory);
       bool overlaps = broker::may_overlap((*next)->bytes);
       if (!co_await wait_for_turn(overlaps)) break;
-      if (overlaps && is_logging_in()) {  // a token may look like any request
+      if (overlaps && is_logging_in()) {  // a raw SASL token can look like any request
         overlaps = false;
         if (!co_await wait_for_turn(overlaps)) break;
       }
@@ -238,7 +237,8 @@ task<void> ClientSession::read_requests() {
       if (shard_.shard.is_turn_long()) co_await runtime::yield();
       continue;
     }
-    // Other connections wait for the frame that overdraws, so it must not wait itself, behind a long poll for example.
+    // Other connections wait for a frame that overdraws the budget, so that frame must not itself be queued, for
+    // example behind a long poll.
     if (!slots_.empty() && buffer_.would_overdraw()) {
       timers_.note_incomplete(false);
       co_await changed_.wait_until(shard_.shard.now_us() + memory_recheck_us);
@@ -248,7 +248,7 @@ task<void> ClientSession::read_requests() {
     if (buffer_.lacks_memory() && !co_await wait_for_memory()) break;
     if (buffer_.pending_bytes() > shard_.memory_plan.max_batch_bytes &&
         broker_.replicas.environment.memory_alarm() == AlarmLevel::no_growth) {
-      refuse({broker::RefusalKind::memory, fmt::format("a frame of more than {} bytes arrives during a memory alarm",
+      refuse({broker::RefusalKind::memory, fmt::format("received a frame larger than {} bytes during a memory alarm",
                                                        shard_.memory_plan.max_batch_bytes)});
       break;
     }
@@ -284,7 +284,7 @@ task<void> ClientSession::serve(Frame frame, Slot& slot) {
     unconfirmed_memory_ = {};
     unconfirmed_memory_ = broker::RequestMemory::Charge(memory_, client_.unconfirmed_batches.size_bytes());
   }
-  if (closed_) {  // at once, because further requests may be served before the connection is gone
+  if (closed_) {  // free the memory now, since more requests may be served before the session is destroyed
     slot.reply = {};
     slot.memory = {};
   }

@@ -1,8 +1,8 @@
 // ClientSession: serves one client connection.
 //
-// Reads frames, starts a request for each, and sends the responses in the order of the requests. Produce and Fetch
-// requests may overlap; any other request waits for all earlier ones. Input that does not follow Kafka's protocol
-// closes the connection. Lives on the shard of its connection. See docs/internals/requests.md.
+// Reads frames, starts a request for each, and sends the responses in request order. Produce and Fetch requests may run
+// concurrently; any other request waits for all earlier ones. A protocol violation closes the connection. Runs on the
+// connection's shard. See docs/internals/requests.md.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +22,12 @@ namespace moldau::server {
 struct SessionLimits {
   uint32_t max_frame_bytes = 100 << 20;
   std::string_view max_frame_reason = "socket.request.max.bytes";
-  size_t max_requests_under_way = 64;  // per connection; further requests are not read until one has finished
-  size_t max_logins = SIZE_MAX;        // of a shard: connections that are in a TLS handshake or have not logged in
+  size_t max_requests_under_way = 64;  // per connection; reading pauses at the limit
+  size_t max_logins = SIZE_MAX;        // per shard: connections still in the TLS handshake or SASL authentication
   SessionDeadlines deadlines;
 };
 
-// Metrics of the sessions on one shard.
+// Per-shard session metrics.
 struct SessionCounters {
   Counter* opened = nullptr;
   Gauge* open = nullptr;
@@ -39,10 +39,10 @@ struct SessionCounters {
 
 class ClientSession;
 
-// What the connections of a shard share until they have authenticated.
+// State shared by a shard's unauthenticated connections.
 struct PendingLogins {
   MemoryBudget budget{2 << 20};
-  std::list<ClientSession*> sessions;  // the oldest first
+  std::list<ClientSession*> sessions;  // oldest first
 };
 
 class ClientSession {
@@ -51,10 +51,10 @@ class ClientSession {
                 std::string listener_name, const ListenerSecurity& security, MemoryBudget& budget,
                 PendingLogins& logins, const SessionLimits& limits, SessionCounters& counters);
 
-  // Runs until the client or the server has closed the connection and every request has ended.
+  // Runs until either side has closed the connection and all requests have completed.
   [[nodiscard]] runtime::task<void> run();
 
-  // Closes the connection; run() returns once its requests have ended. `reason` is for the log.
+  // Closes the connection; run() returns once in-flight requests have completed. `reason` is logged.
   void close(std::string_view reason);
 
   [[nodiscard]] const std::string& listener_name() const { return client_.listener_name; }
@@ -66,12 +66,13 @@ class ClientSession {
  private:
   struct Slot {
     broker::Reply reply;
-    broker::RequestMemory::Charge memory;  // for the reply
+    broker::RequestMemory::Charge memory;  // for the response
     bool overlaps = false;
     bool finished = false;
   };
 
-  // Finds out who the client is. False: the connection is closed.
+  // Performs the TLS handshake and maps the client certificate to a principal. Returns false if the connection was
+  // closed.
   [[nodiscard]] runtime::task<bool> authenticate();
   runtime::task<void> read_requests();
   runtime::task<void> write_answers();
@@ -102,11 +103,11 @@ class ClientSession {
   SessionCounters& counters_;
   FrameBuffer buffer_;
   std::deque<Slot> slots_;  // requests in order; serve() keeps a reference to its slot, which stays valid in a deque
-  size_t under_way_ = 0;    // requests started and not finished
-  size_t exclusive_ = 0;    // those among them that may not overlap
+  size_t under_way_ = 0;    // number of in-flight requests
+  size_t exclusive_ = 0;    // number of in-flight requests that must run alone
   bool reading_ = true;
   bool closed_ = false;
-  bool ends_ = false;  // a reply will close the connection: no later request is served
+  bool ends_ = false;  // a pending response will close the connection, so serve no more requests
   SessionTimers timers_;
   runtime::Signal changed_;  // a request has finished, responses were sent, or the connection is closed
   runtime::Signal answers_;  // wakes the writer

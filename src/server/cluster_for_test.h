@@ -1,5 +1,5 @@
-// For tests: a cluster of Moldau nodes in a simulated world, each on a machine of its own: one controller and several
-// brokers, or several nodes that are both. Clients are processes too.
+// Test helper: a Moldau cluster in a simulated world, with one machine per node. It has either a dedicated controller
+// and several brokers, or several combined-mode nodes. Clients also run as simulated processes.
 #pragma once
 
 #include <fmt/format.h>
@@ -24,10 +24,11 @@ class TestCluster {
   static constexpr int controller_id = 100;
   static constexpr int64_t second_us = 1'000'000;
 
-  // first_broker: node 1 begins alone, and the others know only it. They are controllers too, but no voters (KIP-853).
+  // first_broker: node 1 starts as the sole voter, and is the bootstrap server for the others. They are controllers
+  // too, but only observers (KIP-853).
   enum class Controllers : uint8_t { one, every_broker, first_broker };
 
-  // Boots all nodes. `properties`: more lines for the brokers' server.properties.
+  // Boots all nodes. `properties` is appended to the brokers' server.properties.
   explicit TestCluster(int brokers, uint64_t seed = 1, std::string properties = {},
                        Controllers controllers = Controllers::one)
       : world(seed), properties_(std::move(properties)), controllers_(controllers) {
@@ -42,14 +43,14 @@ class TestCluster {
 
   void start_controller() { boot(*controller_, controller_properties()); }
   void start(int id) { boot(member(id), broker_properties(id)); }
-  // A controlled shutdown; returns at once.
+  // Starts a controlled shutdown and returns immediately.
   void ask_to_stop(int id) { *member(id).stops = true; }
-  // Null unless the node is starting. Whoever gives up its start must also ask it to stop.
+  // Null unless the node is starting. A caller that aborts the startup must also call request_stop().
   [[nodiscard]] Node* starting_node(int id) { return *member(id).starting; }
   void kill(int id) { world.kill(*member(id).machine); }
   [[nodiscard]] Machine& machine(int id) { return *member(id).machine; }
   [[nodiscard]] bool is_ready(int id) { return member(id).is_ready && *member(id).is_ready; }
-  // What the node's health check says to mend.
+  // The problems reported by the node's health check.
   [[nodiscard]] const std::vector<std::string>& problems(int id) { return *member(id).problems; }
   [[nodiscard]] bool run_until_ready(int64_t limit_us = 60 * second_us) {
     return world.run_until(
@@ -61,12 +62,12 @@ class TestCluster {
         limit_us);
   }
 
-  // Runs a client to its end, on a machine of its own.
+  // Runs a client to completion on its own machine.
   using Story = std::function<runtime::task<void>(client::Cluster&)>;
   void run_client(const Story& story, int64_t limit_us = 120 * second_us) {
     bool done = false;
     spawn_client([&](client::Cluster& cluster) -> runtime::task<void> { return tell(cluster, story, done); });
-    EXPECT_TRUE(world.run_until([&] { return done; }, limit_us)) << "the client does not end";
+    EXPECT_TRUE(world.run_until([&] { return done; }, limit_us)) << "the client did not finish";
   }
   void spawn_client(Story story) {
     Machine& machine = world.add_node(fmt::format("10.0.9.{}", ++clients_));
@@ -77,7 +78,7 @@ class TestCluster {
   }
 
   runtime::simulated::World world;
-  tls::Settings::Given client_tls;  // how clients connect; empty: in plain text
+  tls::Settings::Given client_tls;  // client TLS settings; empty for plaintext
 
  private:
   struct Member {
@@ -176,7 +177,7 @@ class TestCluster {
 
   std::string properties_;
   Controllers controllers_;
-  std::vector<std::shared_ptr<void>> kept_;  // what processes refer to, also those that were killed
+  std::vector<std::shared_ptr<void>> kept_;  // keeps state alive for all processes, even killed ones
   std::unique_ptr<Member> controller_;
   std::vector<std::unique_ptr<Member>> brokers_;
   int clients_ = 0;

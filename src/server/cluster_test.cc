@@ -1,4 +1,4 @@
-// Three brokers under one controller: replication, changes of leadership, and what clients see of them.
+// Three brokers with one controller: replication and leader changes, as seen by clients.
 #include <gmock/gmock.h>
 
 #include <map>
@@ -28,7 +28,7 @@ TEST(Cluster, brokers_join_and_replicate) {
   });
 }
 
-TEST(Cluster, the_others_take_over_from_a_broker_with_a_full_disk) {
+TEST(Cluster, broker_with_full_disk_fails_over) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());
   Sent sent;
@@ -49,14 +49,14 @@ TEST(Cluster, the_others_take_over_from_a_broker_with_a_full_disk) {
       EXPECT_NE(co_await leader_of(client), full);
       co_await produce(client, 0, 400, sent);
     });
-    EXPECT_GT(disk.free_bytes(), 5'000U) << "copies took the room of the node itself";
+    EXPECT_GT(disk.free_bytes(), 5'000U) << "replication used the node's reserved space";
     disk.capacity_bytes = UINT64_MAX;
   }
   cluster.run_client([&](Cluster& client) -> task<void> { co_await wait_for_isr(client, 3); });
   EXPECT_EQ(sent.acknowledged.size(), 800U);
 }
 
-// With three replicas, two of which confirm each record. Returns the leader.
+// Creates a topic with three replicas and min.insync.replicas=2. Returns the leader.
 int32_t make_durable_topic(TestCluster& cluster) {
   int32_t leader = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -66,7 +66,7 @@ int32_t make_durable_topic(TestCluster& cluster) {
   return leader;
 }
 
-TEST(Cluster, nothing_acknowledged_is_lost_when_leaders_are_killed) {
+TEST(Cluster, no_acknowledged_record_is_lost_when_leaders_crash) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster.run_until_ready());
   Sent sent;
@@ -101,7 +101,7 @@ runtime::simulated::InodePtr first_segment_of(TestCluster& cluster, int broker) 
   return file;
 }
 
-// Ten records on both of two brokers, each of which may be elected after both have gone. Returns the leader.
+// Writes ten records to two brokers, either of which is electable after both go down. Returns the leader.
 int32_t write_to_both(TestCluster& cluster, Sent& sent) {
   int32_t leader = -1;
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -113,7 +113,8 @@ int32_t write_to_both(TestCluster& cluster, Sent& sent) {
   return leader;
 }
 
-// Once the controller has missed both brokers, the one that lacks records has a head start in the election.
+// After the controller has fenced both brokers, restarts the broker that lost records first, to favor it in the
+// election.
 void expect_no_loss_if_first_back(TestCluster& cluster, int32_t lacking, const Sent& sent, int64_t alone_s = 10) {
   cluster.world.run_for(15 * TestCluster::second_us);
   cluster.start(lacking);
@@ -126,7 +127,7 @@ void expect_no_loss_if_first_back(TestCluster& cluster, int32_t lacking, const S
   });
 }
 
-// KIP-966: the controller waits for the last leader.
+// KIP-966: the controller waits for the last known leader.
 TEST(Cluster, a_broker_that_lost_unflushed_records_is_not_elected) {
   TestCluster cluster(2);
   ASSERT_TRUE(cluster.run_until_ready());
@@ -135,27 +136,27 @@ TEST(Cluster, a_broker_that_lost_unflushed_records_is_not_elected) {
   const int32_t follower = 3 - leader;
   cluster.world.crash(cluster.machine(follower));
   const auto file = first_segment_of(cluster, follower);
-  file->seen = file->kept = {};  // the power cut has spared nothing
+  file->seen = file->kept = {};  // no data survived the power loss
   file->least_size_bytes = 0;
-  ASSERT_EQ(cluster.machine(follower).disk.remove("/data/.moldau_seal"), 0);  // which would show the loss too
+  ASSERT_EQ(cluster.machine(follower).disk.remove("/data/.moldau_seal"), 0);  // the seal would also reveal the loss
   cluster.world.run_for(15 * TestCluster::second_us);
   cluster.kill(leader);
-  expect_no_loss_if_first_back(cluster, follower, sent, 40);  // longer than it waits to compare its log
+  expect_no_loss_if_first_back(cluster, follower, sent, 40);  // longer than the log comparison timeout
 }
 
-TEST(Cluster, with_durable_acks_a_log_that_recovery_has_cut_is_completed_before_it_leads) {
+TEST(Cluster, with_durable_acks_replica_truncated_by_recovery_catches_up_before_leading) {
   TestCluster cluster(2, 1, "moldau.durable.acks=true\n");
   ASSERT_TRUE(cluster.run_until_ready());
   Sent sent;
   const int32_t leader = write_to_both(cluster, sent);
   for (const int id : {1, 2}) cluster.world.crash(cluster.machine(id));
-  // Damage in the last batch looks like a write that the power cut has torn.
+  // Corruption in the last batch looks like a write torn by the power loss.
   cluster.machine(leader).disk.flip_bit(first_segment, first_segment_of(cluster, leader)->kept.size() - 2, 0);
   expect_no_loss_if_first_back(cluster, leader, sent);
 }
 
-// A power cut may spare what was not synced, so this looks at the medium itself.
-TEST(Cluster, with_durable_acks_a_follower_confirms_only_what_is_on_its_medium) {
+// Unsynced data may survive a power loss, so this test inspects stable storage directly.
+TEST(Cluster, with_durable_acks_follower_acknowledges_only_synced_records) {
   TestCluster cluster(2, 1, "moldau.durable.acks=true\n");
   ASSERT_TRUE(cluster.run_until_ready());
   Sent sent;
@@ -194,8 +195,8 @@ TEST(Cluster, a_controlled_shutdown_moves_leadership_first) {
   });
 }
 
-// Otherwise the controller would no longer elect it, and it may be the only replica that has all records.
-TEST(InterruptedStart, leaves_a_clean_directory_clean_for_the_new_registration) {
+// Otherwise the controller would no longer elect the broker, which may be the only replica with all records.
+TEST(InterruptedStart, keeps_clean_shutdown_marker_with_new_broker_epoch) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     TestCluster cluster(1, seed);
     const auto stop = [&cluster] {
@@ -211,7 +212,7 @@ TEST(InterruptedStart, leaves_a_clean_directory_clean_for_the_new_registration) 
       return epoch >= 0;
     };
     ASSERT_TRUE(cluster.world.run_until(has_registered, 60 * TestCluster::second_us));
-    // The broker waits for the metadata that has its registration.
+    // The broker waits for its registration to appear in the metadata.
     cluster.world.pause(cluster.machine(TestCluster::controller_id), 3 * TestCluster::second_us);
     cluster.starting_node(1)->give_up_start();
     ASSERT_TRUE(stop());
@@ -242,8 +243,8 @@ task<void> ask_for_end(runtime::Environment& environment, int32_t broker, EndSee
   co_await reader.join();
 }
 
-// What others had sent before the freeze, and the leader finds when it goes on, does not show that it still leads.
-TEST(Cluster, a_leader_that_was_frozen_answers_nobody_before_it_knows_its_successor) {
+// Messages that were sent before the pause and are read after it do not prove that the broker is still the leader.
+TEST(Cluster, paused_leader_serves_no_stale_offsets_after_resuming) {
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     SCOPED_TRACE(seed);
     TestCluster cluster(3, seed);
@@ -263,7 +264,7 @@ TEST(Cluster, a_leader_that_was_frozen_answers_nobody_before_it_knows_its_succes
   }
 }
 
-TEST(Cluster, the_metadata_may_change_while_a_broker_stops) {
+TEST(Cluster, metadata_may_change_during_broker_shutdown) {
   TestCluster cluster(2);
   ASSERT_TRUE(cluster.run_until_ready());
   Sent sent;
@@ -287,13 +288,13 @@ TEST(Cluster, the_metadata_may_change_while_a_broker_stops) {
   ASSERT_TRUE(cluster.world.run_until([&] { return deleted == 30; }, 60 * TestCluster::second_us));
 }
 
-TEST(Cluster, brokers_survive_the_controllers_restart) {
+TEST(Cluster, brokers_survive_controller_restart) {
   TestCluster cluster(2);
   ASSERT_TRUE(cluster.run_until_ready());
   Sent sent;
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await make_topic(client, 2);
-    // Both brokers take a block of producer ids.
+    // Both brokers allocate a producer ID block.
     for (int i = 0; i < 4; ++i) co_await produce(client, i, 1, sent);
   });
   cluster.kill(TestCluster::controller_id);
@@ -307,7 +308,7 @@ TEST(Cluster, brokers_survive_the_controllers_restart) {
   });
 }
 
-TEST(Cluster, brokers_go_on_when_another_cluster_takes_their_controllers_place) {
+TEST(Cluster, brokers_keep_running_when_controller_returns_with_different_cluster_id) {
   TestCluster cluster(2);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.world.replace_disk(cluster.machine(TestCluster::controller_id));

@@ -7,9 +7,9 @@
 
 namespace moldau::server {
 
-// Kafka measures over quota.window.num = 11 windows of a second, of which ten are full.
+// Kafka measures over quota.window.num = 11 one-second windows, of which ten are complete.
 static constexpr double burst_s = 10;
-static constexpr int64_t recheck_us = 1'000'000;  // at a rate of 0, in case it was changed
+static constexpr int64_t recheck_us = 1'000'000;  // for a rate of 0, in case the limit changes
 
 void ConnectionQuotas::Allowance::refill(int32_t rate_per_s, int64_t now_us) {
   const double most = std::max(rate_per_s * burst_s, 1.0);
@@ -56,7 +56,7 @@ bool ConnectionQuotas::is_too_fast(std::string_view host, int64_t now_us) {
       own == limits_.max_creation_rate_per_ip_overrides.end() ? limits_.max_creation_rate_per_ip_per_s : own->second;
   if (rate == no_limit) return false;
   if (allowances_by_host_.size() >= next_sweep_) {
-    // Whoever was silent for a burst's time has a full allowance again.
+    // A bucket that has been idle for the burst period is full again, so it can be dropped.
     std::erase_if(allowances_by_host_, [&](const auto& entry) {
       return now_us - entry.second.counted_us > static_cast<int64_t>(burst_s * 1e6);
     });

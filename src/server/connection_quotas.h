@@ -1,9 +1,9 @@
-// ConnectionQuotas: limits the number of connections per node, listener and address, and the rate of new ones (KIP-402,
-// KIP-612). Pure logic without I/O; lives on shard 0.
+// ConnectionQuotas: limits the connection count and connection creation rate per node, listener and IP address
+// (KIP-402, KIP-612). Performs no I/O; runs on shard 0.
 //
-// When the node or a listener has reached a limit, new connections wait in the kernel's queue. When an address has too
-// many, or opens them too fast, its new connections are closed. If there are several listeners, the node's limits do
-// not hold back the one for brokers. A broker may therefore connect to a full node, and then a client's connection must
+// When the node or a listener reaches a limit, new connections wait in the kernel's accept queue. When an IP address
+// exceeds its count or rate, its new connections are closed. With multiple listeners, the inter-broker listener is
+// exempt from the node-wide limits. A broker can therefore connect to a full node, after which a client connection must
 // be closed (has_excess).
 #pragma once
 
@@ -22,35 +22,35 @@ struct ConnectionLimits {
   int32_t max_creation_rate_per_s = no_limit;  // max.connection.creation.rate
   int32_t max_connections_per_ip = no_limit;   // max.connections.per.ip
   std::map<std::string, int32_t, std::less<>> max_connections_per_ip_overrides;
-  int32_t max_creation_rate_per_ip_per_s = no_limit;  // connection_creation_rate of the default address
+  int32_t max_creation_rate_per_ip_per_s = no_limit;  // the default per-IP connection_creation_rate
   std::map<std::string, int32_t, std::less<>> max_creation_rate_per_ip_overrides;
   struct OfListener {
     int32_t max_connections = no_limit;          // listener.name.X.max.connections
     int32_t max_creation_rate_per_s = no_limit;  // listener.name.X.max.connection.creation.rate
     bool is_protected = false;                   // inter.broker.listener.name
   };
-  std::vector<OfListener> listeners;  // by the listener's index
+  std::vector<OfListener> listeners;  // indexed by listener
 };
 
-// The limit that makes a new connection wait.
+// The limit that is delaying new connections.
 enum class Bound : uint8_t { none, node, listener, rate };
 
 class ConnectionQuotas {
  public:
   explicit ConnectionQuotas(size_t listeners) : listeners_(listeners) {}
 
-  // `limits` may name more listeners than before, but not fewer.
+  // `limits` may have more listeners than before, but not fewer.
   void set_limits(ConnectionLimits limits);
 
-  // Whether a listener must wait before it accepts a connection. If the rate is the reason, `for_us` says how long.
+  // Whether a listener must wait before accepting a connection. For a rate limit, `delay_us` is the time to wait.
   struct Wait {
     Bound bound = Bound::none;
-    int64_t for_us = 0;  // with Bound::rate
+    int64_t for_us = 0;  // only for a rate limit
   };
   [[nodiscard]] Wait wait(size_t listener, int64_t now_us);
 
-  // Counts an accepted connection. False: its address has too many or opens them too fast, so the connection must be
-  // closed and is not counted.
+  // Counts an accepted connection. Returns false if a per-IP limit is exceeded; the connection is then not counted and
+  // must be closed.
   [[nodiscard]] bool admit(size_t listener, std::string_view host, int64_t now_us);
   void release(size_t listener, std::string_view host);
 
@@ -81,8 +81,8 @@ class ConnectionQuotas {
   int32_t total_ = 0;
   Allowance allowance_;
   std::map<std::string, int32_t, std::less<>> by_host_;
-  std::map<std::string, Allowance, std::less<>> allowances_by_host_;  // of addresses with a rate
-  size_t next_sweep_ = 0;                                             // at this number of allowances
+  std::map<std::string, Allowance, std::less<>> allowances_by_host_;  // only for addresses with a rate quota
+  size_t next_sweep_ = 0;                                             // sweep when the map reaches this size
 };
 
 }  // namespace moldau::server

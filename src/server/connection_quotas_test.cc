@@ -7,7 +7,7 @@ namespace {
 
 constexpr int64_t second_us = 1'000'000;
 
-// Two listeners, of which the second is for brokers.
+// Two listeners; the second is the inter-broker listener.
 ConnectionLimits limits_of_two() {
   ConnectionLimits limits;
   limits.listeners.resize(2);
@@ -15,7 +15,7 @@ ConnectionLimits limits_of_two() {
   return limits;
 }
 
-TEST(ConnectionQuotas, the_nodes_limit_holds_back_clients_but_not_brokers) {
+TEST(ConnectionQuotas, node_limit_delays_clients_but_not_brokers) {
   ConnectionQuotas quotas(2);
   ConnectionLimits limits = limits_of_two();
   limits.max_connections = 2;
@@ -54,7 +54,7 @@ TEST(ConnectionQuotas, a_listener_has_its_own_limit) {
   EXPECT_EQ(quotas.wait(0, 0).bound, Bound::none);
 }
 
-TEST(ConnectionQuotas, an_address_has_the_common_limit_or_its_override) {
+TEST(ConnectionQuotas, per_ip_limit_uses_default_or_override) {
   ConnectionQuotas quotas(2);
   ConnectionLimits limits = limits_of_two();
   limits.max_connections_per_ip = 1;
@@ -66,7 +66,7 @@ TEST(ConnectionQuotas, an_address_has_the_common_limit_or_its_override) {
   EXPECT_TRUE(quotas.admit(0, "10.0.0.9", 0));
   EXPECT_FALSE(quotas.admit(0, "10.0.0.9", 0));
   EXPECT_FALSE(quotas.admit(0, "10.0.0.8", 0));
-  EXPECT_EQ(quotas.total(), 3) << "refused connections do not count";
+  EXPECT_EQ(quotas.total(), 3) << "rejected connections do not count";
   quotas.release(0, "10.0.0.1");
   EXPECT_TRUE(quotas.admit(0, "10.0.0.1", 0));
 }
@@ -90,7 +90,7 @@ TEST(ConnectionQuotas, the_rate_allows_a_burst_and_then_delays_connections) {
   EXPECT_EQ(quotas.wait(0, now_us).bound, Bound::rate);
 }
 
-TEST(ConnectionQuotas, a_changed_limit_applies_at_once) {
+TEST(ConnectionQuotas, changed_limit_applies_immediately) {
   ConnectionQuotas quotas(2);
   quotas.set_limits(limits_of_two());
   for (int i = 0; i < 3; ++i) EXPECT_TRUE(quotas.admit(0, "a", 0));
@@ -101,13 +101,13 @@ TEST(ConnectionQuotas, a_changed_limit_applies_at_once) {
   EXPECT_TRUE(quotas.has_excess());
 }
 
-TEST(ConnectionQuotas, an_address_may_open_so_many_connections_a_second) {
+TEST(ConnectionQuotas, enforces_per_ip_connection_creation_rate) {
   ConnectionQuotas quotas(2);
   ConnectionLimits limits = limits_of_two();
   limits.max_creation_rate_per_ip_per_s = 2;
   limits.max_creation_rate_per_ip_overrides["free"] = no_limit;
   quotas.set_limits(limits);
-  for (int i = 0; i < 20; ++i) EXPECT_TRUE(quotas.admit(0, "a", 0)) << "ten seconds' worth at once";
+  for (int i = 0; i < 20; ++i) EXPECT_TRUE(quotas.admit(0, "a", 0)) << "a burst of ten seconds' worth";
   EXPECT_FALSE(quotas.admit(0, "a", 0));
   EXPECT_EQ(quotas.total(), 20);
   EXPECT_TRUE(quotas.admit(0, "b", 0));

@@ -35,7 +35,8 @@ raft::QuorumOptions quorum_options(runtime::Environment& environment, const meta
     options.endpoints.push_back({listener.name, listener.host, listener.port});
   options.static_voters = static_voters(config);
   options.may_observe = !config.quorum.other_bootstrap_servers.empty();
-  // A directory from before KIP-853 names no voters. Without others, this node is the only one.
+  // A directory that predates KIP-853 has no voter set. If no other controllers are configured, this node is the sole
+  // voter.
   if (options.static_voters.empty() && !options.may_observe) options.static_voters = {{config.node_id.value(), {}, {}}};
   return options;
 }
@@ -89,13 +90,13 @@ task<result<metadata::MetadataRecords, std::string>> read_bootstrap_records(runt
 
 metadata::MetadataRecords bootstrap_of_cluster() {
   const auto levels = metadata::levels_of_new_cluster({});
-  MOLDAU_ASSERT_MSG(levels.has_value(), "the levels of a new cluster do not fit each other");
+  MOLDAU_ASSERT_MSG(levels.has_value(), "the default feature levels are inconsistent");
   return metadata::bootstrap_records(*levels);
 }
 
 replicas::StorageFormat first_format(const metadata::NodeConfig& config) {
   replicas::StorageFormat format;
-  // Whichever controller leads first begins the log with the same features.
+  // Every controller must bootstrap the log with the same features, since any of them may become the first leader.
   if (config.may_have_company()) format.bootstrap = bootstrap_of_cluster();
   if (config.is_controller && config.quorum.voters.size() > 1) {
     format.voters.emplace();

@@ -1,4 +1,4 @@
-// From a node's configuration to what its quorum, its controller and its registration take.
+// Builds the quorum options, controller options and registration requests from a node's configuration.
 #pragma once
 
 #include "controller/controller.h"
@@ -17,16 +17,15 @@ namespace moldau::server {
 [[nodiscard]] controller::ControllerOptions controller_options(runtime::Environment& environment,
                                                                const metadata::LoadedConfig& config,
                                                                const std::string& cluster_id);
-// What a new cluster's metadata log begins with: bootstrap.checkpoint of the metadata directory, which formatting
-// wrote.
+// Reads the first records of a new cluster's metadata log from bootstrap.checkpoint, which formatting wrote to the
+// metadata directory.
 [[nodiscard]] runtime::task<result<metadata::MetadataRecords, std::string>> read_bootstrap_records(
     runtime::FileSystem& files, const std::string& directory);
-// The same for a cluster whose nodes format their directories at their first start.
+// The bootstrap records for a cluster whose nodes format their directories automatically on first startup.
 [[nodiscard]] metadata::MetadataRecords bootstrap_of_cluster();
-// How a node formats its directories at its first start, if nobody has done it. A voter among several needs no word
-// from the others for that.
+// The format that a node applies to unformatted directories on first startup. It does not depend on the other voters.
 [[nodiscard]] replicas::StorageFormat first_format(const metadata::NodeConfig& config);
-// This start of the node, as its controller and its broker register.
+// The controller and broker registration requests for this incarnation of the node.
 [[nodiscard]] protocol::ControllerRegistrationRequest controller_registration(runtime::Environment& environment,
                                                                               const metadata::NodeConfig& config);
 [[nodiscard]] protocol::BrokerRegistrationRequest broker_registration(

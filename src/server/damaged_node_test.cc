@@ -1,5 +1,5 @@
-// One node's files are damaged, or its disk is slow, or it is not where the others look for it. sim/sweep has many more
-// cases of the first kind.
+// Tests in which one node has corrupt files, a slow disk, or a misrouted address. sim/sweep has many more corruption
+// cases.
 #include <array>
 
 #include "base/crc32c.h"
@@ -26,12 +26,12 @@ Volume copy_of(const Disk& disk) {
   return volume;
 }
 
-// Changes only what differs, so that the run file of a killed process stays believable.
+// Rewrites only the files that differ, so that the run file of a crashed process remains valid.
 void restore(Disk& disk, const Volume& volume) {
   const Volume before = copy_of(disk);
   for (const auto& [path, bytes] : before) {
     if (!volume.contains(path)) (void)disk.remove(path);
-    (void)disk.remove(path.substr(0, path.rfind('/')));  // if it is empty now
+    (void)disk.remove(path.substr(0, path.rfind('/')));  // succeeds only if the directory is now empty
   }
   for (const auto& [path, bytes] : volume) {
     if (before.contains(path) && before.at(path) == bytes) continue;
@@ -105,33 +105,33 @@ void expect_last_to_stop_repaired(const std::function<void(Volume&)>& harm) {
   three.stop({1, 2, 3});
   three.change(3, harm);
   three.start({3});
-  EXPECT_TRUE(three.complains(3, "waits for a leader"));
+  EXPECT_TRUE(three.complains(3, "waiting for a leader"));
   three.start({1, 2});
   three.expect_whole(3);
   EXPECT_EQ(copy_of(three.cluster.machine(3).disk).at(three.segment),
             copy_of(three.cluster.machine(2).disk).at(three.segment));
 }
 
-TEST(DamagedNode, the_last_to_stop_does_not_lead_with_a_short_segment) { expect_last_to_stop_repaired(halve); }
+TEST(DamagedNode, last_broker_to_stop_does_not_lead_with_truncated_segment) { expect_last_to_stop_repaired(halve); }
 
-TEST(DamagedNode, a_withdrawn_replica_is_sealed_as_sound_before_it_returns) {
+TEST(DamagedNode, withdrawn_replica_is_sealed_as_intact_before_rejoining_isr) {
   ThreeWithOrders three(TestCluster::Controllers::one);
   three.stop({1, 2, 3});
   three.change(3, halve);
   three.start({3});
-  EXPECT_TRUE(three.complains(3, "waits for a leader"));
+  EXPECT_TRUE(three.complains(3, "waiting for a leader"));
   three.start({1, 2});
   three.cluster.run_client([](Cluster& client) { return wait_for_isr(client, 3); });
   const auto seal = storage::decode_seal(as_text(copy_of(three.cluster.machine(3).disk).at("/data/.moldau_seal")));
   EXPECT_FALSE(seal.value().find("orders", 0)->log.damage.is_any());
 }
 
-TEST(DamagedNode, the_last_to_stop_does_not_lead_without_its_directory) {
+TEST(DamagedNode, last_broker_to_stop_does_not_lead_without_partition_directory) {
   expect_last_to_stop_repaired(
       [](Volume& volume) { std::erase_if(volume, [](const auto& file) { return file.first.contains("orders-0"); }); });
 }
 
-TEST(DamagedNode, followers_keep_committed_records_that_their_leader_has_lost_unnoticed) {
+TEST(DamagedNode, followers_keep_committed_records_that_leader_silently_lost) {
   ThreeWithOrders three(TestCluster::Controllers::one);
   three.stop({1, 2, 3});
   three.change(3, [](Volume& volume) {
@@ -143,7 +143,7 @@ TEST(DamagedNode, followers_keep_committed_records_that_their_leader_has_lost_un
   });
   three.start({3});
   three.start({1, 2});
-  // Node 1 stopped first, so it is no eligible leader.
+  // Node 1 shut down first, so it is not an eligible leader replica.
   EXPECT_TRUE(three.complains(1, "refusing to truncate. This replica cannot be elected"));
   EXPECT_TRUE(three.complains(2, "refusing to truncate. Stop node 3"));
   three.stop({3});
@@ -151,7 +151,7 @@ TEST(DamagedNode, followers_keep_committed_records_that_their_leader_has_lost_un
   three.expect_whole(3);
 }
 
-TEST(DamagedNode, two_of_three_killed_nodes_serve) {
+TEST(DamagedNode, cluster_recovers_when_two_of_three_crashed_nodes_restart) {
   for (const int absent : {1, 2, 3}) {
     ThreeWithOrders three(TestCluster::Controllers::every_broker);
     for (const int id : {1, 2, 3}) three.cluster.kill(id);
@@ -161,7 +161,7 @@ TEST(DamagedNode, two_of_three_killed_nodes_serve) {
   }
 }
 
-TEST(DamagedNode, a_compacted_log_that_has_lost_a_segment_with_its_manifest_and_seal_is_repaired) {
+TEST(DamagedNode, compacted_log_missing_segment_manifest_and_seal_is_repaired) {
   ThreeWithOrders three(TestCluster::Controllers::one,
                         {{"cleanup.policy", "compact"}, {"segment.ms", "100"}, {"min.compaction.lag.ms", "3600000"}});
   three.cluster.run_client([](Cluster& client) -> task<void> {
@@ -240,7 +240,7 @@ TEST(DamagedNode, an_unclean_election_revives_a_partition_whose_only_replica_was
   EXPECT_EQ(sent.acknowledged.size(), 1U);
 }
 
-TEST(DamagedNode, a_volume_of_another_installation_is_refused) {
+TEST(DamagedNode, volume_from_another_installation_is_rejected) {
   ThreeWithOrders earlier(TestCluster::Controllers::every_broker, {}, 2);
   earlier.stop({3});
   ThreeWithOrders three(TestCluster::Controllers::every_broker);
@@ -249,11 +249,11 @@ TEST(DamagedNode, a_volume_of_another_installation_is_refused) {
   three.cluster.start(3);
   three.cluster.world.run_for(10 * TestCluster::second_us);
   ASSERT_NE(three.cluster.starting_node(3), nullptr);
-  EXPECT_TRUE(three.cluster.starting_node(3)->obstacle().contains("a volume of another installation"));
+  EXPECT_TRUE(three.cluster.starting_node(3)->obstacle().contains("a volume from another installation"));
   three.expect_whole(2);
 }
 
-TEST(DamagedNode, a_voter_that_was_rolled_back_does_not_elect_one_that_lags) {
+TEST(DamagedNode, rolled_back_voter_does_not_elect_lagging_voter) {
   ThreeWithOrders three(TestCluster::Controllers::every_broker);
   three.stop({1});
   const Volume older = copy_of(three.cluster.machine(3).disk);
@@ -271,7 +271,7 @@ TEST(DamagedNode, a_voter_that_was_rolled_back_does_not_elect_one_that_lags) {
   });
 }
 
-TEST(DamagedNode, the_final_seal_covers_the_producer_snapshot_of_the_shutdown) {
+TEST(DamagedNode, final_seal_covers_shutdown_producer_snapshot) {
   ThreeWithOrders three(TestCluster::Controllers::one);
   three.stop({3});
   const Volume volume = copy_of(three.cluster.machine(3).disk);
@@ -280,7 +280,7 @@ TEST(DamagedNode, the_final_seal_covers_the_producer_snapshot_of_the_shutdown) {
             (storage::SnapshotDigest{Offset(10), crc32c(volume.at("/data/orders-0/00000000000000000010.snapshot"))}));
 }
 
-TEST(DamagedNode, a_controller_with_a_slow_disk_resigns_and_says_why) {
+TEST(DamagedNode, controller_with_slow_disk_resigns_and_reports_it) {
   ThreeWithOrders three(TestCluster::Controllers::every_broker);
   const int slow = three.active_controller();
   three.cluster.machine(slow).disk_faults.sync_us = 2'500'000;
@@ -294,7 +294,7 @@ TEST(DamagedNode, a_controller_with_a_slow_disk_resigns_and_says_why) {
   EXPECT_TRUE(successor > 0 && successor != slow) << successor;
 }
 
-TEST(DamagedNode, a_wiped_voter_that_reaches_only_itself_founds_no_new_cluster) {
+TEST(DamagedNode, wiped_voter_that_reaches_only_itself_does_not_create_new_cluster) {
   ThreeWithOrders three(TestCluster::Controllers::every_broker);
   const auto host = [&](int id) { return three.cluster.machine(id).host; };
   three.cluster.kill(1);
@@ -307,7 +307,7 @@ TEST(DamagedNode, a_wiped_voter_that_reaches_only_itself_founds_no_new_cluster) 
   three.expect_whole(3);
 }
 
-TEST(DamagedNode, voters_that_reached_the_wrong_nodes_connect_again) {
+TEST(DamagedNode, voters_reconnect_after_reaching_wrong_nodes) {
   ThreeWithOrders three(TestCluster::Controllers::every_broker);
   three.stop({1, 2, 3});
   const auto host = [&](int id) { return three.cluster.machine((id - 1) % 3 + 1).host; };

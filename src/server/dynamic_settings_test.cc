@@ -1,4 +1,4 @@
-// Settings of one broker that take effect while it runs.
+// Tests for dynamic per-broker configs.
 #include <gtest/gtest.h>
 
 #include "metadata/group_settings.h"
@@ -55,7 +55,7 @@ task<ErrorCode> produce_sequence(TestBroker& broker, int32_t sequence, bool is_t
   co_return response.responses.at(0).partition_responses.at(0).error_code;
 }
 
-TEST(DynamicSettings, producers_of_open_logs_expire_by_the_new_time) {
+TEST(DynamicSettings, producer_id_expiration_applies_to_open_logs) {
   with_broker(
       [](TestBroker& broker) -> task<void> {
         co_await create_topic_t(broker);
@@ -64,13 +64,13 @@ TEST(DynamicSettings, producers_of_open_logs_expire_by_the_new_time) {
         EXPECT_EQ(co_await produce_sequence(broker, 7), ErrorCode::out_of_order_sequence_number);
         co_await set_broker_setting(broker, "producer.id.expiration.ms", "1000");
         co_await runtime::sleep_ms(5000);
-        EXPECT_EQ(co_await produce_sequence(broker, 7), ErrorCode::none) << "the producer is forgotten";
+        EXPECT_EQ(co_await produce_sequence(broker, 7), ErrorCode::none) << "the producer state has expired";
       },
       2, {"producer.id.expiration.check.interval.ms=1000"});
 }
 
-// The controller decides on topics. The broker decides on its logger and on repeated resources, and does so first.
-TEST(DynamicSettings, results_are_in_the_order_of_the_request) {
+// The controller handles topic resources. The broker handles its logger and duplicate resources, and does so first.
+TEST(DynamicSettings, results_are_in_request_order) {
   with_broker([](TestBroker& broker) -> task<void> {
     using metadata::ResourceType;
     const std::vector<std::string> names = {"z", "1", "repeated", "repeated", "a"};
@@ -87,7 +87,7 @@ TEST(DynamicSettings, results_are_in_the_order_of_the_request) {
   });
 }
 
-TEST(DynamicSettings, the_verification_of_transactions_can_be_turned_off) {
+TEST(DynamicSettings, transaction_verification_can_be_disabled) {
   with_broker([](TestBroker& broker) -> task<void> {
     co_await create_topic_t(broker);
     EXPECT_EQ(co_await produce_sequence(broker, 0, true), ErrorCode::invalid_txn_state);
@@ -96,7 +96,7 @@ TEST(DynamicSettings, the_verification_of_transactions_can_be_turned_off) {
   });
 }
 
-TEST(DynamicSettings, groups_take_their_defaults_from_their_coordinator) {
+TEST(DynamicSettings, groups_inherit_defaults_from_coordinator) {
   with_broker([](TestBroker& broker) -> task<void> {
     co_await set_broker_setting(broker, "group.consumer.assignment.interval.ms", "7");
     EXPECT_EQ(

@@ -1,4 +1,4 @@
-// A node that is controller and broker serves the other brokers long before its own logs are open.
+// A combined-mode node serves other brokers as their controller long before its own logs are loaded.
 #include "client/connection.h"
 #include "protocol/messages/describe_cluster_request.h"
 #include "protocol/messages/describe_cluster_response.h"

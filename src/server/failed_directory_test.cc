@@ -1,5 +1,5 @@
-// A broker with a failed log directory stops only if it cannot tell the controller, which would otherwise leave it the
-// leader of partitions that it cannot serve (KIP-858).
+// A broker with a failed log directory shuts down only if it cannot notify the controller, which would otherwise keep
+// it as the leader of partitions that it cannot serve (KIP-858).
 #include "replicas/directory_set.h"
 #include "server/cluster_for_test.h"
 
@@ -17,7 +17,7 @@ struct TwoDirectoryWorld {
   void fail_one() const {
     replicas::Replicas& replicas = node->broker().replicas;
     replicas.first_shard().shard.post(
-        [&replicas] { replicas.directories->find("/b")->files->health()->set_offline("the test says so"); });
+        [&replicas] { replicas.directories->find("/b")->files->health()->set_offline("injected failure"); });
   }
   [[nodiscard]] bool stops_within(int64_t limit_us) {
     return cluster.world.run_until([this] { return !cluster.is_ready(1); }, limit_us);
@@ -27,18 +27,18 @@ struct TwoDirectoryWorld {
   Node* node = nullptr;
 };
 
-TEST(FailedDirectory, that_the_controller_knows_of_does_not_stop_the_broker) {
+TEST(FailedDirectory, reported_failure_does_not_stop_broker) {
   TwoDirectoryWorld world;
   world.fail_one();
   EXPECT_FALSE(world.stops_within(3 * world.timeout_us));
 }
 
-TEST(FailedDirectory, that_cannot_be_reported_stops_the_broker_after_the_timeout) {
+TEST(FailedDirectory, unreported_failure_stops_broker_after_timeout) {
   TwoDirectoryWorld world;
   world.cluster.kill(TestCluster::controller_id);
   world.fail_one();
   EXPECT_FALSE(world.stops_within(world.timeout_us));
-  // The attempt in progress still has its request.timeout.ms.
+  // The in-flight attempt can take up to request.timeout.ms more.
   EXPECT_TRUE(world.stops_within(30 * TestCluster::second_us));
 }
 

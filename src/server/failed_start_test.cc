@@ -1,4 +1,5 @@
-// A start that fails before it has opened the logs must not mark them as clean. The next start has to recover them.
+// A startup that fails before loading the logs must not mark them as clean, because the next startup has to recover
+// them.
 #include "server/node_for_test.h"
 
 namespace moldau::server {
@@ -6,7 +7,7 @@ namespace {
 
 using runtime::task;
 
-TEST(FailedStart, is_not_marked_as_a_clean_stop) {
+TEST(FailedStart, is_not_marked_as_clean_shutdown) {
   runtime::simulated::World world(1);
   runtime::simulated::Node& server = world.add_node("10.0.0.1", 1);
   bool done = false;

@@ -1,5 +1,5 @@
-// How long producers wait when one of three equal nodes with default timeouts goes away. Each node has its turn, so the
-// active controller is among them.
+// Measures how long producers stall when one of three combined-mode nodes with default timeouts fails. Each node fails
+// in turn, so the active controller is covered.
 #include <array>
 
 #include "client/connection.h"
@@ -15,13 +15,13 @@ namespace {
 using client::Cluster;
 using runtime::task;
 
-// Writes with acks=all to every partition at every node all the time, so that no client's timeout or stale metadata
-// adds to what is measured.
+// Continuously writes with acks=all to every partition on every node, so that client timeouts and stale metadata do not
+// affect the measurement.
 class FailoverWorld {
  public:
   FailoverWorld() {
     cluster.world.wire().faults.off = 0;   // the machine outlives the process, and refuses connections
-    cluster.world.wire().faults.slow = 0;  // nor does a lost segment add to it
+    cluster.world.wire().faults.slow = 0;  // exclude TCP retransmission delays
     EXPECT_TRUE(cluster.run_until_ready());
     cluster.spawn_client([this](Cluster& client) { return write_everywhere(client); });
     await_writes();
@@ -30,12 +30,12 @@ class FailoverWorld {
   }
 
   void kill(int id) {
-    // The kernel closes a killed process's connections at once; the simulated network may take five seconds.
+    // The kernel closes a killed process's connections immediately; the simulated network may take five seconds.
     cluster.world.wire().break_connections(cluster.machine(id).host);
     cluster.kill(id);
   }
 
-  // Runs until each partition has taken a new write. Returns the longest time that one went without any.
+  // Runs until each partition has accepted a new write. Returns the longest gap between writes to any partition.
   int64_t longest_pause_ms() {
     await_writes();
     return std::ranges::max(partitions_, {}, &Progress::longest_pause_us).longest_pause_us / 1000;
@@ -44,20 +44,20 @@ class FailoverWorld {
   TestCluster cluster{3, 1, "min.insync.replicas=2\n", TestCluster::Controllers::every_broker};
 
  private:
-  // Of the last write that was acknowledged.
+  // The timestamps are those of the last acknowledged write.
   struct Progress {
     int64_t sent_us = 0;
     int64_t acknowledged_us = 0;
     int64_t longest_pause_us = 0;
   };
-  static constexpr int32_t partition_count = 3;  // each node leads one
+  static constexpr int32_t partition_count = 3;  // one leader per node
 
   void await_writes() {
     const int64_t from_us = cluster.world.now_us();
     const auto is_written = [from_us](const Progress& partition) { return partition.sent_us > from_us; };
     EXPECT_TRUE(cluster.world.run_until([&] { return std::ranges::all_of(partitions_, is_written); },
                                         60 * TestCluster::second_us))
-        << "a partition takes no writes";
+        << "a partition is not accepting writes";
   }
 
   task<void> write_everywhere(Cluster& client) {
@@ -104,8 +104,9 @@ class FailoverWorld {
   std::array<Progress, partition_count> partitions_;
 };
 
-// So a new active controller must fence its predecessor at once: its first periodic check comes a second later.
-TEST(Failover, writes_go_on_within_a_second_of_a_kill) {
+// Requires a new active controller to fence its predecessor immediately, since its first periodic check is a second
+// later.
+TEST(Failover, writes_resume_within_one_second_of_crash) {
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;
     world.kill(id);
@@ -113,7 +114,7 @@ TEST(Failover, writes_go_on_within_a_second_of_a_kill) {
   }
 }
 
-TEST(Failover, a_controlled_shutdown_takes_seconds_and_holds_writes_up_for_less_than_two) {
+TEST(Failover, controlled_shutdown_is_fast_and_stalls_writes_for_under_two_seconds) {
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;
     TestCluster& cluster = world.cluster;
@@ -124,7 +125,7 @@ TEST(Failover, a_controlled_shutdown_takes_seconds_and_holds_writes_up_for_less_
   }
 }
 
-TEST(Failover, writes_go_on_within_fifteen_seconds_while_a_node_is_frozen) {
+TEST(Failover, writes_resume_within_fifteen_seconds_when_node_is_paused) {
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;
     world.cluster.world.pause(world.cluster.machine(id), 600 * TestCluster::second_us);
@@ -132,8 +133,8 @@ TEST(Failover, writes_go_on_within_fifteen_seconds_while_a_node_is_frozen) {
   }
 }
 
-// Clients still reach it.
-TEST(Failover, writes_go_on_within_fifteen_seconds_while_a_node_is_cut_off_from_the_others) {
+// Clients can still reach the isolated node.
+TEST(Failover, writes_resume_within_fifteen_seconds_when_node_is_isolated) {
   for (int id = 1; id <= 3; ++id) {
     FailoverWorld world;
     TestCluster& cluster = world.cluster;

@@ -1,5 +1,5 @@
-// Fetches read only partitions that have changed, so every change must reach them. Here consumers and followers wait
-// for many simulated seconds, and a missed wake-up shows as a delay.
+// Fetches read only partitions that have changed, so every change must wake them up. In these tests, consumers and
+// followers use a long max wait, so a missed wake-up appears as a delay.
 #include "client/acls.h"
 #include "client/session_reader_for_test.h"
 #include "protocol/messages/create_acls_response.h"
@@ -25,7 +25,7 @@ class FetchWakeUp : public testing::Test {
   }
   static int64_t now_ms() { return runtime::Shard::current().now_ms(); }
 
-  // A session at the leader of partition 0, on a connection of its own, that has read everything.
+  // Returns a caught-up fetch session with the leader of partition 0, on a dedicated connection.
   static task<SessionReader> idle_reader(Cluster& own) {
     co_await runtime::sleep_ms(1000);
     const auto broker = co_await own.broker(co_await leader_of(own));
@@ -33,7 +33,7 @@ class FetchWakeUp : public testing::Test {
     for (int i = 0; i < 2; ++i) EXPECT_TRUE(co_await reader.fetch(0));
     co_return reader;
   }
-  // Starts a consumer that fetches until the test ends or partition 0 has an error, and tells its `positions`.
+  // Starts a consumer that fetches and updates `positions` until the test ends or partition 0 returns an error.
   void follow(int32_t max_wait_ms = long_wait_ms) {
     nodes->spawn_client([this, max_wait_ms](Cluster& cluster) { return keep_fetching(cluster, max_wait_ms); });
     ASSERT_TRUE(nodes->world.run_until([this] { return !positions.empty(); }, 5 * TestCluster::second_us));
@@ -57,7 +57,7 @@ class FetchWakeUp : public testing::Test {
   std::optional<TestCluster> nodes;
 };
 
-TEST_F(FetchWakeUp, every_record_is_replicated_and_consumed_at_once) {
+TEST_F(FetchWakeUp, every_record_is_replicated_and_consumed_immediately) {
   start(3);
   create(3);
   follow();
@@ -71,7 +71,7 @@ TEST_F(FetchWakeUp, every_record_is_replicated_and_consumed_at_once) {
   });
 }
 
-TEST_F(FetchWakeUp, records_that_did_not_fit_come_with_the_next_responses) {
+TEST_F(FetchWakeUp, records_that_did_not_fit_arrive_in_later_responses) {
   start(1);
   create(1, 8);
   nodes->run_client([this](Cluster& cluster) -> task<void> {
@@ -83,7 +83,7 @@ TEST_F(FetchWakeUp, records_that_did_not_fit_come_with_the_next_responses) {
   });
 }
 
-TEST_F(FetchWakeUp, a_new_partition_does_not_wait_for_the_fetch_of_the_others) {
+TEST_F(FetchWakeUp, new_partition_does_not_wait_for_pending_fetch) {
   start(3);
   nodes->run_client([this](Cluster& cluster) -> task<void> {
     EXPECT_TRUE(co_await client::create_topic(cluster, {.name = "idle", .partitions = 6, .replication_factor = 3}));
@@ -107,7 +107,8 @@ TEST_F(FetchWakeUp, a_new_log_start_reaches_followers_and_consumers) {
     request.topics[0].partitions.emplace_back().offset = 1;
     const auto leader = co_await cluster.broker(co_await leader_of(cluster));
     const auto reply = co_await (*leader)->call<protocol::DeleteRecordsResponse>(request);
-    EXPECT_EQ(reply->message.topics.at(0).partitions.at(0).error_code, ErrorCode::none) << "it waits for the followers";
+    EXPECT_EQ(reply->message.topics.at(0).partitions.at(0).error_code, ErrorCode::none)
+        << "DeleteRecords waits for the followers";
     co_await runtime::sleep_ms(1000);
     EXPECT_EQ(positions[0].log_start_offset, 1);
   });
@@ -134,7 +135,7 @@ TEST_F(FetchWakeUp, a_consumer_learns_that_its_topic_was_deleted) {
   EXPECT_NE(error_after(1), ErrorCode::none);
 }
 
-TEST_F(FetchWakeUp, an_idle_consumer_learns_that_it_may_no_longer_read) {
+TEST_F(FetchWakeUp, idle_consumer_sees_revoked_read_permission) {
   start(1,
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found="
         "true\n",
@@ -142,7 +143,7 @@ TEST_F(FetchWakeUp, an_idle_consumer_learns_that_it_may_no_longer_read) {
   create(1);
   follow(500);
   nodes->run_client([](Cluster& cluster) -> task<void> {
-    protocol::CreateAclsRequest request;  // only somebody else may read the topic
+    protocol::CreateAclsRequest request;  // only another principal may read the topic
     request.creations = {{.resource_type = 2,
                           .resource_name = topic,
                           .principal = "User:other",
@@ -164,7 +165,7 @@ TEST_F(FetchWakeUp, without_controllers_an_idle_leader_serves_while_it_has_follo
   EXPECT_EQ(error_after(12), ErrorCode::not_leader_or_follower);
 }
 
-TEST_F(FetchWakeUp, partitions_take_turns_in_the_fetches_of_a_follower_without_a_session) {
+TEST_F(FetchWakeUp, sessionless_follower_fetches_rotate_partitions) {
   start(2, "max.incremental.fetch.session.cache.slots=0\nreplica.fetch.response.max.bytes=1\n");
   create(2, 4);
   nodes->world.run_for(TestCluster::second_us);
@@ -183,7 +184,7 @@ TEST_F(FetchWakeUp, partitions_take_turns_in_the_fetches_of_a_follower_without_a
   });
 }
 
-TEST_F(FetchWakeUp, an_idle_follower_fetches_what_a_repair_has_truncated) {
+TEST_F(FetchWakeUp, idle_follower_refetches_records_truncated_by_repair) {
   nodes.emplace(2);
   ASSERT_TRUE(nodes->world.run_until([this] { return nodes->starting_node(1) && nodes->starting_node(2); },
                                      TestCluster::second_us));
@@ -199,7 +200,7 @@ TEST_F(FetchWakeUp, an_idle_follower_fetches_what_a_repair_has_truncated) {
   });
   replicas::ReplicaShard& home = brokers.at(static_cast<size_t>(follower - 1))->broker().replicas.home_of(id, 0);
   storage::Log& log = home.find(id, 0)->log();
-  home.shard.post([&] { log.note_damage({.from = Offset(0)}, "a test says so"); });
+  home.shard.post([&] { log.note_damage({.from = Offset(0)}, "injected corruption"); });
   for (const int64_t end : {0, 1})
     EXPECT_TRUE(
         nodes->world.run_until([&] { return log.log_end_offset() == Offset(end); }, 60 * TestCluster::second_us));

@@ -9,7 +9,7 @@ namespace {
 
 constexpr auto move_rate_key = "replica.alter.log.dirs.io.max.bytes.per.second";
 
-// The bytes of the broker's log of orders-0 in this directory; empty if it is not there.
+// The contents of the broker's orders-0 log in this directory; empty if the log is not there.
 Bytes log_bytes_in(TestCluster& cluster, int broker, const std::string& directory) {
   Bytes all;
   runtime::simulated::Disk& disk = cluster.machine(broker).disk;
@@ -67,8 +67,9 @@ TEST(FollowerMoves, keep_every_record_while_producers_append) {
   }
 }
 
-// The copy has records that only the deposed leader had, and the new leader writes others at their offsets.
-TEST(FollowerMoves, drop_from_the_copy_what_the_follower_truncates) {
+// The future log has records that only the deposed leader had, and the new leader writes different records at those
+// offsets.
+TEST(FollowerMoves, truncate_future_log_along_with_follower) {
   TestCluster cluster(2, 1, "log.dirs=/a,/b\n");
   ASSERT_TRUE(cluster.run_until_ready());
   Sent sent;
@@ -90,7 +91,7 @@ TEST(FollowerMoves, drop_from_the_copy_what_the_follower_truncates) {
         co_await producer.send({.topic = topic, .partition = 0, .value = to_bytes("lost")}, [](const auto&) {}));
     co_await producer.flush();
     co_await producer.close();
-    co_await move_at(client, deposed, other_directory(source));  // copies all at once, and then pauses for a minute
+    co_await move_at(client, deposed, other_directory(source));  // copies everything, then is throttled for a minute
   });
   ASSERT_GT(log_bytes_in(cluster, deposed, source).size(), common_bytes);
   cluster.world.run_for(15 * TestCluster::second_us);

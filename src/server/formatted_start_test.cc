@@ -1,4 +1,5 @@
-// A node starts with what its directories were formatted for, by `moldau storage format` or by Apache Kafka 4.4.
+// A node starts with the cluster ID and features set by formatting, whether by `moldau storage format` or Apache Kafka
+// 4.4.
 #include <fstream>
 #include <iterator>
 
@@ -27,7 +28,7 @@ void prepare(Machine& machine, const Preparation& preparation) {
 
 const metadata::MetadataImage& image_of(TestBroker& broker) { return *broker.broker().replicas.first_shard().image; }
 
-// --- by Moldau ---
+// --- formatted by Moldau ---
 
 task<void> format(runtime::Environment& environment) {
   const auto levels = metadata::levels_of_new_cluster({.release = "4.0", .chosen = {{"transaction.version", 1}}});
@@ -55,7 +56,7 @@ TEST(FormattedStart, a_node_has_the_cluster_id_and_features_that_it_was_formatte
       one_directory);
 }
 
-TEST(FormattedStart, a_directory_of_another_cluster_is_not_formatted_again) {
+TEST(FormattedStart, directory_from_another_cluster_is_not_reformatted) {
   Machine machine;
   prepare(machine, format);
   prepare(machine, [](runtime::Environment& environment) -> task<void> {
@@ -63,14 +64,14 @@ TEST(FormattedStart, a_directory_of_another_cluster_is_not_formatted_again) {
     const auto refused = co_await replicas::DirectorySet::open(environment, config.node, {.cluster_id = "other"});
     EXPECT_FALSE(refused);
     if (!refused)
-      EXPECT_EQ(
-          refused.error(),
-          "/data belongs to cluster chosen, not to other: name a directory of other, or an empty one, in log.dirs");
-    EXPECT_FALSE(co_await environment.files().status("/new")) << "nothing was made";
+      EXPECT_EQ(refused.error(),
+                "/data belongs to cluster chosen, not to other: set log.dirs to a directory from cluster other or to "
+                "an empty directory");
+    EXPECT_FALSE(co_await environment.files().status("/new")) << "nothing was created";
   });
 }
 
-// --- by Apache Kafka 4.4: tests/data/vectors/metadata/4.4 ---
+// --- formatted by Apache Kafka 4.4: tests/data/vectors/metadata/4.4 ---
 
 task<void> copy(FileSystem& files, std::string name, std::string to) {
   std::ifstream in(std::string(MOLDAU_SOURCE_DIR) + "/tests/data/vectors/metadata/4.4/" + name, std::ios::binary);
@@ -99,7 +100,7 @@ void expect_levels_of_4_4(const metadata::MetadataImage& image) {
   EXPECT_EQ(image.feature_level("transaction.version"), 2);
 }
 
-TEST(FormattedStart, a_new_directory_of_kafka_4_4_keeps_its_levels) {
+TEST(FormattedStart, keeps_feature_levels_of_directory_formatted_by_kafka_4_4) {
   Machine machine;
   prepare(machine, copy_formatted);
   for (int run = 0; run < 2; ++run)
@@ -112,7 +113,7 @@ TEST(FormattedStart, a_new_directory_of_kafka_4_4_keeps_its_levels) {
         one_directory);
 }
 
-TEST(FormattedStart, a_metadata_log_of_kafka_4_4_goes_on) {
+TEST(FormattedStart, continues_metadata_log_written_by_kafka_4_4) {
   Machine machine;
   prepare(machine, copy_used);
   machine.run(

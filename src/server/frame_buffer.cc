@@ -9,7 +9,7 @@
 namespace moldau::server {
 
 static constexpr size_t size_prefix_bytes = 4;
-static constexpr size_t max_trusted_bytes = 2 << 20;  // that a client gets for announced bytes
+static constexpr size_t max_trusted_bytes = 2 << 20;  // the most that is allocated based on a declared size alone
 static constexpr size_t min_read_bytes = 2048;        // a smaller read is not worth a system call
 
 Block::Block(MemoryBudget& budget, size_t capacity, bool overdraws)
@@ -64,7 +64,7 @@ size_t FrameBuffer::wanted_capacity() const {
   return std::min(next_frame_bytes_, std::max({4 * usual_block_bytes, 2 * pending_bytes(), trusted}));
 }
 
-// Whether the next read can go into the block as it is.
+// Whether the next read fits in the current block.
 bool FrameBuffer::has_room() const {
   const size_t free = block_ ? block_->capacity() - end_ : 0;
   if (free == 0) return false;
@@ -86,7 +86,7 @@ void FrameBuffer::shrink() {
     block_ = nullptr;
 }
 
-// Offers the free part of the block. For a large frame it offers only what the frame lacks, so that the next frame
+// Returns the free part of the block. For a large frame, returns only enough to complete it, so that the next frame
 // starts in its own block.
 MutableByteView FrameBuffer::offer() {
   const size_t free = block_->capacity() - end_;
@@ -94,13 +94,13 @@ MutableByteView FrameBuffer::offer() {
   return {block_->data() + end_, offered_bytes_};
 }
 
-// Returns room for the next read. The first case that applies decides:
-// 1. The block has room: use it.
-// 2. No request uses the block, and it has enough room if the incomplete frame moves to its start: move the frame.
-// 3. Copy the incomplete frame to a larger block. One that overdraws the budget holds the whole frame.
+// Returns space for the next read, using the first case that applies:
+// 1. The block has free space: use it.
+// 2. No request references the block, and the incomplete frame fits if moved to its start: move the frame.
+// 3. Copy the incomplete frame to a larger block. A block that overdraws the budget is sized for the whole frame.
 MutableByteView FrameBuffer::space() {
   const size_t pending = pending_bytes();
-  shrink();  // the connection may wait long for its next request
+  shrink();  // the connection may now be idle for a long time
   const bool is_ours_alone = block_ && block_.use_count() == 1;
   if (!block_ || (is_ours_alone && pending == 0)) begin_ = end_ = 0;
   if (has_room()) return offer();

@@ -1,8 +1,9 @@
 // FrameBuffer: reads the bytes of a connection into large blocks, and returns complete frames without copying them.
 //
-// A frame is a 4-byte big-endian size and as many bytes. It shares ownership of its block, so a request keeps its bytes
-// while the connection reads on. Memory grows with the bytes that have arrived, not with the announced size: a client
-// that announces 100 MB and sends ten bytes uses 16 KiB. After a large frame, the next one gets up to 2 MiB at once.
+// A frame is a 4-byte big-endian size followed by that many bytes. It shares ownership of its block, so a request's
+// bytes remain valid while the connection continues reading. Memory grows with the bytes received, not with the
+// declared size: a client that declares 100 MB and sends ten bytes uses 16 KiB. After a large frame, up to 2 MiB is
+// preallocated for the next.
 //
 // Owned by a ClientSession, on its shard.
 #pragma once
@@ -50,7 +51,7 @@ class FrameBuffer {
 
   FrameBuffer(MemoryBudget& budget, uint32_t max_frame_bytes);
 
-  // For further blocks and frames.
+  // Applies to subsequent blocks and frames.
   void set_limits(MemoryBudget& budget, uint32_t max_frame_bytes) {
     budget_ = &budget;
     max_frame_bytes_ = max_frame_bytes;
@@ -58,27 +59,28 @@ class FrameBuffer {
   [[nodiscard]] MemoryBudget& budget() const { return *budget_; }
   [[nodiscard]] uint32_t max_frame_bytes() const { return max_frame_bytes_; }
 
-  // Returns the next complete frame, nothing if it is incomplete, or a fault if its size is invalid.
+  // Returns the next complete frame, null if it is incomplete, or an error if its size is invalid.
   [[nodiscard]] result<std::optional<Frame>, FrameFault> next();
 
-  // Returns room for at least one byte. Call it after next() has returned nothing. May copy the incomplete frame to a
-  // new block.
+  // Returns space for at least one byte. Call after next() has returned null. May copy the incomplete frame to a new
+  // block.
   [[nodiscard]] MutableByteView space();
-  // The first `bytes` of the last space() have been read.
+  // Records that `bytes` were read into the last space().
   void filled(size_t bytes);
 
-  // Gives up a large block in which no further frame has begun.
+  // Releases a large block that holds no partial frame.
   void shrink();
 
   // Whether space() would need a block that exceeds the budget.
   [[nodiscard]] bool would_overdraw() const { return !has_room() && exceeds_budget(); }
-  // Whether space() would need a large block for which there is no memory now. Then wait for the budget.
+  // Whether space() would need a large block for which no memory is available. If so, the caller must wait on the
+  // budget.
   [[nodiscard]] bool lacks_memory() const;
   // The size of the incomplete frame, with its prefix; 0 if it is not known yet.
   [[nodiscard]] size_t next_frame_bytes() const { return next_frame_bytes_; }
   // How many bytes of the incomplete frame have arrived.
   [[nodiscard]] size_t pending_bytes() const { return end_ - begin_; }
-  // Those bytes, to find out what an invalid frame really is.
+  // The bytes of the incomplete frame, for diagnosing an invalid one.
   [[nodiscard]] ByteView pending() const {
     return block_ ? ByteView(block_->data() + begin_, end_ - begin_) : ByteView();
   }
@@ -93,8 +95,8 @@ class FrameBuffer {
   MemoryBudget* budget_;
   uint32_t max_frame_bytes_;
   std::shared_ptr<Block> block_;
-  size_t begin_ = 0;             // of the bytes that next() has not returned yet
-  size_t end_ = 0;               // of the bytes that have arrived
+  size_t begin_ = 0;             // start of the bytes not yet returned by next()
+  size_t end_ = 0;               // end of the received bytes
   size_t offered_bytes_ = 0;     // the size of the last space()
   size_t next_frame_bytes_ = 0;  // see next_frame_bytes()
   size_t last_frame_bytes_ = 0;  // the size of the frame that next() returned last

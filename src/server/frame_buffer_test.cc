@@ -38,7 +38,7 @@ TEST(FrameBuffer, returns_whole_frames_however_the_bytes_arrive) {
     const Bytes frame = frame_of(size, i);
     stream.insert(stream.end(), frame.begin(), frame.end());
   }
-  std::vector<Frame> held;  // keeps some frames alive, like requests that wait
+  std::vector<Frame> held;  // keeps some frames alive, like pending requests
   size_t at = 0;
   int seen = 0;
   while (seen < 300) {
@@ -60,7 +60,7 @@ TEST(FrameBuffer, returns_whole_frames_however_the_bytes_arrive) {
   }
 }
 
-TEST(FrameBuffer, refuses_invalid_frame_sizes) {
+TEST(FrameBuffer, rejects_invalid_frame_sizes) {
   MemoryBudget budget(1 << 20);
   FrameBuffer negative(budget, 1000);
   feed(negative, from_hex("ffffffff"));
@@ -70,7 +70,7 @@ TEST(FrameBuffer, refuses_invalid_frame_sizes) {
   EXPECT_EQ(large.next().error(), FrameFault::too_large);
 }
 
-TEST(FrameBuffer, allocates_no_memory_for_bytes_that_were_only_announced) {
+TEST(FrameBuffer, does_not_allocate_declared_frame_size) {
   MemoryBudget budget(1 << 20);
   FrameBuffer buffer(budget, 100 << 20);
   feed(buffer, from_hex("05f5e100"));
@@ -79,7 +79,7 @@ TEST(FrameBuffer, allocates_no_memory_for_bytes_that_were_only_announced) {
   EXPECT_LE(budget.used_bytes, 512U << 10);
 }
 
-TEST(FrameBuffer, offers_room_at_once_for_a_frame_as_large_as_the_last) {
+TEST(FrameBuffer, preallocates_for_frame_as_large_as_previous) {
   MemoryBudget budget(64 << 20);
   FrameBuffer buffer(budget, 100 << 20);
   const Bytes frame = frame_of(1'000'000, 1);
@@ -114,7 +114,7 @@ TEST(FrameBuffer, starts_the_next_frame_after_a_large_one_in_another_block) {
   EXPECT_LE(buffer.space().size(), 100'004U);
 }
 
-TEST(SpareMemory, keeps_blocks_of_useful_size_up_to_its_limit) {
+TEST(BlockCache, keeps_blocks_of_useful_size_up_to_its_limit) {
   SpareMemory spare;
   size_t capacity = 1'000'000;
   auto memory = spare.take(capacity);

@@ -30,7 +30,7 @@ task<void> expect_committed(Cluster& cluster, int64_t offset) {
   EXPECT_EQ(offsets && !offsets->empty() ? offsets->front().offset : -1, offset);
 }
 
-// The id of the broker, which is the last number of its address.
+// The coordinator's broker ID, which is the last octet of its address.
 task<int> coordinator(Cluster& cluster) {
   const auto broker = co_await cluster.group_coordinator(group);
   EXPECT_TRUE(broker) << broker.error().to_string();

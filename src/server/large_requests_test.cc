@@ -1,4 +1,4 @@
-// A request with many partitions must let the other work of its shard run.
+// A request with many partitions must yield to other work on its shard.
 #include "protocol/messages/read_share_group_state_summary_request.h"
 #include "protocol/messages/read_share_group_state_summary_response.h"
 #include "server/node_for_test.h"

@@ -17,7 +17,8 @@ static std::string prefix_of_listener(std::string_view name) {
   return fmt::format("listener.name.{}.", lower_case(name));
 }
 
-// As in Kafka, clients that log in with SASL need a certificate only if the listener's own settings ask for one.
+// As in Kafka, a SASL_SSL listener requires client certificates only if ssl.client.auth has the listener prefix
+// (KIP-684).
 tls::Settings tls_settings(const metadata::ConfigMap& config, std::string_view listener_name,
                            metadata::SecurityProtocol protocol) {
   metadata::ConfigMap given = config;
@@ -50,7 +51,7 @@ static result<std::shared_ptr<oauth::ProviderKeys>, std::string> make_provider_k
   if (std::ranges::find(mechanisms, sasl::oauthbearer_mechanism) == mechanisms.end()) return nullptr;
   auto provider = oauth::read_provider_settings(settings);
   if (!provider) return fail(fmt::format("listener {}: {}", listener_name, provider.error()));
-  // The login module's options concern the connection to the provider.
+  // The login module options configure the connection to the identity provider.
   if (const std::string* text = metadata::find_given(settings, "sasl.jaas.config")) {
     const auto login = sasl::parse_jaas_config(*text);
     if (!login) return fail(fmt::format("listener {}: sasl.jaas.config: {}", listener_name, login.error()));

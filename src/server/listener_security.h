@@ -1,6 +1,6 @@
-// ListenerSecurity: how one listener protects its connections and finds out who its clients are.
+// ListenerSecurity: the encryption and client authentication for one listener.
 //
-// Immutable, except that `tls` loads new certificates. Made on shard 0, and shared by the connections on all shards.
+// Immutable, except that `tls` reloads certificates. Created on shard 0 and shared by connections on all shards.
 #pragma once
 
 #include <functional>
@@ -19,24 +19,25 @@ namespace moldau::server {
 
 struct ListenerSecurity {
   metadata::SecurityProtocol protocol = metadata::SecurityProtocol::plaintext;
-  std::shared_ptr<tls::Context> tls;  // null: plain text
+  std::shared_ptr<tls::Context> tls;  // null for plaintext
   security::PrincipalMapping certificate_names;
   security::SaslListenerPtr sasl;                      // null: no SASL
   std::shared_ptr<oauth::ProviderKeys> provider_keys;  // null: no OAUTHBEARER
-  metadata::ConfigMap authentication;                  // the authentication_settings() that it was made from
+  metadata::ConfigMap authentication;                  // the authentication_settings() it was built from
 };
 using ListenerSecurityPtr = std::shared_ptr<const ListenerSecurity>;
 
 [[nodiscard]] tls::Settings tls_settings(const metadata::ConfigMap& config, std::string_view listener_name,
                                          metadata::SecurityProtocol protocol);
 
-// The settings that decide how a listener with this protocol authenticates clients, except those of TLS itself.
+// The settings that control client authentication on a listener with this protocol, excluding the TLS context's
+// settings.
 [[nodiscard]] metadata::ConfigMap authentication_settings(const metadata::ConfigMap& config,
                                                           std::string_view listener_name,
                                                           metadata::SecurityProtocol protocol);
 
-// Makes all parts but `tls`, and leaves `provider_keys` to be started. `cluster_id` is asked when clients log in. The
-// error is a sentence that names the key and says what to do.
+// Builds everything except `tls`; the caller must start `provider_keys`. `cluster_id` is called during client
+// authentication. The error names the config key and includes advice for the operator.
 [[nodiscard]] result<ListenerSecurity, std::string> make_authentication(runtime::Environment& environment,
                                                                         const metadata::EffectiveConfig& config,
                                                                         const metadata::ListenerEndpoint& listener,

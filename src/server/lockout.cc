@@ -44,16 +44,16 @@ std::vector<std::string> lockouts(const metadata::NodeConfig& config, const meta
   const security::Principal anonymous;
   if (config.authorizer->super_users.empty() && !lets_anybody_alter_acls(image) && !may(anonymous, Operation::alter))
     problems.emplace_back(
-        "nobody may administer this cluster, not even to add ACLs: super.users is empty. Set super.users=User:NAME");
+        "no principal is authorized to administer this cluster or add ACLs: super.users is empty. Set "
+        "super.users=User:NAME");
   if (!has_company(config, image)) return problems;
   for (const security::Principal& node : nodes) {
     if (may(node, Operation::cluster_action)) continue;
     const std::string name = fmt::format("{}:{}", node.type, node.name);
-    problems.push_back(
-        fmt::format("the cluster's own nodes are locked out: they connect to each other as {0}, which may not do "
-                    "ClusterAction on the "
-                    "cluster. Add {0} to super.users on every node, or an ACL for their addresses",
-                    name));
+    problems.push_back(fmt::format(
+        "the cluster's own nodes are locked out: they connect to each other as {0}, which is not authorized for "
+        "ClusterAction on the cluster. Add {0} to super.users on every node, or add an ACL for their addresses",
+        name));
   }
   return problems;
 }

@@ -1,4 +1,4 @@
-// Finds out at the start whether the authorizer would shut out the cluster's own nodes, or every administrator.
+// Detects at startup whether the authorizer would lock out the cluster's own nodes or all administrators.
 #pragma once
 
 #include <string>
@@ -10,8 +10,8 @@
 
 namespace moldau::server {
 
-// A sentence for each problem, which says what to do. `image` has the ACLs, as far as this node knows them; `nodes` are
-// the principals of the cluster's nodes (node_principals.h).
+// Returns a message with advice for each problem. `image` holds the ACLs known to this node; `nodes` are the principals
+// of the cluster's nodes (node_principals.h).
 [[nodiscard]] std::vector<std::string> lockouts(const metadata::NodeConfig& config,
                                                 const metadata::MetadataImage& image,
                                                 const std::vector<security::Principal>& nodes);

@@ -26,7 +26,7 @@ metadata::Acl acl_of_cluster(security::Operation operation, std::string host) {
           .permission_type = 3};
 }
 
-TEST(Lockout, is_found_where_neither_super_users_nor_acls_let_anybody_in) {
+TEST(Lockout, is_detected_when_neither_super_users_nor_acls_grant_access) {
   const auto problems = [](const std::string& more, const metadata::MetadataImage& image) {
     return lockouts(test_config({authorizer, more, "controller.quorum.bootstrap.servers=10.0.0.2:9093"}).node, image,
                     {security::Principal{}});
@@ -37,7 +37,7 @@ TEST(Lockout, is_found_where_neither_super_users_nor_acls_let_anybody_in) {
               ElementsAre(HasSubstr("Set super.users")));
   EXPECT_THAT(lockouts(test_config({authorizer, "super.users=User:admin"}).node, image, {security::Principal{}}),
               IsEmpty())
-      << "it is alone";
+      << "a single-node cluster";
   EXPECT_THAT(problems("super.users=", image), ElementsAre(HasSubstr("Set super.users"), HasSubstr("ClusterAction")));
   EXPECT_THAT(problems("super.users=User:admin", image), ElementsAre(HasSubstr("ClusterAction")));
   EXPECT_THAT(problems("super.users=User:ANONYMOUS", image), IsEmpty());
@@ -64,7 +64,7 @@ std::vector<std::string> names_of_nodes(const std::vector<std::string>& override
   return names;
 }
 
-TEST(NodePrincipals, are_those_by_which_nodes_log_in) {
+TEST(NodePrincipals, match_inter_node_credentials) {
   EXPECT_THAT(names_of_nodes({}), ElementsAre("ANONYMOUS"));
   EXPECT_THAT(names_of_nodes({"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
                               "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512",

@@ -1,8 +1,8 @@
 // MemoryBudget: limits the memory for requests on one shard.
 //
-// Owned by ShardSessions, and used on its shard only. Small blocks count but never wait, so that every connection can
-// always send a request of ordinary size. Connections that need a large block wait until it fits. So that
-// incomplete frames cannot wait for each other for ever, one frame at a time may overdraw the budget.
+// Owned by ShardSessions and used only on its shard. Small blocks are counted but never wait, so every connection can
+// always send a request of ordinary size. A connection that needs a large block waits until it fits. To prevent
+// deadlock among incomplete frames, one frame at a time may overdraw the budget.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +14,8 @@
 
 namespace moldau::server {
 
-// Keeps the memory of a few large blocks for reuse. The kernel must clear fresh pages, which takes a sixth of the CPU
-// time to receive a produce request of 1 MB.
+// Caches a few large blocks for reuse. The kernel must zero fresh pages, which accounts for a sixth of the CPU time
+// spent receiving a 1 MB produce request.
 class SpareMemory {
  public:
   static constexpr size_t min_block_bytes = 256 << 10;
@@ -40,7 +40,7 @@ struct MemoryBudget {
 
   size_t limit_bytes;
   size_t used_bytes = 0;
-  bool is_overdrawn = false;  // by a block that is not counted as used
+  bool is_overdrawn = false;  // a block not counted in `used_bytes` exceeds the budget
   SpareMemory spare;          // not counted as used
   runtime::Signal freed;
 

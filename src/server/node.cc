@@ -75,8 +75,8 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
     });
   };
   set_obstacle("the node is starting");
-  // The order in which they learn of a change: limits and cordoned directories before a log is placed, fetchers before
-  // those who use a new leader's log, groups before those who work on the files of their partition.
+  // Subscribers are notified in this order: limits and cordoned directories before log placement, fetchers before
+  // components that use a new leader's log, and groups before components that work on their partition's files.
   for (replicas::Subscriber* subscriber : std::initializer_list<replicas::Subscriber*>{
            this, &cordoned_directories_, &fetchers_, &broker_, &groups_, &transactions_, &shares_, &share_readers_,
            &schedules_, &assignments_, &mover_, &cleaner_, &scrubber_})
@@ -86,16 +86,16 @@ Node::Node(runtime::Environment& environment, metadata::LoadedConfig config)
 Node::~Node() = default;
 
 void Node::end(const std::string& why) {
-  log_error("the node ends: {}", why);
+  log_error("shutting down after a fatal error: {}", why);
   if (const auto tell = std::exchange(on_fatal, nullptr)) tell(why);
 }
 
-// --- start ---
+// --- startup ---
 
 task<Outcome> Node::start() {
   started_ = true;
-  // Everything that can refuse the start comes before anything is written. The directories are then still as they were,
-  // for another try or for Apache Kafka.
+  // All checks that can fail startup run before anything is written, so the directories remain unchanged for another
+  // attempt or for Apache Kafka.
   MOLDAU_CO_CHECK(co_await security_.load(config_.given));
   MOLDAU_CO_CHECK(bind());
   MOLDAU_CO_CHECK(co_await open_directories());
@@ -107,13 +107,13 @@ task<Outcome> Node::start() {
   co_await clock_watch_->start();
   make_sessions();
   {
-    // Other nodes ask before there is a leader whose metadata this node could show.
+    // Load the ACLs now: other nodes send requests before a leader is elected and metadata is published.
     const metadata::MetadataImagePtr found = co_await quorum_.image();
     co_await broker_.acls_changed(*found);
     const auto nodes = co_await node_principals(environment_, config_.node.network, config_.given);
     for (const std::string& problem : lockouts(config_.node, *found, nodes)) log_warning("{}", problem);
   }
-  serves_nodes_ = config_.node.is_controller;  // other voters ask for this one's vote
+  serves_nodes_ = config_.node.is_controller;  // other voters need this node's vote
   if (config_.node.is_in_cluster()) set_obstacle("the node is waiting for the metadata quorum to elect a leader");
   MOLDAU_CO_CHECK(co_await quorum_.begin());
   if (config_.node.is_controller) MOLDAU_CO_CHECK(co_await register_controller());
@@ -137,7 +137,7 @@ task<Outcome> Node::open_directories() {
       config_.node.logs.metadata_log_dir + "/" + std::string(raft::meta_properties_file_name);
   if (config_.node.is_controller && config_.node.is_in_cluster() && !co_await environment_.files().status(properties)) {
     if (config_.node.quorum.voters.empty()) {
-      // It joins the quorum of others, and votes once it has been added there (KIP-853).
+      // Join an existing quorum as an observer; this node votes only after it is added as a voter (KIP-853).
       set_obstacle("the node is looking for the other controllers");
       MOLDAU_CO_TRY(format.cluster_id, co_await quorum_.find_cluster());
       format.voters.emplace();
@@ -149,7 +149,7 @@ task<Outcome> Node::open_directories() {
                 co_await replicas::DirectorySet::open(environment_, config_.node, std::move(format)));
   replicas::DirectorySet& directories = *replicas_.directories;
   broker_.cluster_id = directories.cluster_id();
-  // Existing metadata may still refuse the start, so it is read before the other directories are formatted.
+  // Existing metadata can still fail startup, so read it before formatting the other directories.
   const bool is_new = directories.is_metadata_new();
   Outcome prepared = is_new ? co_await directories.format() : co_await quorum_.read(broker_.cluster_id);
   if (prepared) prepared = is_new ? co_await quorum_.read(broker_.cluster_id) : co_await directories.format();
@@ -157,7 +157,7 @@ task<Outcome> Node::open_directories() {
   co_return prepared;
 }
 
-// Meanwhile the other voters must be able to see that this one has none.
+// Serves the controller listener in the meantime, so that the other voters can see that this node has no cluster ID.
 task<result<std::string, std::string>> Node::agree_on_cluster_id() {
   set_obstacle("the node is looking for the other voters");
   make_sessions();
@@ -178,7 +178,7 @@ task<void> Node::stop_sessions() {
   });
 }
 
-// With eligible leader replicas, this setting is in the metadata, and a file has no say in it (KIP-966).
+// With ELR enabled, this config is stored in the cluster metadata and the static value is ignored (KIP-966).
 static void check_min_insync_replicas(const metadata::ConfigMap& given, const metadata::MetadataImage& image) {
   const std::string key = "min.insync.replicas";
   const auto in_file = given.find(key);
@@ -193,7 +193,7 @@ static void check_min_insync_replicas(const metadata::ConfigMap& given, const me
       key, in_file->second, in_metadata->second);
 }
 
-// A node that began alone may have got company since.
+// Other brokers may have joined a cluster that started as a single node.
 bool Node::has_other_brokers(const metadata::MetadataImage& image) const {
   return std::ranges::any_of(image.brokers,
                              [this](const auto& entry) { return entry.first != config_.node.node_id.value(); });
@@ -203,7 +203,7 @@ task<Outcome> Node::start_broker() {
   replicas::DirectorySet& directories = *replicas_.directories;
   const bool is_in_cluster = config_.node.is_in_cluster() || has_other_brokers(*co_await quorum_.image());
   if (is_in_cluster) co_await wait_for_features();
-  if (replicas_.is_stopping) co_return fail(std::string("the node was asked to stop"));
+  if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
   const metadata::MetadataImagePtr found = co_await quorum_.image();
   const metadata::Broker* registered = found->find_broker(config_.node.node_id.value());
   const int64_t last_epoch = registered == nullptr ? -1 : registered->epoch;
@@ -221,17 +221,19 @@ task<Outcome> Node::start_broker() {
       !begun)
     co_return fail(begun.error().message);
   if (!co_await quorum_.reached(Offset(replicas_.broker_epoch)))
-    co_return fail(std::string(replicas_.is_stopping
-                                   ? "the node was asked to stop"
-                                   : "the controllers registered this broker, but do not send it the metadata"));
+    co_return fail(
+        std::string(replicas_.is_stopping
+                        ? "startup was interrupted by a shutdown request"
+                        : "this broker registered with the controller, but timed out fetching the cluster metadata"));
   set_obstacle("the node is opening its logs");
   co_await directories.measure_room();
   co_await quorum_.publish_to_shards();
-  co_await listeners_.settle();          // no client may get in by a listener of the file that has been removed since
-  co_await directories.seal(replicas_);  // with the damage that was found
+  co_await listeners_.settle();          // close dynamically removed static listeners before serving clients
+  co_await directories.seal(replicas_);  // records any corruption found
   co_await directories.finish_loading();
   logs_are_open_ = true;
-  // Others connect to this broker as soon as it is unfenced. Clients of a single node would find no broker before.
+  // Other nodes connect as soon as this broker is unfenced. A single node waits, since its clients would see no brokers
+  // yet.
   if (is_in_cluster) broker_.ready = true;
   are_logs_in_doubt_ = is_in_cluster && !directories.was_sealed();
   MOLDAU_CO_CHECK(co_await check_replicas());
@@ -254,7 +256,7 @@ task<Outcome> Node::start_broker() {
   co_return Outcome{};
 }
 
-// No replica may be elected that lacks committed records.
+// Runs before unfencing, so that a replica that is missing committed records cannot be elected.
 task<Outcome> Node::check_replicas() {
   set_obstacle("the node is comparing its logs with other replicas");
   bool is_reported = co_await withdrawals_.report();
@@ -262,10 +264,10 @@ task<Outcome> Node::check_replicas() {
     co_await unclean_shutdown_.compare_logs();
     is_reported = co_await withdrawals_.report();
   }
-  if (replicas_.is_stopping) co_return fail(std::string("the node was asked to stop"));
+  if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
   if (!is_reported)
     co_return fail(std::string(
-        "the controller does not take this broker's report of its replicas: check that the controllers run"));
+        "the controller did not accept this broker's replica report: check that the controllers are running"));
   are_logs_in_doubt_ = false;
   co_return Outcome{};
 }
@@ -281,7 +283,7 @@ static std::optional<std::string> obstacle_to_joining(const metadata::MetadataIm
   return metadata::obstacle_to_joining(levels, bootstrap_server);
 }
 
-// A cluster may use features that this broker does not serve. It joins once these are lowered.
+// The cluster may use feature levels that this broker does not support. Waits until they are downgraded.
 task<void> Node::wait_for_features() {
   std::string told;
   while (true) {
@@ -293,14 +295,14 @@ task<void> Node::wait_for_features() {
     set_obstacle(told);
     co_await runtime::sleep_ms(features_retry_ms);
   }
-  if (!told.empty() && !replicas_.is_stopping) log_info("the cluster's features are lowered: joining it");
+  if (!told.empty() && !replicas_.is_stopping) log_info("the cluster's features were downgraded; joining the cluster");
 }
 
 NodeListeners::Sessions Node::sessions_of_listeners() {
-  // A connection that comes before `ready` is closed.
+  // Connections that arrive before `ready` is set are closed.
   const auto serve_if = [this](const std::atomic<bool>& ready) -> Acceptor::Serve {
     return [this, &ready](std::unique_ptr<runtime::Connection> connection, const std::string& listener_name) {
-      // On any shard: `ready` is what says that shard 0 has made the sessions, so it is asked first.
+      // Runs on any shard. `ready` also signals that shard 0 has created `sessions_`, so check it first.
       if (ready)
         sessions_[static_cast<size_t>(runtime::Shard::current().index())]->serve(std::move(connection), listener_name);
       else
@@ -332,12 +334,12 @@ Outcome Node::bind() {
 task<void> Node::broker_settings_changed(const metadata::MetadataImage& image) {
   const metadata::EffectiveConfig effective = replicas_.effective_config(image);
   replicas_.clock.set_bound_ms(metadata::node_integer(effective, "moldau.retention.clock.jump.max.ms"));
-  // Nobody waits for it: a certificate may be on a mount that hangs.
+  // Run in the background, because a certificate may be on a hung mount.
   background_.spawn(listeners_.update(effective, image.client_quotas));
   return runtime::ready();
 }
 
-// Of the shards' longest silent clients one goes; the first shard that has one gives it.
+// Closes the longest-idle client connection on the first shard that has one.
 task<void> Node::close_a_clients_connection() {
   for (const auto& sessions : sessions_) {
     runtime::Shard& shard = replicas_.shards.at(static_cast<size_t>(&sessions - sessions_.data())).shard;
@@ -346,13 +348,13 @@ task<void> Node::close_a_clients_connection() {
   }
 }
 
-// What other nodes and tools learn of this controller: where it listens and which features it has (KIP-919).
+// Registers this controller's endpoints and supported features for other nodes and tools (KIP-919).
 task<Outcome> Node::register_controller() {
   const auto response =
       co_await controller_.ask(security::Authorized::as_node(), controller_registration(environment_, config_.node),
                                protocol::ControllerRegistrationRequest::valid_versions.max);
   const protocol::ErrorCode error = response.error_code;
-  // Older metadata versions know no such record.
+  // Older metadata versions do not support controller registration.
   if (error == protocol::ErrorCode::none || error == protocol::ErrorCode::unsupported_version) co_return Outcome{};
   co_return fail(fmt::format("the controller cannot register: {}",
                              response.error_message.value_or(std::string(protocol::error_message(error)))));
@@ -370,13 +372,13 @@ void Node::make_sessions() {
       .deadlines = {.idle_ms = network.connections_max_idle_ms, .receive_timeout_ms = own.request_receive_timeout_ms}};
   if (plan.max_frame_bytes < limits.max_frame_bytes) {
     limits.max_frame_bytes = static_cast<uint32_t>(plan.max_frame_bytes);
-    limits.max_frame_reason = "what the memory limit allows (moldau.memory.limit.bytes)";
+    limits.max_frame_reason = "the maximum allowed by the memory limit (moldau.memory.limit.bytes)";
   }
   const int64_t memory_bytes = network.queued_max_request_bytes > 0
                                    ? network.queued_max_request_bytes
                                    : own.request_memory_bytes.value_or(static_cast<int64_t>(plan.frames_bytes));
   const auto memory_of_shard = static_cast<size_t>(memory_bytes) / broker_.shards.size();
-  // A listener that brokers share with clients has nothing to reserve.
+  // No memory can be reserved for brokers if they share a listener with clients.
   const std::string reserved = network.listeners.size() > 1 ? network.inter_broker_listener_name : std::string();
   for (const auto& shard : broker_.shards)
     sessions_.push_back(std::make_unique<ShardSessions>(broker_, *shard, security_, limits, memory_of_shard, reserved));
@@ -393,7 +395,8 @@ std::vector<std::string> Node::problems() const {
   const int64_t session_us = int64_t{config_.node.quorum.broker_session_timeout_ms} * 1000;
   if (is_ready_ && replicas_.first_shard().shard.read_clock_us() - heard_us > session_us)
     all.push_back(
-        "this node hears no active controller: start controllers until a majority runs, and check the network");
+        "this node has no contact with an active controller: make sure that a majority of the controllers is running, "
+        "and check the network");
   if (std::string problem = quorum_.problem(); !problem.empty()) all.push_back(std::move(problem));
   if (const AlarmLevel level = environment_.memory_alarm(); level != AlarmLevel::none)
     all.push_back(fmt::format("memory alarm: {} are rejected; delete unused groups, or raise the memory limit",
@@ -401,8 +404,8 @@ std::vector<std::string> Node::problems() const {
   for (std::string& problem : withdrawals_.problems()) all.push_back(std::move(problem));
   if (std::string problem = link_watch_.problem(); !problem.empty()) all.push_back(std::move(problem));
   for (const int32_t voter : is_ready_ ? controller_.missing_voters() : std::vector<int32_t>{})
-    all.push_back(
-        fmt::format("voter {} of the metadata quorum is missing: start or replace it; moldau doctor says how", voter));
+    all.push_back(fmt::format(
+        "metadata quorum voter {} is missing: start or replace it; run moldau doctor for instructions", voter));
   const std::shared_ptr<const ListenerStatus> status = listeners_.status();
   all.insert(all.end(), status->problems.begin(), status->problems.end());
   for (std::string& problem : security_.problems(environment_.wall_clock_ms())) all.push_back(std::move(problem));
@@ -448,7 +451,7 @@ task<void> Node::measure_and_tell(Tell tell) {
   tell(std::move(measured));
 }
 
-// --- stop ---
+// --- shutdown ---
 
 task<void> Node::stop() {
   if (!started_) co_return;
@@ -470,25 +473,26 @@ task<void> Node::stop() {
   co_await isr_updates_.stop();
   co_await fetchers_.stop();
   co_await quorum_.hand_over();
-  co_await listeners_.join();  // only now, because a certificate may be on a mount that hangs
+  co_await listeners_.join();  // after the handoff, because a certificate may be on a hung mount
   co_await security_.stop();
   broker_.ready = false;
   serves_nodes_ = false;
   listeners_.close();
-  // Whoever stores the state of share groups must not wait for a coordinator that is gone.
+  // Share group state writers must not wait for a coordinator that has already stopped.
   co_await shares_.stop();
   co_await share_readers_.stop();
   co_await schedules_.stop();
-  // Groups first: requests that wait for a rebalance end with them.
+  // Stop the groups first, which completes the requests that are waiting for a rebalance.
   co_await groups_.stop();
   co_await transactions_.stop();
   co_await remote_verifier_.stop();
   co_await stop_sessions();
   co_await background_.join();
   if (!replicas_.directories) co_return;
-  co_await quorum_.stop();  // first: changes of the metadata open and remove partitions
+  co_await quorum_.stop();  // before closing logs, since metadata changes open and remove partitions
   if (!logs_are_open_ && !MOLDAU_MUTANT("clean-stop-after-failed-start")) {
-    // The logs are as the last run left them. If that was clean, the controller must go on trusting them (KIP-966).
+    // The logs are unchanged since the last shutdown. If that was clean, the controller must continue to trust them
+    // (KIP-966).
     if (replicas_.broker_epoch >= 0 && !MOLDAU_MUTANT("stop-during-start-is-unclean"))
       co_await replicas_.directories->renew_clean_shutdown(replicas_.broker_epoch);
     co_return;

@@ -1,7 +1,7 @@
-// Node: creates the parts of a Moldau process, connects them, and starts and stops them in order.
+// Node: creates and wires the components of a Moldau process, and starts and stops them in order.
 //
-// Runs in a real or simulated Environment. Call start() and stop() once each, on shard 0; stop() also after a failed
-// start.
+// Runs in a real or simulated Environment. Call start() and stop() once each, on shard 0; call stop() even if start()
+// fails.
 #pragma once
 
 #include <atomic>
@@ -48,40 +48,38 @@ class Node final : private replicas::Subscriber {
   Node(runtime::Environment& environment, metadata::LoadedConfig config);
   ~Node() override;
 
-  // Opens the directories, loads the metadata and the logs, registers, and listens. The error is a sentence that says
-  // what to do.
+  // Opens the directories, loads the metadata and logs, registers with the controller, and starts serving. The error
+  // includes advice for the operator.
   [[nodiscard]] runtime::task<result<void, std::string>> start();
 
-  // Closes the connections and the logs, and marks the directories as cleanly stopped, so that the next start need not
-  // recover.
+  // Closes the connections and logs, and writes the clean shutdown markers so that the next startup can skip recovery.
   [[nodiscard]] runtime::task<void> stop();
 
-  // Ends a start that waits for other nodes; it then fails. On shard 0.
+  // Fails a start() that is waiting for other nodes. Call on shard 0.
   void give_up_start() { replicas_.is_stopping = true; }
 
-  // Called at most once, on shard 0, with a sentence, if the node cannot continue. If null, the node continues as far
-  // as possible.
+  // Called at most once, on shard 0, with the message for a fatal error. If null, the node continues as best it can.
   std::function<void(const std::string&)> on_fatal;
 
   [[nodiscard]] broker::Broker& broker() { return broker_; }
   [[nodiscard]] bool is_ready() const { return is_ready_; }
-  // Why the node is not ready, a sentence for its operator. From any thread.
+  // The reason the node is not ready, for the operator. Thread-safe.
   [[nodiscard]] std::string obstacle() const;
-  // What an operator should mend although the node runs, a sentence each. From any thread.
+  // Non-fatal problems that an operator should fix, one message each. Thread-safe.
   [[nodiscard]] std::vector<std::string> problems() const;
-  // The broker's listeners as they are now. From any thread.
+  // The current state of the broker listeners. Thread-safe.
   [[nodiscard]] std::shared_ptr<const ListenerStatus> listeners() const { return listeners_.status(); }
   [[nodiscard]] size_t memory_limit_bytes() const { return environment_.memory_limit_bytes(); }
 
-  // Calls `tell` once every shard has had a turn: none hangs. From any thread.
+  // Calls `callback` once every shard has run a turn, which shows that none is hung. Thread-safe.
   void visit_shards(std::function<void()> tell) const;
 
-  // Metrics that are counted as things happen. From any thread.
+  // The metrics that are recorded as events occur. Thread-safe.
   [[nodiscard]] std::vector<MetricFamily> counted() const;
-  // Measures the other metrics, such as sizes, offsets and lags, on the shards. From any thread. `tell` is called on
+  // Collects the on-demand metrics, such as sizes, offsets and lag, from the shards. Thread-safe. `callback` runs on
   // shard 0, with null if the node is not serving.
   struct Measured {
-    broker::BrokerFacts broker;  // for broker::broker_metrics, which may take long
+    broker::BrokerFacts broker;  // input for broker::broker_metrics, which may be slow
     std::vector<MetricFamily> others;
   };
   using Tell = std::move_only_function<void(std::optional<Measured>)>;
@@ -138,13 +136,13 @@ class Node final : private replicas::Subscriber {
   NodeListeners listeners_;
   runtime::Scope background_;  // on shard 0
   std::atomic<bool> is_ready_{false};
-  // Whether the controller's listeners serve. Other brokers need the controller while this one still opens its logs:
-  // without heartbeats it would fence them all.
+  // Whether the controller listeners are serving. Other brokers need the controller while the local broker is still
+  // loading its logs; without their heartbeats, it would fence them all.
   std::atomic<bool> serves_nodes_{false};
   std::atomic<std::shared_ptr<const std::string>> obstacle_;
   bool started_ = false;
-  bool logs_are_open_ = false;      // all logs are open and recovered; otherwise a stop must not be marked as clean
-  bool are_logs_in_doubt_ = false;  // until they are compared with other replicas; likewise
+  bool logs_are_open_ = false;      // all logs are loaded and recovered; required for a clean shutdown
+  bool are_logs_in_doubt_ = false;  // not yet compared with other replicas; prevents a clean shutdown
 };
 
 }  // namespace moldau::server

@@ -41,7 +41,7 @@ class TestBroker {
     client_.watch = std::make_shared<broker::ConnectionWatch>();
   }
 
-  // Sends a frame and returns the response, both without the size prefix.
+  // Sends a request frame and returns the response frame, both without the size prefix.
   [[nodiscard]] runtime::task<Bytes> ask_frame(Bytes frame) {
     auto owner = std::make_shared<Bytes>(std::move(frame));
     const ByteView bytes = *owner;
@@ -66,7 +66,7 @@ class TestBroker {
     co_return answer;
   }
 
-  // The response may have views of the frame (records), which are valid until the next call.
+  // The response may hold views into the frame (records), which are valid until the next call.
   template <class Response, class Request>
   [[nodiscard]] runtime::task<Response> ask(Request request, int16_t version = Request::valid_versions.max) {
     protocol::Writer writer;
@@ -92,10 +92,10 @@ class TestBroker {
  private:
   broker::Broker& broker_;
   broker::ClientConnection client_;
-  Bytes answer_;  // the last one
+  Bytes answer_;  // the last response frame
 };
 
-// A test that runs between the start and the stop of a node.
+// A test body that runs between node startup and shutdown.
 using Story = std::function<runtime::task<void>(TestBroker&)>;
 
 inline runtime::task<void> tell(runtime::Environment& environment, const Story& story, metadata::LoadedConfig config,
@@ -117,7 +117,7 @@ inline void with_broker(const Story& story, int shards = 2, const std::vector<st
   bool done = false;
   world.boot(server,
              [&](runtime::Environment& environment) { return tell(environment, story, test_config(overrides), done); });
-  EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the story does not end";
+  EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000)) << "the scenario did not finish";
 }
 
 }  // namespace moldau::server

@@ -78,8 +78,8 @@ task<void> NodeListeners::reconcile() {
   const runtime::Mutex::Held turn = co_await updating_.lock();
   if (is_stopping_) co_return;
   configured_.config = effective_;
-  // Stored settings are not always valid: this node has not checked what was sent to a controller or set while it was
-  // stopped, and its file may have changed since.
+  // Dynamic configs may be invalid: this node does not validate changes sent directly to a controller or made while it
+  // was down, and its static config may have changed since.
   std::vector<std::string> problems;
   for (const auto& [name, text] : configured_.config)
     if (const auto checked = metadata::check_java_classes(name, text); !checked)
@@ -101,22 +101,22 @@ task<void> NodeListeners::reconcile() {
   watch();
 }
 
-// A listener with another protocol is a different one. The metadata may show its removal and its return as one change.
+// A protocol change counts as a new listener, since one metadata update may combine a removal and a re-addition.
 task<void> NodeListeners::remove_all_but(const std::vector<ListenerEndpoint>& wanted) {
   for (const ListenerEndpoint& listener : configured_.endpoints) {
     const auto found = std::ranges::find(wanted, listener.name, &ListenerEndpoint::name);
     if (found != wanted.end() && found->protocol == listener.protocol) continue;
     of_broker_.close(listener.name);
     set_limits();
-    // In this order, a connection that is still on its way to a shard finds no security there, and is closed.
+    // Remove the security first, so that a connection still in transit to a shard finds none and is closed.
     co_await security_.remove(listener.name);
     co_await close_sessions_(listener.name);
-    log_info("listener {} is closed: the dynamic setting `listeners` has removed it", listener.name);
+    log_info("closed listener {}: it was removed from the dynamic config `listeners`", listener.name);
   }
 }
 
 task<Done> NodeListeners::listen(const ListenerEndpoint& listener) {
-  if (security_.of(listener.name) == nullptr) co_return Done{};  // already a problem
+  if (security_.of(listener.name) == nullptr) co_return Done{};  // already reported as a problem
   const auto before = of_broker_.binding(listener.name);
   if (before && metadata::has_same_address(before->endpoint, listener)) co_return Done{};
   const auto hosts = co_await environment_.network().resolve_host(listener.host);
@@ -127,8 +127,8 @@ task<Done> NodeListeners::listen(const ListenerEndpoint& listener) {
   log_info("listener {} is listening on {}", listener.name, of_broker_.binding(listener.name)->address.to_string());
   if (!is_advertised(config_, listener))
     log_warning(
-        "listener {} is not advertised, so its clients are told of no broker: add it to listeners and "
-        "advertised.listeners in the node's file, and restart the node",
+        "listener {} is not advertised, so its clients will see no brokers: add it to listeners and "
+        "advertised.listeners in the node's config file, and restart the node",
         listener.name);
   co_return Done{};
 }
@@ -152,7 +152,7 @@ void NodeListeners::publish(std::vector<std::string> problems) {
   status_.store(std::make_shared<const ListenerStatus>(std::move(next)));
 }
 
-// Files of certificates change, and ports become free, without a change of the configuration.
+// Polls, because certificate files can change and ports can become free without a config change.
 void NodeListeners::watch() {
   warn_of_expiry();
   if (is_watching_ || (!security_.uses_certificates() && status()->problems.empty())) return;

@@ -1,8 +1,8 @@
-// NodeListeners: keeps the node's listeners as its effective configuration wants them (KIP-226): opens, moves and
-// closes them, and has their security updated.
+// NodeListeners: reconciles the node's listeners with its effective configuration (KIP-226). Opens, rebinds and closes
+// listeners, and updates their security.
 //
-// Owned by the node, on shard 0. The node starts with the listeners of its file. What fails later does not end the
-// node: it is a problem, and is tried again every 10 seconds. See docs/internals/connections.md.
+// Owned by the node; runs on shard 0. The node starts with the statically configured listeners. Later failures are not
+// fatal: they are reported as problems and retried every 10 seconds. See docs/internals/connections.md.
 #pragma once
 
 #include <atomic>
@@ -20,22 +20,22 @@
 namespace moldau::server {
 
 struct ListenerStatus {
-  metadata::NodeConfig node;                // `network.listeners` has those that are open and advertised
-  std::vector<runtime::Address> addresses;  // that these are bound to, in the same order
-  std::vector<std::shared_ptr<const tls::Context>> certificates;  // likewise; null without TLS
+  metadata::NodeConfig node;                // `network.listeners` holds the open, advertised listeners
+  std::vector<runtime::Address> addresses;  // their bound addresses, in the same order
+  std::vector<std::shared_ptr<const tls::Context>> certificates;  // same order; null without TLS
   metadata::ConfigMap config;                                     // the effective configuration
-  std::vector<std::string> problems;                              // where the listeners differ from it, a sentence each
-  bool has_secure_listener = false;  // with TLS or SASL; also if it is not open or not advertised
+  std::vector<std::string> problems;                              // one message per unapplied setting
+  bool has_secure_listener = false;  // any listener uses TLS or SASL, even if closed or not advertised
 };
 
 class NodeListeners {
  public:
-  using Done = result<void, std::string>;  // the error is a sentence that says what to do
+  using Done = result<void, std::string>;  // the error includes advice for the operator
 
   struct Sessions {
     Acceptor::Serve of_broker;
     Acceptor::Serve of_controller;
-    std::function<runtime::task<void>(std::string listener_name)> close;  // all of one listener
+    std::function<runtime::task<void>(std::string listener_name)> close;  // closes all of a listener's sessions
     std::function<void()> close_one;                                      // see Acceptor::on_excess
   };
 
@@ -43,20 +43,20 @@ class NodeListeners {
   NodeListeners(runtime::Environment& environment, const metadata::LoadedConfig& config, NodeSecurity& security,
                 MetricRegistry& metrics, Sessions sessions);
 
-  // Binds the listeners of the file, whose security must be loaded.
+  // Binds the statically configured listeners. Their security must already be loaded.
   [[nodiscard]] Done open();
-  // Whether the node accepts a change of its configuration to `effective`.
+  // Validates a proposed effective configuration.
   [[nodiscard]] runtime::task<Done> check(metadata::EffectiveConfig effective) const;
-  // Sets the connection limits at once. Returns when the listeners are updated, which needs their files.
+  // Applies the connection limits immediately. Returns once the listeners are updated, which may require file I/O.
   [[nodiscard]] runtime::task<void> update(metadata::EffectiveConfig effective, quotas::ClientQuotas quotas);
-  // Returns once the updates that have begun are done.
+  // Waits for the updates that have already started.
   [[nodiscard]] runtime::task<void> settle();
-  // No further update begins. join() waits for the one that may be under way.
+  // Prevents further updates. join() waits for any update in progress.
   void stop_updates() { is_stopping_ = true; }
   [[nodiscard]] runtime::task<void> join();
   void close();
 
-  // From any thread.
+  // Thread-safe.
   [[nodiscard]] std::shared_ptr<const ListenerStatus> status() const { return status_.load(); }
 
  private:
@@ -75,9 +75,9 @@ class NodeListeners {
   Gauge& problem_count_;
   Acceptor of_broker_;
   Acceptor of_controller_;
-  metadata::EffectiveConfig effective_;  // the newest
+  metadata::EffectiveConfig effective_;  // the latest configuration
   quotas::ClientQuotas quotas_;
-  metadata::ConfiguredListeners configured_;  // by the last update; not all of them may be open
+  metadata::ConfiguredListeners configured_;  // as of the last update; some may not be open
   std::atomic<std::shared_ptr<const ListenerStatus>> status_{std::make_shared<const ListenerStatus>()};
   runtime::Mutex updating_;
   runtime::PeriodicWork watch_;

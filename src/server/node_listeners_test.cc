@@ -1,4 +1,4 @@
-// Listeners that change while their node runs (KIP-226).
+// Tests for dynamic listener reconfiguration (KIP-226).
 #include <gmock/gmock.h>
 
 #include "client/connection.h"
@@ -40,7 +40,7 @@ class ListenerClient {
 
   explicit ListenerClient(runtime::Environment& environment) : environment_(environment) {}
 
-  // Null if that fails.
+  // Returns null on failure.
   task<Connection> open(runtime::Address address, client::Security security = {}) {
     client::ConnectionOptions options;
     options.security = std::make_shared<const client::Security>(std::move(security));
@@ -64,7 +64,7 @@ class ListenerClient {
     return is_served(port, std::move(security));
   }
 
-  // Changes settings of broker 1. Returns the error message, or nothing.
+  // Alters broker 1's configs. Returns the error message, or an empty string.
   task<std::string> alter(SettingChanges changes, bool at_controller = false) {
     protocol::IncrementalAlterConfigsRequest request;
     auto& resource = request.resources.emplace_back();
@@ -114,7 +114,7 @@ void run_listener_client(TestCluster& cluster, const ListenerStory& story) {
   cluster.run_client([&](client::Cluster& connected) { return tell_listener_story(connected.environment(), story); });
 }
 
-// Tells the story on the machine of a node that is broker and controller.
+// Runs the scenario on the machine of a combined-mode node.
 void run_beside_node(const ListenerStory& story) {
   with_broker([&](TestBroker& broker) { return tell_listener_story(broker.broker().replicas.environment, story); });
 }
@@ -127,7 +127,7 @@ void restart_broker(TestCluster& cluster) {
   ASSERT_TRUE(cluster.run_until_ready());
 }
 
-TEST(NodeListeners, a_listener_is_added_moved_and_removed_and_outlives_a_restart) {
+TEST(NodeListeners, listener_can_be_added_rebound_and_removed_and_survives_restart) {
   TestCluster cluster(1);
   ASSERT_TRUE(cluster.run_until_ready());
   run_listener_client(cluster, [](ListenerClient& client) -> task<void> {
@@ -137,7 +137,7 @@ TEST(NodeListeners, a_listener_is_added_moved_and_removed_and_outlives_a_restart
     EXPECT_EQ(co_await client.alter(with_outer(9095)), "");
     EXPECT_FALSE(co_await client.is_served(9094));
     EXPECT_TRUE(co_await client.is_served(9095));
-    EXPECT_TRUE(co_await client.is_served(connection)) << "a move keeps the connections";
+    EXPECT_TRUE(co_await client.is_served(connection)) << "rebinding keeps existing connections";
   });
   restart_broker(cluster);
   run_listener_client(cluster, [](ListenerClient& client) -> task<void> {
@@ -154,7 +154,7 @@ TEST(NodeListeners, a_listener_is_added_moved_and_removed_and_outlives_a_restart
   EXPECT_THAT(cluster.problems(1), IsEmpty());
 }
 
-TEST(NodeListeners, a_change_that_breaks_a_rule_is_rejected) {
+TEST(NodeListeners, invalid_change_is_rejected) {
   run_beside_node([](ListenerClient& client) -> task<void> {
     EXPECT_EQ(co_await client.alter(with_outer(9094, "PLAINTEXT", combined_listeners)), "");
     SettingChanges with_fixed_setting = with_outer(9095, "PLAINTEXT", combined_listeners);
@@ -162,26 +162,26 @@ TEST(NodeListeners, a_change_that_breaks_a_rule_is_rejected) {
     std::string many = combined_listeners;
     for (int i = 0; i < 65; ++i) many += fmt::format(",L{}://:{}", i, 10'000 + i);
     const std::vector<std::pair<SettingChanges, std::string>> cases{
-        {{{"listeners", combined_listeners + ",OTHER://10.0.0.1:9095"}}, "OTHER has no protocol"},
+        {{{"listeners", combined_listeners + ",OTHER://10.0.0.1:9095"}}, "OTHER has no security protocol"},
         {{{"listeners", "CONTROLLER://10.0.0.1:9093,OUTER://10.0.0.1:9094"}}, "inter.broker.listener.name"},
-        {{{"listeners", inner_listener}}, "CONTROLLER is not among listeners"},
+        {{{"listeners", inner_listener}}, "CONTROLLER is not in listeners"},
         {{{"listeners", many}}, "at most 64"},
         {with_outer(9092, "PLAINTEXT", combined_listeners), "share port 9092"},
         {with_outer(9094, "SSL", combined_listeners),
          "Security protocol cannot be updated for existing listener OUTER"},
         {{{protocol_map_key, "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL,OUTER:PLAINTEXT"}}, "existing listener CONTROLLER"},
         {with_outer(9094, "PLAINTEXT", "PLAINTEXT://10.0.0.1:9099,CONTROLLER://10.0.0.1:9093"),
-         "PLAINTEXT is advertised at its present address"},
+         "PLAINTEXT is advertised at its current address"},
         {with_fixed_setting, "Configs cannot be updated dynamically for existing listener OUTER"},
         {{{"listeners", combined_listeners + ",SSL://10.0.0.1:9095"},
           {protocol_map_key, "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL"}},
-         "a listener with TLS needs a certificate"}};
+         "a TLS listener needs a certificate"}};
     for (const auto& [changes, problem] : cases) EXPECT_THAT(co_await client.alter(changes), HasSubstr(problem));
     EXPECT_TRUE(co_await client.is_served(9094));
   });
 }
 
-TEST(NodeListeners, logins_of_clients_change_for_new_connections) {
+TEST(NodeListeners, client_credential_changes_apply_to_new_connections) {
   run_beside_node([](ListenerClient& client) -> task<void> {
     const std::string users = "listener.name.outer.plain.sasl.jaas.config";
     SettingChanges changes = with_outer(9094, "SASL_PLAINTEXT", combined_listeners);
@@ -199,7 +199,7 @@ TEST(NodeListeners, logins_of_clients_change_for_new_connections) {
   });
 }
 
-TEST(NodeListeners, logins_of_nodes_do_not_change) {
+TEST(NodeListeners, inter_node_credentials_cannot_change) {
   const std::string users = "listener.name.plaintext.plain.sasl.jaas.config";
   const std::vector<std::string> overrides{
       protocol_map_key + "=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
@@ -215,8 +215,8 @@ TEST(NodeListeners, logins_of_nodes_do_not_change) {
       2, overrides);
 }
 
-// A controller cannot check what it is sent for a broker.
-TEST(NodeListeners, stored_settings_that_cannot_work_are_a_problem_and_leave_no_listener_unprotected) {
+// A controller cannot validate broker configs that are sent directly to it.
+TEST(NodeListeners, invalid_dynamic_configs_are_reported_and_leave_no_listener_unprotected) {
   TestCluster cluster(1, 1,
                       fmt::format("listeners={0},OUTER://10.0.0.1:9094\nadvertised.listeners={0}\n{1}={2}\n",
                                   inner_listener, protocol_map_key, *with_outer(9094).back().second));
@@ -229,7 +229,7 @@ TEST(NodeListeners, stored_settings_that_cannot_work_are_a_problem_and_leave_no_
   });
   restart_broker(cluster);
   run_listener_client(cluster, [](ListenerClient& client) -> task<void> {
-    EXPECT_FALSE(co_await client.is_served(9094)) << "it is open in the file";
+    EXPECT_FALSE(co_await client.is_served(9094)) << "the static config has it as plaintext";
   });
   EXPECT_THAT(cluster.problems(1), ElementsAre(HasSubstr("listener OUTER is not open: ssl.keystore.location")));
   run_listener_client(cluster, [](ListenerClient& client) -> task<void> {
@@ -246,23 +246,23 @@ TEST(NodeListeners, stored_settings_that_cannot_work_are_a_problem_and_leave_no_
   EXPECT_THAT(cluster.problems(1), IsEmpty());
 }
 
-TEST(NodeListeners, a_port_that_is_in_use_is_tried_until_it_is_free) {
+TEST(NodeListeners, port_in_use_is_retried_until_free) {
   run_beside_node([](ListenerClient& client) -> task<void> {
     const auto refuse = [](std::unique_ptr<runtime::Connection> connection) { connection->close(); };
     EXPECT_EQ(co_await client.alter(with_outer(9094, "PLAINTEXT", combined_listeners)), "");
     auto other = *client.environment().network().listen({"10.0.0.1", 9095}, refuse);
     EXPECT_EQ(co_await client.alter(with_outer(9095, "PLAINTEXT", combined_listeners)), "");
-    EXPECT_TRUE(co_await client.is_served(9094)) << "it stays where it was";
+    EXPECT_TRUE(co_await client.is_served(9094)) << "the listener keeps its previous address";
     other.reset();
     co_await runtime::sleep_ms(11'000);
     EXPECT_FALSE(co_await client.is_served(9094));
     EXPECT_TRUE(co_await client.is_served(9095));
     EXPECT_THAT(co_await client.alter(with_outer(9095, "PLAINTEXT", inner_listener + ",CONTROLLER://10.0.0.1:9099")),
-                HasSubstr("the controller's listener CONTROLLER can move only in the node's file"));
+                HasSubstr("controller listener CONTROLLER can be changed only in the static config file"));
   });
 }
 
-TEST(NodeListeners, an_added_listener_follows_the_file_of_its_certificate) {
+TEST(NodeListeners, added_listener_reloads_certificate_file) {
   const auto first = tls::make_certificate({.name = {{"CN", "first"}}, .alternative_names = "IP:10.0.0.1"});
   const auto second = tls::make_certificate({.name = {{"CN", "second"}}, .alternative_names = "IP:10.0.0.1"});
   run_beside_node([&](ListenerClient& client) -> task<void> {

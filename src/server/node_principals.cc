@@ -17,7 +17,7 @@ namespace moldau::server {
 using runtime::task;
 using security::Principal;
 
-// By the certificate, if the listener asks for one.
+// The principal from the node's certificate, if the listener requests client certificates.
 static task<std::optional<Principal>> principal_by_tls(runtime::Environment& environment,
                                                        const metadata::ConfigMap& config,
                                                        std::string_view listener_name) {

@@ -1,4 +1,4 @@
-// Under which names the nodes of a cluster know each other.
+// Determines the principals with which the cluster's nodes authenticate to each other.
 #pragma once
 
 #include <vector>
@@ -9,8 +9,9 @@
 
 namespace moldau::server {
 
-// As which this node connects to brokers and controllers; the others are set up like it. Lacks those that only the
-// other side can tell: of a token or of Kerberos. Expects settings that NodeSecurity has loaded.
+// The principals with which this node connects to brokers and controllers; other nodes are assumed to be configured the
+// same way. Omits token and Kerberos principals, which only the server can determine. NodeSecurity must already have
+// loaded the config.
 [[nodiscard]] runtime::task<std::vector<security::Principal>> node_principals(runtime::Environment& environment,
                                                                               const metadata::NetworkConfig& network,
                                                                               const metadata::ConfigMap& config);

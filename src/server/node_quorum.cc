@@ -27,7 +27,7 @@ static constexpr int64_t find_warning_ms = 10'000;
 static constexpr int64_t wait_step_us = 200'000;
 static constexpr int8_t controllers_endpoint = 2;  // EndpointType in DescribeCluster (KIP-919)
 
-// The controllers of other nodes, as far as the configuration names them.
+// The other controllers listed in the configuration.
 static std::vector<raft::Server> controllers_of(const metadata::NodeConfig& config) {
   std::vector<raft::Server> servers;
   for (const metadata::QuorumVoter& voter : config.quorum.voters)
@@ -50,7 +50,7 @@ int64_t NodeQuorum::registration_deadline_us() const {
          int64_t{config_.node.quorum.initial_broker_registration_timeout_ms} * 1000;
 }
 
-// --- finding the cluster ---
+// --- cluster discovery ---
 
 namespace {
 
@@ -75,13 +75,13 @@ task<Found> ask_for_cluster(runtime::Environment& environment, const raft::Serve
     if (!reply) {
       found.problem = reply.error().message;
     } else if (reply->message.error_code == protocol::ErrorCode::mismatched_endpoint_type) {
-      found.problem = fmt::format("{}:{} is the listener of a broker, not of a controller", server.host, server.port);
+      found.problem = fmt::format("{}:{} is a broker listener, not a controller listener", server.host, server.port);
       found.may_pass = false;
     } else if (reply->message.error_code != protocol::ErrorCode::none && reply->message.cluster_id.empty()) {
       found.problem = std::string(protocol::error_message(reply->message.error_code));
     } else if (reply->message.cluster_id.empty() && server.id >= 0 && reply->message.controller_id != server.id &&
                !MOLDAU_MUTANT("any-unformatted-node-counts-as-the-voter")) {
-      // An unformatted node names itself. With outdated addresses, that may even be the one that asks.
+      // An unformatted node reports its own ID. With stale addresses, this node may even have reached itself.
       found.problem = fmt::format("{}:{} is node {}", server.host, server.port, reply->message.controller_id);
     } else {
       found.cluster_id = reply->message.cluster_id;
@@ -111,10 +111,10 @@ task<result<std::string, std::string>> NodeQuorum::find_cluster() {
     }
     if (shard.now_us() >= deadline_us || replicas_.is_stopping)
       co_return fail(
-          fmt::format("no controller answers at {}: {}. Check that the controllers run, and that "
+          fmt::format("no controller is responding at {}: {}. Check that the controllers are running, and that "
                       "controller.quorum.bootstrap.servers has their addresses{}",
                       names_of(servers), problem,
-                      config_.node.is_controller ? ". To begin a new cluster with several controllers, name them in "
+                      config_.node.is_controller ? ". To create a new cluster with several controllers, list them in "
                                                    "controller.quorum.voters=ID@HOST:PORT,... instead"
                                                  : ""));
     if (shard.now_us() >= next_warning_us) {
@@ -125,7 +125,7 @@ task<result<std::string, std::string>> NodeQuorum::find_cluster() {
   }
 }
 
-// An id that followed from the configuration would be that of every installation with these names.
+// The ID is not derived from the configuration, because all installations with the same host names would then share it.
 task<result<std::string, std::string>> NodeQuorum::agree_on_cluster_id() {
   const std::vector<raft::Server> others = controllers_of(config_.node);
   const bool is_first =
@@ -140,14 +140,14 @@ task<result<std::string, std::string>> NodeQuorum::agree_on_cluster_id() {
     }
     if (silent.empty() && is_first) co_return std::string();
     set_problem(silent.empty() ? ""
-                               : fmt::format("the first start of a cluster needs all voters, and {} did not respond",
+                               : fmt::format("the first startup of a cluster needs all voters, and {} did not respond",
                                              names_of(silent)));
     co_await runtime::sleep_ms(agree_retry_ms);
   }
-  co_return fail(std::string("the node was asked to stop"));
+  co_return fail(std::string("startup was interrupted by a shutdown request"));
 }
 
-// --- reading ---
+// --- loading ---
 
 storage::LogOptions NodeQuorum::log_options() const {
   const replicas::LogDir& directory = replicas_.directories->metadata_directory();
@@ -202,8 +202,7 @@ task<Done> NodeQuorum::read_here(std::string cluster_id) {
     if (quorum_ == nullptr || quorum_->is_only_voter()) return;
     replicas_.first_shard().shard.post([this, what] {
       end_node_(fmt::format(
-          "its metadata log is damaged: {}. Start it again, and it replicates the log from the other controllers",
-          what));
+          "the metadata log is corrupt: {}. Restart the node to replicate the log from the other controllers", what));
     });
   };
   if (config_.node.is_controller) MOLDAU_CO_CHECK(co_await open_controller(cluster_id));
@@ -236,11 +235,11 @@ task<bool> NodeQuorum::have_others_a_leader(std::string cluster_id) {
   co_return has_leader;
 }
 
-// Without a leader elsewhere, this copy may be the best that there is.
+// Waits for a leader among the other controllers first; without one, the local log may be the best remaining copy.
 task<Done> NodeQuorum::set_damaged_log_aside(std::string cluster_id, std::string damage) {
   const std::string waiting = fmt::format(
-      "this node's metadata log is damaged. It is replicated again once the other controllers have a leader: start "
-      "them. Only if they are lost: {}",
+      "this node's metadata log is corrupt. It will be replicated again once the other controllers have a leader: "
+      "start them. Only if they are permanently lost: {}",
       damage);
   log_error("{}", waiting);
   set_problem(waiting);
@@ -256,7 +255,7 @@ task<Done> NodeQuorum::set_damaged_log_aside(std::string cluster_id, std::string
   const auto renamed = co_await environment_.files().rename(log_options().directory, stray);
   if (!renamed && renamed.error().error_number != ENOENT) co_return fail(renamed.error().message());
   if (renamed)
-    log_warning("renamed the damaged metadata log to {}, which may be deleted; fetching it from offset 0", stray);
+    log_warning("renamed the corrupt metadata log to {}, which can be deleted; fetching the log from offset 0", stray);
   co_return Done{};
 }
 
@@ -269,7 +268,7 @@ void NodeQuorum::look_for_problem() {
                           write_ms / 1000);
   else if (replica_ != nullptr && !replica_->problem().empty() && (controller_ == nullptr || !controller_->is_active()))
     problem = "this node cannot fetch the cluster's metadata: " + replica_->problem();
-  // Elections come and go.
+  // Report only persistent problems, since elections cause transient ones.
   const int64_t now_ms = runtime::Shard::current().now_ms();
   if (problem.empty() || !problem_since_ms_) problem_since_ms_ = problem.empty() ? std::nullopt : std::optional(now_ms);
   if (problem_since_ms_ && now_ms - *problem_since_ms_ < config_.node.quorum.fetch_timeout_ms) problem.clear();
@@ -289,7 +288,7 @@ task<Done> NodeQuorum::open_controller(const std::string& cluster_id) {
     MOLDAU_CO_TRY(bootstrap, co_await read_bootstrap_records(environment_.files(), directory.path()));
   }
   if (quorum_->is_only_voter()) {
-    // Nobody else can have committed more, or less.
+    // With a sole voter, the whole local log is committed.
     MOLDAU_CO_CHECK(state_->commit(state_->history().end()));
     MOLDAU_CO_CHECK(check_only_log());
     const metadata::FeatureLevels& of_log = state_->image()->features;
@@ -314,18 +313,19 @@ task<Done> NodeQuorum::open_controller(const std::string& cluster_id) {
   co_return Done{};
 }
 
-// A log begins with the features. One without them is empty, and a new log would make every partition a stray.
+// A metadata log starts with feature records, so a log without them is empty. Starting a new log would turn every
+// existing partition into a stray.
 Done NodeQuorum::check_only_log() const {
   const std::string partition = replicas_.directories->any_partition_found();
   if (!state_->image()->features.empty() || partition.empty()) return {};
   return fail(
-      fmt::format("the metadata log in {} is empty, but there is a partition, {}. Restore the metadata log from a "
-                  "backup, or move the partitions away to begin anew",
+      fmt::format("the metadata log in {} is empty, but partition {} exists. Restore the metadata log from a backup, "
+                  "or move the partitions aside to start a new cluster",
                   log_options().directory, partition));
 }
 
 std::optional<raft::Server> NodeQuorum::leader() const {
-  // Static voters are unknown to a controller that is none of them; the one that answers its fetches leads.
+  // A controller outside a static quorum does not know the voters, so use the leader discovered by fetching.
   const bool knows_voters = voter_ != nullptr && !quorum_->voters().empty();
   return knows_voters ? voter_->leader() : replica_->leader();
 }
@@ -357,9 +357,9 @@ void NodeQuorum::open_replica(const std::string& cluster_id) {
   channel_.connect(*remote_);
 }
 
-// --- the run ---
+// --- running ---
 
-// Waits until `wait(until_us)` is true, unless the node is asked to stop.
+// Polls `wait(until_us)` until it returns true. Returns false at the deadline or on shutdown.
 task<bool> NodeQuorum::wait_in_steps(std::function<task<bool>(int64_t)> wait, int64_t deadline_us) {
   const runtime::Shard& shard = runtime::Shard::current();
   while (!replicas_.is_stopping && shard.now_us() < deadline_us)
@@ -388,7 +388,8 @@ task<Done> NodeQuorum::begin_here() {
     look_for_problem();
     return runtime::ready();
   });
-  // At once too: this node may be elected because a broker has just died, and must have reached it before.
+  // Also connect immediately: this node may be elected after a broker crashes, and can detect the crash only if it had
+  // reached that broker before.
   if (controller_ != nullptr) controller_->watch_brokers_of(*state_->image());
   if (controller_ != nullptr)
     work_->every(broker_watch_interval_ms, [this] {
@@ -398,12 +399,12 @@ task<Done> NodeQuorum::begin_here() {
   co_return Done{};
 }
 
-// `moldau storage take-over` has left a mark.
+// Acts on the marker file left by `moldau storage take-over`.
 task<Done> NodeQuorum::take_over_if_asked() {
   if (!co_await state_->log().has_mark(raft::sole_voter_file_name)) co_return Done{};
   if (quorum_->kraft_version() == 0)
     co_return fail(
-        fmt::format("this node was asked to take over the metadata quorum, but the voters stand in "
+        fmt::format("this node was asked to take over the metadata quorum, but the voter set is fixed by "
                     "controller.quorum.voters. Remove {}/{}, and start the lost controllers with empty disks",
                     log_options().directory, raft::sole_voter_file_name));
   if (!quorum_->is_only_voter()) {
@@ -417,15 +418,17 @@ task<Done> NodeQuorum::take_over_if_asked() {
         alive.push_back(server);
     if (2 * (alive.size() + 1) > quorum_->voters().size())
       co_return fail(
-          fmt::format("this node was asked to take over the metadata quorum, but a majority of its voters runs: {} "
-                      "answer. If they are to stay, run moldau storage take-over --cancel; otherwise stop them first",
+          fmt::format("this node was asked to take over the metadata quorum, but a majority of the voters is running: "
+                      "{} responded. To keep them, run moldau storage take-over --cancel; otherwise stop them first",
                       names_of(alive)));
     const Offset end = state_->history().end();
     const Bytes voters = quorum_->take_over(runtime::Shard::current().now_ms(), environment_.wall_clock_ms());
     const auto appended = co_await state_->append(voters, quorum_->epoch(), true);
     if (!appended) co_return fail(appended.error().message);
     log_warning(
-        "this node takes over the metadata quorum, as asked. What other controllers had behind offset {} is lost", end);
+        "this node is taking over the metadata quorum, as requested. Any records that other controllers had after "
+        "offset {} are lost",
+        end);
   }
   co_return co_await state_->log().remove_mark(raft::sole_voter_file_name);
 }
@@ -441,11 +444,9 @@ task<Done> NodeQuorum::catch_up() {
       },
       deadline_us);
   if (is_caught_up) co_return Done{};
-  if (replicas_.is_stopping) co_return fail(std::string("the node was asked to stop"));
-  co_return fail(
-      fmt::format("the controllers at {} have no active controller that this node can fetch the metadata "
-                  "from",
-                  names_of(controllers_of(config_.node))));
+  if (replicas_.is_stopping) co_return fail(std::string("startup was interrupted by a shutdown request"));
+  co_return fail(fmt::format("cannot fetch the cluster metadata: no active controller found at {}",
+                             names_of(controllers_of(config_.node))));
 }
 
 task<metadata::MetadataImagePtr> NodeQuorum::image() {

@@ -1,7 +1,7 @@
-// NodeQuorum: this node's part in the metadata quorum. A controller is one of its voters, perhaps the only one; a
-// broker observes the controllers of others. Connects the ControllerChannel.
+// NodeQuorum: this node's metadata quorum components. A controller is a voter, possibly the only one; a broker is an
+// observer. Also connects the ControllerChannel.
 //
-// Owned by the node and called on shard 0. The parts live on the quorum's shard.
+// Owned by the node and called on shard 0. The components run on the quorum shard.
 #pragma once
 
 #include <atomic>
@@ -22,7 +22,7 @@ namespace moldau::server {
 
 class NodeQuorum {
  public:
-  // `end_node` is called with the reason, a sentence, if the node cannot continue.
+  // `on_fatal` is called with an error message if the node cannot continue.
   NodeQuorum(runtime::Environment& environment, const metadata::LoadedConfig& config, replicas::Replicas& replicas,
              quorum::ControllerChannel& channel, client::SecurityPtr to_controllers,
              std::function<void(const std::string&)> end_node)
@@ -33,31 +33,33 @@ class NodeQuorum {
         to_controllers_(std::move(to_controllers)),
         end_node_(std::move(end_node)) {}
 
-  // Asks the controllers for the id of their cluster; for a node that is only a broker. Waits for them up to
-  // initial.broker.registration.timeout.ms. The error is a sentence that says what to do, as in the next two.
+  // Queries the controllers for the cluster ID, for a node that joins an existing quorum. Waits up to
+  // initial.broker.registration.timeout.ms. Here and in the next two functions, the error includes advice for the
+  // operator.
   [[nodiscard]] runtime::task<result<std::string, std::string>> find_cluster();
-  // For a static voter whose disk is empty: the cluster id that another one has. If all others respond that they have
-  // none, the voter with the lowest node id gets an empty string, and chooses one. Waits until then.
+  // For a static voter with an empty disk: waits for another voter to report a cluster ID. If all others respond
+  // without one, the voter with the lowest node ID gets an empty string and generates the ID.
   [[nodiscard]] runtime::task<result<std::string, std::string>> agree_on_cluster_id();
 
-  // Reads the metadata log and its newest snapshot. Writes nothing, unless these are damaged and the other controllers
-  // have a leader: then they are set aside, to be replicated again.
+  // Reads the metadata log and its latest snapshot. Writes nothing, unless they are corrupt and the other controllers
+  // have a leader; in that case they are moved aside and replicated again.
   [[nodiscard]] runtime::task<result<void, std::string>> read(std::string cluster_id);
-  // An only voter leads the next epoch. Others take part in the elections, or observe them, and follow the leader.
-  // Returns once this node has all that is committed.
+  // A sole voter becomes the leader of the next epoch. Any other node participates in elections or observes, and
+  // follows the leader. Returns once this node has all committed records.
   [[nodiscard]] runtime::task<result<void, std::string>> begin();
 
-  // What keeps this node from taking its part, and what to do about it; empty if nothing does. From any thread.
+  // The problem that prevents this node from participating in the quorum, with advice; empty if none. Thread-safe.
   [[nodiscard]] std::string problem() const { return *problem_.load(); }
 
-  // The newest committed metadata.
+  // The latest committed metadata image.
   [[nodiscard]] runtime::task<metadata::MetadataImagePtr> image();
-  // Returns once the image contains the record at `offset`. False: not within the time of a registration.
+  // Waits until the image contains the record at `offset`. Returns false on shutdown or after
+  // initial.broker.registration.timeout.ms.
   [[nodiscard]] runtime::task<bool> reached(Offset offset);
-  // From now on every shard gets each new image; the current one first.
+  // Publishes the current image, and every later one, to all shards.
   [[nodiscard]] runtime::task<void> publish_to_shards();
-  // One voter of several takes no part in elections any more, and a leader hands over. To be called before the
-  // controller's listener closes: the others could not follow this node.
+  // In a multi-voter quorum, stops participating in elections and, if leader, resigns. Call before closing the
+  // controller listener, after which the others could not fetch from this node.
   [[nodiscard]] runtime::task<void> hand_over();
   [[nodiscard]] runtime::task<void> stop();
 
@@ -90,12 +92,12 @@ class NodeQuorum {
   std::function<void(const std::string&)> end_node_;
   std::atomic<std::shared_ptr<const std::string>> problem_{std::make_shared<const std::string>()};
 
-  // All on the quorum's shard.
+  // These are used only on the quorum shard.
   std::unique_ptr<quorum::MetadataState> state_;
-  std::unique_ptr<raft::Quorum> quorum_;  // this and the next two: of a controller
+  std::unique_ptr<raft::Quorum> quorum_;  // this and the next two are set only on controllers
   std::unique_ptr<quorum::ActiveController> controller_;
   std::unique_ptr<quorum::Voter> voter_;
-  std::unique_ptr<quorum::MetadataReplica> replica_;  // this and the next: of a node that is not the only voter
+  std::unique_ptr<quorum::MetadataReplica> replica_;  // this and the next are null on a standalone node
   std::unique_ptr<quorum::RemoteController> remote_;
   std::unique_ptr<runtime::PeriodicWork> work_;
   std::optional<int64_t> problem_since_ms_;

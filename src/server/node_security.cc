@@ -61,15 +61,15 @@ std::vector<ListenerEndpoint> NodeSecurity::with_controllers(std::vector<Listene
 
 // --- loading ---
 
-// How this node logs in at a listener of other nodes.
+// The credentials with which this node authenticates to a listener on other nodes.
 static result<client::Credentials, std::string> credentials_for(const metadata::ConfigMap& config,
                                                                 std::string_view listener_name,
                                                                 std::string_view mechanism_key) {
   const std::string mechanism = metadata::node_text(config, mechanism_key);
-  MOLDAU_TRY(
-      const sasl::LoginModule login,
-      security::read_login(config, listener_name, mechanism,
-                           fmt::format("so this node could not log in at others ({}={})", mechanism_key, mechanism)));
+  MOLDAU_TRY(const sasl::LoginModule login,
+             security::read_login(
+                 config, listener_name, mechanism,
+                 fmt::format("so this node cannot authenticate to other nodes ({}={})", mechanism_key, mechanism)));
   auto credentials =
       client::make_credentials(mechanism, login, security::sasl_settings(config, listener_name, mechanism));
   if (!credentials) return fail(fmt::format("listener {}: {}", listener_name, credentials.error()));
@@ -85,7 +85,7 @@ Done NodeSecurity::load_credentials(Peers& peers, const metadata::ConfigMap& fil
   return {};
 }
 
-// Rebuilds a listener's security, but keeps the certificates that it has.
+// Rebuilds a listener's security, keeping its current certificates.
 task<Done> NodeSecurity::set_listener(ListenerEndpoint listener, const metadata::EffectiveConfig& config) {
   MOLDAU_CO_TRY(ListenerSecurity made, make_authentication(environment_, config, listener, cluster_id_));
   if (const ListenerSecurityPtr existing = of(listener.name)) {
@@ -126,13 +126,13 @@ task<Done> NodeSecurity::load(const metadata::ConfigMap& file) {
   for (const ListenerEndpoint& listener : network_.advertised_listeners)
     if (const auto context = of(listener.name)->tls; context != nullptr && !context->names(listener.host))
       log_warning(
-          "clients will refuse the certificate of listener {}: it does not name {}, which advertised.listeners tells "
-          "them to use",
+          "clients will reject the certificate of listener {}: it is not valid for {}, the host in "
+          "advertised.listeners",
           listener.name, listener.host);
   co_return Done{};
 }
 
-// --- changes ---
+// --- reconfiguration ---
 
 Done NodeSecurity::check_authentication_of_nodes(const metadata::ConfigMap& config,
                                                  std::string_view listener_name) const {
@@ -144,10 +144,10 @@ Done NodeSecurity::check_authentication_of_nodes(const metadata::ConfigMap& conf
       return before != nullptr && *before == setting.second;
     });
     if (!changed.empty())
-      return fail(fmt::format(
-          "{} cannot change at run time, because nodes authenticate at listener {}: set it in the node's file, and "
-          "restart the node",
-          changed.begin()->first, listener_name));
+      return fail(
+          fmt::format("{} cannot change at run time, because nodes authenticate to each other on listener {}: set it "
+                      "in the node's config file, and restart the node",
+                      changed.begin()->first, listener_name));
   }
   return {};
 }
@@ -168,7 +168,7 @@ task<Done> NodeSecurity::check(std::vector<ListenerEndpoint> listeners, metadata
   co_return Done{};
 }
 
-// A load that has failed is repeated, because a certificate may become valid. `purpose` is for messages.
+// A failed load is retried, because a certificate may become valid. `purpose` is used in messages.
 task<Done> NodeSecurity::reload_certificates(tls::Context& context, tls::Settings settings, std::string listener_name,
                                              std::string_view purpose) {
   if (co_await context.is_current(environment_.files(), settings)) co_return Done{};
@@ -198,7 +198,7 @@ task<std::vector<std::string>> NodeSecurity::update(std::vector<ListenerEndpoint
       failures.push_back(fmt::format("listener {} {}: {}", listener.name,
                                      existing == nullptr ? "is not open" : "keeps its old settings", done.error()));
     else if (existing != nullptr)
-      log_info("listener {} authenticates new connections with its changed settings", listener.name);
+      log_info("listener {} now authenticates new connections with the updated settings", listener.name);
   }
   for (const Peers* peers : {&to_brokers_, &to_controllers_}) {
     if (!uses_tls(peers->protocol)) continue;
@@ -224,15 +224,15 @@ std::vector<std::string> NodeSecurity::problems(int64_t now_ms) const {
   for (const auto& [name, listener] : *listeners) {
     const auto expires_s = listener->tls == nullptr ? std::nullopt : listener->tls->expires_s();
     if (!expires_s || *expires_s * 1000 - now_ms > warned_ms) continue;
-    all.push_back(fmt::format("the certificate of listener {} {} on {:%Y-%m-%d}: replace the file of its key store",
-                              name, *expires_s * 1000 < now_ms ? "expired" : "expires", fmt::gmtime(*expires_s)));
+    all.push_back(fmt::format("the certificate of listener {} {} on {:%Y-%m-%d}: replace its keystore file", name,
+                              *expires_s * 1000 < now_ms ? "expired" : "expires", fmt::gmtime(*expires_s)));
   }
   return all;
 }
 
 MetricFamily NodeSecurity::describe() const {
   MetricFamily family{.name = "moldau_certificate_expiry_seconds",
-                      .help = "When a listener's certificate expires, in seconds since 1970.",
+                      .help = "Expiry time of a listener's certificate, in seconds since the Unix epoch.",
                       .kind = MetricKind::gauge,
                       .samples = {}};
   const auto listeners = listeners_.load();

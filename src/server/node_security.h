@@ -1,8 +1,8 @@
-// NodeSecurity: how each listener protects its connections, and how this node connects to others.
+// NodeSecurity: the security of each listener and of this node's outbound connections.
 //
-// Owned by the node. Made before anything else, loaded and updated on shard 0 by one task at a time, and read on every
-// shard. The certificates, and how clients authenticate, may change while the node runs. How nodes authenticate at each
-// other may not: they need that to read the metadata.
+// Owned by the node and created first. Loaded and updated on shard 0 by one task at a time, and read on every shard.
+// Certificates and client authentication can change at run time. Inter-node authentication cannot, because nodes need
+// it to fetch the metadata that holds dynamic configs.
 #pragma once
 
 #include <atomic>
@@ -21,37 +21,37 @@ namespace moldau::server {
 
 class NodeSecurity {
  public:
-  using Done = result<void, std::string>;  // the error is a sentence that names the key, and says what to do
+  using Done = result<void, std::string>;  // the error names the config key and includes advice
 
-  // `network` must outlive this. `cluster_id` is asked when clients log in.
+  // `network` must outlive this object. `cluster_id` is called during client authentication.
   NodeSecurity(runtime::Environment& environment, const metadata::NetworkConfig& network,
                std::function<std::string()> cluster_id);
 
-  // Reads all certificates and keys for the configuration of the node's file.
+  // Loads all certificates and keys for the static configuration.
   [[nodiscard]] runtime::task<Done> load(const metadata::ConfigMap& file);
-  // Whether update() would succeed. `listeners`: those for clients.
+  // Checks whether update() would succeed. `listeners` are the broker listeners.
   [[nodiscard]] runtime::task<Done> check(std::vector<metadata::ListenerEndpoint> listeners,
                                           metadata::EffectiveConfig config) const;
-  // Adds the listeners that are new, and loads what has changed in the configuration or in a file. Returns what failed,
-  // a sentence each: an existing listener then stays as it was, and a new one is not added.
+  // Adds new listeners, and reloads changed configs and files. Returns one message per failure; on failure, an existing
+  // listener is left unchanged and a new one is not added.
   [[nodiscard]] runtime::task<std::vector<std::string>> update(std::vector<metadata::ListenerEndpoint> listeners,
                                                                metadata::EffectiveConfig config);
   [[nodiscard]] runtime::task<void> remove(std::string listener_name);
   [[nodiscard]] runtime::task<void> stop();
 
-  // These from any thread.
-  [[nodiscard]] ListenerSecurityPtr of(std::string_view listener_name) const;  // null: there is no such listener
+  // The following functions are thread-safe.
+  [[nodiscard]] ListenerSecurityPtr of(std::string_view listener_name) const;  // null if there is no such listener
   [[nodiscard]] bool uses_certificates() const;
-  // The certificates that expire within 30 days, a sentence each.
+  // One message per certificate that expires within 30 days.
   [[nodiscard]] std::vector<std::string> problems(int64_t now_ms) const;
-  [[nodiscard]] MetricFamily describe() const;  // when they expire
+  [[nodiscard]] MetricFamily describe() const;  // certificate expiry times
   [[nodiscard]] client::SecurityPtr to_brokers() const { return to_brokers_.security; }
   [[nodiscard]] client::SecurityPtr to_controllers() const { return to_controllers_.security; }
 
  private:
   using ByName = std::map<std::string, ListenerSecurityPtr, std::less<>>;
 
-  // With the settings of the listener that the others have by this name, as in Kafka.
+  // As in Kafka, outbound connections use the local settings for the target listener's name.
   struct Peers {
     Peers(std::string name, metadata::SecurityProtocol of_listener, std::string_view key);
 
@@ -59,7 +59,7 @@ class NodeSecurity {
     metadata::SecurityProtocol protocol;
     std::string_view mechanism_key;
     client::SecurityPtr security;
-    metadata::ConfigMap authentication;  // the authentication_settings() of the file
+    metadata::ConfigMap authentication;  // the authentication_settings() of the static config
   };
 
   [[nodiscard]] Done load_credentials(Peers& peers, const metadata::ConfigMap& file);

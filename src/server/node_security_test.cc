@@ -28,7 +28,7 @@ task<void> put(Environment& environment, const std::string& path, const std::str
   EXPECT_TRUE(co_await runtime::write_file_atomically(environment.files(), path, bytes));
 }
 
-// The name in the certificate that a client sees on the listener.
+// The subject of the certificate that the listener presents to clients.
 task<std::string> shown_name(Environment& environment, const NodeSecurity& security) {
   ConnectionPtr accepted;
   runtime::Signal came;
@@ -66,7 +66,7 @@ TEST(NodeSecurity, certificates_are_replaced_when_their_file_or_their_setting_ch
     (void)co_await update();
     EXPECT_EQ(co_await shown_name(environment, security), "CN=second");
     co_await put(environment, "/node.pem", "no certificate");
-    for (int i = 0; i < 2; ++i) EXPECT_EQ((co_await update()).size(), 1u) << "it is a problem as long as it lasts";
+    for (int i = 0; i < 2; ++i) EXPECT_EQ((co_await update()).size(), 1u) << "the failure is reported on every update";
     EXPECT_EQ(co_await shown_name(environment, security), "CN=second");
     co_await put(environment, "/other.pem", store_for("third"));
     config["listener.name.ssl.ssl.keystore.location"] = "/other.pem";
@@ -78,7 +78,7 @@ TEST(NodeSecurity, certificates_are_replaced_when_their_file_or_their_setting_ch
   EXPECT_TRUE(world.run_until([&] { return done; }, 600'000'000));
 }
 
-TEST(NodeSecurity, a_listener_has_settings_of_its_own_and_a_wrong_one_is_named) {
+TEST(NodeSecurity, error_names_invalid_listener_prefixed_config) {
   metadata::NetworkConfig network;
   network.listeners = {{"OUTER", "", 9092, metadata::SecurityProtocol::ssl}};
   std::string problem;
@@ -111,9 +111,9 @@ std::string load_problem(metadata::SecurityProtocol protocol, metadata::ConfigMa
   return problem;
 }
 
-TEST(NodeSecurity, a_listener_with_sasl_asks_for_certificates_only_by_a_setting_of_its_own) {
+TEST(NodeSecurity, sasl_listener_honors_only_prefixed_ssl_client_auth) {
   using metadata::SecurityProtocol;
-  // A wrong value shows whether the key is read.
+  // An invalid value reveals whether the key is read.
   metadata::ConfigMap config{{"ssl.client.auth", "wrong"},
                              {"sasl.enabled.mechanisms", "PLAIN"},
                              {"listener.name.outer.plain.sasl.jaas.config",
@@ -125,17 +125,17 @@ TEST(NodeSecurity, a_listener_with_sasl_asks_for_certificates_only_by_a_setting_
       load_problem(SecurityProtocol::sasl_ssl, config).starts_with("listener.name.outer.ssl.client.auth: wrong"));
 }
 
-TEST(NodeSecurity, a_foreign_login_module_stops_the_start) {
+TEST(NodeSecurity, unsupported_login_module_fails_startup) {
   for (const std::string mechanism : {"plain", "scram-sha-512"}) {
     const std::string key = "listener.name.outer." + mechanism + ".sasl.jaas.config";
     const std::string problem = load_problem(
         metadata::SecurityProtocol::sasl_plaintext,
         {{"sasl.enabled.mechanisms", upper_case(mechanism)}, {key, "com.example.ldap.PlainLoginModule required;"}});
-    EXPECT_TRUE(problem.starts_with(key + ": its login module cannot run here")) << problem;
+    EXPECT_TRUE(problem.starts_with(key + ": unsupported login module")) << problem;
   }
 }
 
-TEST(NodeSecurity, a_new_configuration_is_checked_without_being_used) {
+TEST(NodeSecurity, new_configuration_is_validated_without_being_applied) {
   metadata::NetworkConfig network;
   network.listeners = {{"SSL", "", 9092, metadata::SecurityProtocol::ssl}};
   const metadata::ConfigMap config{{"ssl.keystore.location", "/node.pem"}};
@@ -157,7 +157,7 @@ TEST(NodeSecurity, a_new_configuration_is_checked_without_being_used) {
   EXPECT_TRUE(world.run_until([&] { return done; }, 60'000'000));
 }
 
-TEST(NodeSecurity, certificates_that_expire_soon_are_a_problem_and_all_are_measured) {
+TEST(NodeSecurity, reports_expiring_certificates_and_exports_expiry_metric) {
   metadata::NetworkConfig network;
   network.listeners = {{"SSL", "", 9092, metadata::SecurityProtocol::ssl}, {"PLAIN", "", 9093}};
   bool done = false;

@@ -1,4 +1,4 @@
-// For tests: what clients of a TestCluster do with its topic "orders".
+// Test helpers: client operations on a TestCluster's "orders" topic.
 #pragma once
 
 #include <gmock/gmock.h>
@@ -41,10 +41,10 @@ inline task<void> make_topic(Cluster& cluster, int16_t replicas, int32_t partiti
       cluster,
       {.name = topic, .partitions = partitions, .replication_factor = replicas, .configs = std::move(configs)});
   EXPECT_TRUE(made) << made.error().to_string();
-  co_await leader_of(cluster);  // brokers learn of the topic after the controller has answered
+  co_await leader_of(cluster);  // brokers learn of the topic after the controller responds
 }
 
-// Sends records one after the other, each with acks=all.
+// Sends records sequentially, with acks=all.
 inline task<void> produce(Cluster& cluster, int from, int count, Sent& sent, int64_t pause_ms = 0,
                           int32_t partition = 0) {
   client::Producer producer(cluster, {.linger_ms = 0, .allow_auto_create = false});
@@ -85,7 +85,7 @@ inline task<void> wait_for_isr(Cluster& cluster, size_t size) {
       co_return;
     co_await runtime::sleep_ms(50);
   }
-  ADD_FAILURE() << "the ISR does not get " << size << " members";
+  ADD_FAILURE() << "the ISR did not reach " << size << " members";
 }
 
 }  // namespace moldau::server

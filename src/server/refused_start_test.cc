@@ -1,5 +1,5 @@
-// A start that is refused leaves every directory as it was, byte for byte or absent: then a corrected file, or Apache
-// Kafka, can still open it.
+// A rejected startup leaves every directory byte-for-byte unchanged, or still absent, so that Apache Kafka or a node
+// with a corrected config can still open it.
 #include <map>
 
 #include "raft/format.h"
@@ -66,12 +66,12 @@ Bytes bootstrap_with(std::string feature, int16_t level) {
 
 struct Refusal {
   std::string name;
-  std::string says;                                      // a part of the error
-  std::vector<std::string> overrides;                    // of the start that is refused
-  std::function<task<void>(FileSystem&, Tree)> prepare;  // given what the last run left
+  std::string says;                                      // a substring of the error
+  std::vector<std::string> overrides;                    // configs for the rejected startup
+  std::function<task<void>(FileSystem&, Tree)> prepare;  // receives the files left by the last run
   bool has_run_before = true;
-  std::string locked;       // by another process
-  uint16_t taken_port = 0;  // by another program
+  std::string locked;       // a file locked by another process
+  uint16_t taken_port = 0;  // a port in use by another process
 };
 
 std::vector<Refusal> refusals() {
@@ -91,8 +91,8 @@ std::vector<Refusal> refusals() {
                  .overrides = {"log.dirs=/data,/b,/new/disk"},
                  .prepare = [](FileSystem& files, Tree) { return replace(files, "/b/.lock", {}); },
                  .locked = "/b/.lock"});
-  all.push_back({.name = "damaged_metadata_log",
-                 .says = "not a torn end",
+  all.push_back({.name = "corrupt_metadata_log",
+                 .says = "not a torn tail",
                  .overrides = with_new,
                  .prepare = [](FileSystem& files, Tree tree) {
                    Bytes log = tree.at(std::string(log_file));
@@ -132,7 +132,7 @@ std::vector<Refusal> refusals() {
                    co_await replace(files, "/data/meta.properties", tree.at("/data/meta.properties"));
                    co_await replace(files, "/data/bootstrap.checkpoint", bootstrap_with("metadata.version", 99));
                  }});
-  all.push_back({.name = "features_of_a_newer_kafka_in_the_first_snapshot",  // as Kafka 4.4 formats
+  all.push_back({.name = "features_of_a_newer_kafka_in_the_first_snapshot",  // as formatted by Kafka 4.4
                  .says = "share.version is finalized at 98",
                  .overrides = with_new,
                  .prepare = [](FileSystem& files, Tree tree) -> task<void> {
@@ -185,7 +185,7 @@ task<void> be_refused(runtime::Environment& environment, const Refusal& refusal)
   if (listener) listener->close();
 }
 
-TEST_P(RefusedStart, leaves_everything_as_it_was) {
+TEST_P(RefusedStart, leaves_directories_unchanged) {
   runtime::simulated::World world(1);
   runtime::simulated::Node& server = world.add_node("10.0.0.1", 1);
   bool done = false;
@@ -195,7 +195,7 @@ TEST_P(RefusedStart, leaves_everything_as_it_was) {
     const Tree good = co_await everything(files);
     if (GetParam().prepare) co_await GetParam().prepare(files, good);
     co_await be_refused(environment, GetParam());
-    // What was wrong is put right.
+    // Undo the injected fault.
     if (GetParam().prepare) {
       EXPECT_TRUE(co_await runtime::remove_tree(files, "/data"));
       for (const auto& [path, bytes] : good)

@@ -55,7 +55,7 @@ task<void> ask_the_controller(TestBroker& broker) {
     EXPECT_TRUE(offered.contains(static_cast<int16_t>(api))) << protocol::api_info(api).name;
 }
 
-TEST(Registration, a_controllers_listener_offers_a_controllers_apis) { with_broker(ask_the_controller); }
+TEST(Registration, controller_listener_advertises_controller_apis) { with_broker(ask_the_controller); }
 
 }  // namespace
 }  // namespace moldau::server

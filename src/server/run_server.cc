@@ -17,9 +17,9 @@ namespace {
 
 struct StopRequest {
   bool asked = false;
-  std::string failure;  // the fatal error, if that is the reason to stop
+  std::string failure;  // the fatal error that caused the shutdown, if any
   runtime::Signal changed;
-  Node* node = nullptr;  // while it starts
+  Node* node = nullptr;  // set during startup
 
   void ask() {
     asked = true;
@@ -39,7 +39,7 @@ task<void> serve(runtime::Environment& environment, metadata::LoadedConfig confi
   stop.node = &node;
   outcome = co_await node.start();
   stop.node = nullptr;
-  // A start that a signal has ended did not fail.
+  // A startup interrupted by a signal is not a failure.
   if (!outcome && stop.asked && stop.failure.empty()) outcome = Outcome{};
   if (outcome && node.is_ready()) {
     if (options.on_ready) options.on_ready(node);

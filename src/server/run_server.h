@@ -11,12 +11,13 @@ namespace moldau::server {
 
 struct RunOptions {
   // Called on shard 0 before the node starts. The result is kept alive until the node has stopped, so that the HTTP
-  // port also answers during recovery and shutdown.
+  // port also responds during recovery and shutdown.
   std::function<std::shared_ptr<void>(Node&)> on_starting;
   std::function<void(Node&)> on_ready;  // called on shard 0 when the node serves clients
 };
 
-// Returns when the node has stopped: nothing after SIGTERM, SIGINT or SIGHUP, a sentence if it could not start.
+// Returns once the node has stopped: success after SIGTERM, SIGINT or SIGHUP, or the message for a startup or fatal
+// error.
 [[nodiscard]] result<void, std::string> run_server(metadata::LoadedConfig config, RunOptions options);
 
 }  // namespace moldau::server

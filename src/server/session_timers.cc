@@ -52,7 +52,7 @@ void SessionTimers::arm_receive(int64_t at_us) {
   receive_timer_ = runtime::Shard::current().call_at(at_us, [this] {
     receive_timer_ = runtime::no_timer;
     if (incomplete_since_us_ < 0) return;
-    // Received bytes extend the deadline; announced ones do not.
+    // Received bytes extend the deadline; the declared size does not.
     const auto received_bytes = static_cast<int64_t>(session_.incomplete_bytes());
     const int64_t deadline_us =
         incomplete_since_us_ + deadlines_.receive_timeout_ms * 1000 + received_bytes * 1'000'000 / min_bytes_per_s;

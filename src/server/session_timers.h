@@ -1,7 +1,7 @@
 // SessionTimers: reports a connection that has been idle for too long, or whose request arrives too slowly.
 //
-// Owned by a ClientSession, on its shard. Timers are not moved at each read or write. They check the time of the last
-// activity when they fire, so they cost a busy connection nothing.
+// Owned by a ClientSession, on its shard. Timers are not rescheduled on each read or write. They check the last
+// activity time when they fire, so they add no overhead to a busy connection.
 #pragma once
 
 #include <cstdint>
@@ -28,13 +28,13 @@ class SessionTimers {
   ~SessionTimers();
 
   void start();
-  // Call it whenever bytes were received or sent.
+  // Call whenever bytes are received or sent.
   void note_activity();
   [[nodiscard]] int64_t last_activity_us() const { return last_activity_us_; }
 
-  // Call it after each read. The time limit of a request starts with its first byte.
+  // Call after each read. A request's receive timeout starts at its first byte.
   void note_incomplete(bool is_incomplete);
-  // Extends the time limit by the time that the node itself made the request wait.
+  // Extends the receive deadline by the time for which the node itself delayed the request.
   void excuse(int64_t waited_us);
   void stop();
 

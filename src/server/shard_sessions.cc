@@ -6,7 +6,7 @@ namespace moldau::server {
 
 using runtime::task;
 
-// Requests of other brokers contain no records, so this is enough.
+// Inter-broker requests contain no records, so this is enough.
 static constexpr size_t reserved_memory_bytes = 16 << 20;
 
 static SessionCounters make_counters(MetricRegistry& metrics) {
@@ -50,7 +50,7 @@ void ShardSessions::serve(std::unique_ptr<runtime::Connection> connection, std::
   sessions_.spawn(run(std::move(session), number, std::move(security)));
 }
 
-// `security` lives as long as the session, also if its listener is changed or removed.
+// Keeps `security` alive for the session, even if its listener is reconfigured or removed.
 task<void> ShardSessions::run(std::unique_ptr<ClientSession> session, uint64_t number,
                               [[maybe_unused]] ListenerSecurityPtr security) {
   counters_.opened->add();
@@ -67,7 +67,7 @@ bool ShardSessions::close_one() {
     if (longest == nullptr || session->last_activity_us() < longest->last_activity_us()) longest = session;
   }
   if (longest == nullptr) return false;
-  longest->close("the node has more than max.connections");
+  longest->close("the node exceeded max.connections");
   return true;
 }
 

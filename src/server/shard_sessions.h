@@ -14,7 +14,7 @@ namespace moldau::server {
 
 class ShardSessions {
  public:
-  // `reserved_listener`: the listener for brokers. Its requests have their own memory, which other clients cannot
+  // `reserved_listener` is the inter-broker listener. Its requests have a separate budget, which clients cannot
   // exhaust.
   ShardSessions(broker::Broker& broker, broker::ApiShard& shard, const NodeSecurity& security,
                 const SessionLimits& limits, size_t request_memory_bytes, std::string reserved_listener);
@@ -28,7 +28,7 @@ class ShardSessions {
   // Closes the connections of a listener that has been removed.
   void close_listener(std::string_view listener_name);
 
-  // Closes all connections and waits until their requests have ended. Closes later connections at once.
+  // Closes all connections and waits for their requests to complete. Later connections are closed immediately.
   [[nodiscard]] runtime::task<void> stop();
 
  private:
@@ -43,7 +43,7 @@ class ShardSessions {
   MemoryBudget reserved_;
   PendingLogins logins_;
   SessionCounters counters_;
-  std::map<uint64_t, ClientSession*> open_;  // by number, in the order of arrival
+  std::map<uint64_t, ClientSession*> open_;  // keyed by sequence number, in arrival order
   uint64_t next_number_ = 0;
   bool stopping_ = false;
   runtime::Scope sessions_;

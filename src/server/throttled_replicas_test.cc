@@ -1,4 +1,5 @@
-// Replication throttles between two brokers, in simulated time (KIP-73). The leader's and the follower's work alike.
+// Replication throttling between two brokers, in simulated time (KIP-73). Leader and follower throttles behave the
+// same.
 #include "client/producer.h"
 #include "client/reassignments.h"
 #include "client/topics.h"
@@ -13,7 +14,7 @@ using client::Cluster;
 using runtime::task;
 
 constexpr int64_t throttled_bytes_per_s = 100'000;
-constexpr int64_t throttled_copy_s = 20;  // how long the topic's records take at that rate
+constexpr int64_t throttled_copy_s = 20;  // time to replicate the topic at that rate
 
 // `side`: leader or follower.
 task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t replicas, int32_t partitions = 1) {
@@ -34,10 +35,10 @@ task<void> make_throttled_topic(Cluster& cluster, std::string side, int16_t repl
     const auto answer = co_await (*broker)->call<protocol::IncrementalAlterConfigsResponse>(request);
     EXPECT_EQ(answer->message.responses.at(0).error_code, protocol::ErrorCode::none);
   }
-  co_await runtime::sleep_ms(1000);  // until both brokers know it
+  co_await runtime::sleep_ms(1000);  // until both brokers have applied it
 }
 
-// With acks=all, in batches of half a second's worth.
+// Produces with acks=all; each batch is half a second's worth at the throttled rate.
 task<void> fill_throttled_topic(Cluster& cluster, int32_t partitions = 1) {
   client::Producer producer(cluster, {.linger_ms = 0});
   for (int i = 0; i < 2 * throttled_copy_s; ++i) {
@@ -57,7 +58,7 @@ task<size_t> replicas_in_sync(Cluster& cluster) {
   co_return fewest;
 }
 
-TEST(ThrottledReplicas, are_not_held_back_while_they_are_in_sync) {
+TEST(ThrottledReplicas, in_sync_replicas_are_not_throttled) {
   for (const std::string side : {"leader", "follower"}) {
     TestCluster world(2);
     world.world.wire().faults.slow = 0;
@@ -72,9 +73,9 @@ TEST(ThrottledReplicas, are_not_held_back_while_they_are_in_sync) {
   }
 }
 
-TEST(ThrottledReplicas, a_new_one_is_copied_at_the_rate) {
+TEST(ThrottledReplicas, new_replica_catches_up_at_throttled_rate) {
   for (const std::string side : {"leader", "follower"}) {
-    TestCluster world(2, 1, "replica.fetch.max.bytes=60000\n");  // a fetch is never split, so it is one batch
+    TestCluster world(2, 1, "replica.fetch.max.bytes=60000\n");  // fetches are never split, so limit each to one batch
     ASSERT_TRUE(world.run_until_ready());
     world.run_client([&](Cluster& cluster) -> task<void> {
       co_await make_throttled_topic(cluster, side, 1);

@@ -1,4 +1,4 @@
-// A cluster whose nodes and clients talk TLS alone, and show each other certificates.
+// A cluster whose nodes and clients use only mutual TLS.
 #include <gmock/gmock.h>
 
 #include "client/producer.h"
@@ -14,7 +14,7 @@ using tls::TestCertificate;
 
 const TestCertificate issuer = tls::make_certificate({.name = {{"CN", "issuer"}}, .is_authority = true});
 
-// PEM as it stands in a properties file.
+// Formats PEM for a properties file.
 std::string on_one_line(std::string pem) {
   std::ranges::replace(pem, '\n', ' ');
   return pem;
@@ -27,7 +27,7 @@ std::string tls_properties(const TestCertificate& own) {
       on_one_line(own.key_pem()), on_one_line(own.certificate_pem()), on_one_line(issuer.certificate_pem()));
 }
 
-TEST(TlsCluster, replicates_and_serves_over_tls_alone) {
+TEST(TlsCluster, replicates_and_serves_with_only_tls_listeners) {
   const TestCertificate node = tls::make_certificate(
       {.name = {{"CN", "node"}}, .alternative_names = "IP:10.0.0.1,IP:10.0.0.2,IP:10.0.0.3"}, &issuer);
   const TestCertificate alice = tls::make_certificate({.name = {{"CN", "alice"}}}, &issuer);
@@ -49,7 +49,7 @@ TEST(TlsCluster, replicates_and_serves_over_tls_alone) {
     co_await producer.close();
   });
   EXPECT_EQ(written, 10);
-  // Without a certificate, nobody gets in.
+  // A client without a certificate is rejected.
   cluster.client_tls = {{"ssl.truststore.certificates", issuer.certificate_pem()}};
   cluster.run_client([](client::Cluster& connected) -> task<void> {
     const auto broker = co_await connected.any_broker();

@@ -1,4 +1,5 @@
-// A node that began alone grows into a quorum of three, which may lose any of its nodes, and shrinks again (KIP-853).
+// A standalone controller grows into a quorum of three that tolerates the loss of any node, and shrinks again
+// (KIP-853).
 #include <gmock/gmock.h>
 
 #include "client/nodes.h"
@@ -43,7 +44,7 @@ task<void> remove(Cluster& client, int32_t node) {
 
 using Ids = std::vector<int32_t>;
 
-TEST(VoterChanges, one_controller_becomes_three_and_any_may_be_lost) {
+TEST(VoterChanges, quorum_grows_to_three_and_tolerates_loss_of_any_voter) {
   TestCluster cluster = growing();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -61,7 +62,7 @@ TEST(VoterChanges, one_controller_becomes_three_and_any_may_be_lost) {
     cluster.start(id);
     ASSERT_TRUE(cluster.run_until_ready());
   }
-  // The first node's configuration still names only itself.
+  // The first node's configuration still lists only itself.
   for (int id = 1; id <= 3; ++id) cluster.kill(id);
   for (int id = 1; id <= 3; ++id) cluster.start(id);
   ASSERT_TRUE(cluster.run_until_ready());
@@ -71,7 +72,7 @@ TEST(VoterChanges, one_controller_becomes_three_and_any_may_be_lost) {
   });
 }
 
-TEST(VoterChanges, a_leader_that_is_removed_hands_over_and_follows) {
+TEST(VoterChanges, removed_leader_resigns_and_becomes_observer) {
   TestCluster cluster = growing();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -85,15 +86,15 @@ TEST(VoterChanges, a_leader_that_is_removed_hands_over_and_follows) {
   });
   cluster.kill(1);
   cluster.start(1);
-  ASSERT_TRUE(cluster.run_until_ready()) << "an observer starts too";
+  ASSERT_TRUE(cluster.run_until_ready()) << "an observer can also restart";
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await add(client, 1);
     EXPECT_EQ(co_await voters_of(client), (Ids{1, 2, 3}));
   });
 }
 
-// The leader's log is the only one that says so when both nodes die.
-TEST(VoterChanges, a_removal_that_only_the_removed_leader_knows_stops_nobody) {
+// When both nodes crash, only the leader's log has the removal record.
+TEST(VoterChanges, unreplicated_leader_removal_does_not_stall_quorum) {
   for (const int64_t after_ms : {0, 5, 10, 200}) {
     SCOPED_TRACE(after_ms);
     TestCluster cluster(2, 1, "", TestCluster::Controllers::first_broker);
@@ -112,7 +113,7 @@ TEST(VoterChanges, a_removal_that_only_the_removed_leader_knows_stops_nobody) {
   }
 }
 
-TEST(VoterChanges, a_removal_that_would_leave_too_few_is_refused) {
+TEST(VoterChanges, removal_that_leaves_no_live_majority_is_rejected) {
   TestCluster cluster = growing();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -123,17 +124,17 @@ TEST(VoterChanges, a_removal_that_would_leave_too_few_is_refused) {
   cluster.world.run_for(5 * TestCluster::second_us);
   cluster.run_client([&](Cluster& client) -> task<void> {
     const auto refused = co_await client::remove_voter(client, 2);
-    EXPECT_THAT(refused ? "" : refused.error().to_string(), HasSubstr("silent"));
+    EXPECT_THAT(refused ? "" : refused.error().to_string(), HasSubstr("not fetching"));
     co_await remove(client, 3);
     co_await remove(client, 2);
     co_await make_topic(client, "alone");
   });
   cluster.world.run_for(15 * TestCluster::second_us);
-  EXPECT_TRUE(cluster.problems(1).empty()) << "an only controller misses nobody";
+  EXPECT_TRUE(cluster.problems(1).empty()) << "a sole voter reports no missing voters";
 }
 
-// Each removed leader knows one that was removed too. Neither may take the other for the leader for ever.
-TEST(VoterChanges, leaders_that_were_removed_find_the_last_voter) {
+// Each removed leader knows of another removed leader. Neither may treat the other as the leader indefinitely.
+TEST(VoterChanges, removed_leaders_discover_remaining_voter) {
   for (const uint64_t seed : {1, 2, 3, 4, 5}) {
     SCOPED_TRACE(seed);
     TestCluster cluster = growing("", seed);
@@ -161,7 +162,7 @@ TEST(VoterChanges, leaders_that_were_removed_find_the_last_voter) {
   }
 }
 
-TEST(VoterChanges, controllers_join_by_themselves_if_they_may) {
+TEST(VoterChanges, controllers_auto_join_when_enabled) {
   TestCluster cluster = growing("controller.quorum.auto.join.enable=true\n");
   ASSERT_TRUE(cluster.run_until_ready());
   const auto wait_for_all = [&] {
@@ -172,7 +173,7 @@ TEST(VoterChanges, controllers_join_by_themselves_if_they_may) {
   wait_for_all();
   cluster.run_client([&](Cluster& client) -> task<void> { co_await make_topic(client, "kept"); });
 
-  // The new disk is another voter, which takes the place of the lost one.
+  // The new directory ID is a different voter, which replaces the lost one.
   cluster.kill(2);
   cluster.world.replace_disk(cluster.machine(2));
   cluster.start(2);
@@ -186,7 +187,7 @@ TEST(VoterChanges, controllers_join_by_themselves_if_they_may) {
   });
 }
 
-TEST(VoterChanges, what_cannot_be_is_refused_with_the_reason) {
+TEST(VoterChanges, invalid_changes_are_rejected_with_reason) {
   TestCluster cluster = growing();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -194,8 +195,8 @@ TEST(VoterChanges, what_cannot_be_is_refused_with_the_reason) {
       return result ? "" : result.error().to_string();
     };
     EXPECT_THAT(error_of(co_await client::add_voter(client, 1)), HasSubstr("already a voter"));
-    EXPECT_THAT(error_of(co_await client::add_voter(client, 7)), HasSubstr("does not follow"));
-    EXPECT_THAT(error_of(co_await client::remove_voter(client, 2)), HasSubstr("is no voter"));
+    EXPECT_THAT(error_of(co_await client::add_voter(client, 7)), HasSubstr("is not an observer"));
+    EXPECT_THAT(error_of(co_await client::remove_voter(client, 2)), HasSubstr("is not a voter"));
     EXPECT_THAT(error_of(co_await client::remove_voter(client, 1)), HasSubstr("only voter"));
     EXPECT_EQ(co_await voters_of(client), Ids{1});
   });

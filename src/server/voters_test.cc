@@ -1,4 +1,4 @@
-// Three nodes that are brokers and controllers: they elect, lose any one of them, and lose no record.
+// Three combined-mode nodes: they elect a leader and tolerate the loss of any one node without losing records.
 #include "client/voters.h"
 
 #include <fmt/ranges.h>
@@ -35,20 +35,20 @@ task<void> create(Cluster& client, std::string name) {
   EXPECT_TRUE(made) << made.error().to_string();
 }
 
-TEST(Voters, begin_a_cluster_without_being_formatted) {
+TEST(Voters, bootstrap_cluster_without_formatting) {
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
   EXPECT_LT(cluster.world.now_us(), 5 * TestCluster::second_us);
   cluster.run_client([&](Cluster& client) -> task<void> { co_await create(client, "first"); });
 }
 
-TEST(Voters, a_new_cluster_begins_with_settings_that_lose_nothing) {
+TEST(Voters, new_cluster_has_durable_defaults) {
   TestCluster cluster(3, 1, "", TestCluster::Controllers::every_broker);
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
     co_await create(client, "t");
     auto topics = co_await client.all_topics();
-    while (!topics || topics->empty()) {  // another broker may answer, and not know the topic yet
+    while (!topics || topics->empty()) {  // the responding broker may not have the topic yet
       co_await runtime::sleep_ms(10);
       topics = co_await client.all_topics();
     }
@@ -72,7 +72,7 @@ task<bool> has_leaders_other_than(Cluster& client, int32_t id) {
   co_return true;
 }
 
-// Kills each node once, the leader of the quorum among them, and changes the metadata while it is away.
+// Kills each node in turn, including the quorum leader, and changes the metadata while it is down.
 TEST(Voters, any_of_three_may_be_killed) {
   for (const uint64_t seed : {1, 2, 3}) {
     SCOPED_TRACE(seed);
@@ -92,8 +92,8 @@ TEST(Voters, any_of_three_may_be_killed) {
   }
 }
 
-// The lost one was the active controller, so its successor has never had a fetch from it.
-TEST(Voters, a_lost_static_voter_is_reported_and_the_advice_is_to_replace_it) {
+// The lost voter was the active controller, so its successor has never received a fetch from it.
+TEST(Voters, lost_static_voter_is_reported_with_replacement_advice) {
   using ::testing::HasSubstr;
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
@@ -107,7 +107,7 @@ TEST(Voters, a_lost_static_voter_is_reported_and_the_advice_is_to_replace_it) {
   const std::vector<client::FeatureChange> upgrade{{.name = "kraft.version", .level = 1}};
   cluster.kill(lost);
   cluster.world.run_for(20 * TestCluster::second_us);
-  EXPECT_THAT(problems_of_others(), HasSubstr(fmt::format("voter {} of the metadata quorum is missing", lost)));
+  EXPECT_THAT(problems_of_others(), HasSubstr(fmt::format("metadata quorum voter {} is missing", lost)));
   cluster.run_client([&](Cluster& client) -> task<void> {
     const std::string advice = fmt::format("start a controller with node.id={} and an empty disk", lost);
     const auto removed = co_await client::remove_voter(client, lost);
@@ -124,9 +124,9 @@ TEST(Voters, a_lost_static_voter_is_reported_and_the_advice_is_to_replace_it) {
       [&](Cluster& client) -> task<void> { EXPECT_TRUE(co_await client::change_features(client, upgrade, false)); });
 }
 
-// The topic has a leader again soon after the node that led it, and perhaps the quorum, was killed. The node itself is
-// back without waiting for its old session to end.
-TEST(Voters, a_killed_process_is_missed_at_once) {
+// The topic gets a new leader soon after its leader, which may also be the quorum leader, is killed. The killed node
+// then rejoins without waiting for its old session to expire.
+TEST(Voters, process_crash_is_detected_immediately) {
   std::vector<int64_t> without_leader_us;
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     TestCluster cluster = three(seed);
@@ -136,7 +136,7 @@ TEST(Voters, a_killed_process_is_missed_at_once) {
     cluster.world.run_for(TestCluster::second_us);
     for (int id = 1; id <= 3; ++id) {
       SCOPED_TRACE(id);
-      // The kernel closes a killed process's connections at once; the simulated network may take five seconds.
+      // The kernel closes a killed process's connections immediately; the simulated network may take five seconds.
       cluster.world.wire().break_connections(cluster.machine(id).host);
       cluster.kill(id);
       const int64_t killed_us = cluster.world.now_us();
@@ -156,7 +156,7 @@ TEST(Voters, a_killed_process_is_missed_at_once) {
   EXPECT_LT(without_leader_us.back(), 4 * TestCluster::second_us);
 }
 
-TEST(Voters, all_may_lose_power_at_once) {
+TEST(Voters, survive_simultaneous_power_loss) {
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> { co_await create(client, "kept"); });
@@ -167,8 +167,8 @@ TEST(Voters, all_may_lose_power_at_once) {
       [&](Cluster& client) -> task<void> { EXPECT_EQ(co_await topics_of(client), std::set<std::string>{"kept"}); });
 }
 
-// A power cut may spare what was not synced, so this looks at the medium itself.
-TEST(Voters, a_change_is_on_the_media_of_a_majority_before_it_is_confirmed) {
+// Unsynced data may survive a power loss, so this test inspects stable storage directly.
+TEST(Voters, change_is_synced_on_majority_before_acknowledgment) {
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> {
@@ -183,7 +183,7 @@ TEST(Voters, a_change_is_on_the_media_of_a_majority_before_it_is_confirmed) {
   });
 }
 
-TEST(Voters, a_node_with_a_new_disk_comes_back) {
+TEST(Voters, node_rejoins_after_disk_replacement) {
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.run_client([&](Cluster& client) -> task<void> { co_await create(client, "kept"); });
@@ -199,8 +199,8 @@ TEST(Voters, a_node_with_a_new_disk_comes_back) {
   });
 }
 
-// It may have voted for a successor, of whom the leader has not heard yet.
-TEST(Voters, a_new_disk_does_not_keep_a_leader_in_office_that_the_third_voter_has_left) {
+// The wiped voter may have voted for a successor that the leader does not know about yet.
+TEST(Voters, wiped_voter_does_not_sustain_leader_without_third_voter) {
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
   int leader = -1;
@@ -220,7 +220,7 @@ TEST(Voters, a_new_disk_does_not_keep_a_leader_in_office_that_the_third_voter_ha
 }
 
 // Node 3 has missed a topic, and the disk of node 2 is new. Together they are a majority, but neither has that topic.
-TEST(Voters, a_stale_node_and_a_new_disk_do_not_begin_without_the_one_that_knows) {
+TEST(Voters, stale_and_wiped_voters_wait_for_up_to_date_voter) {
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.kill(3);
@@ -252,7 +252,7 @@ task<void> ask_for_vote(runtime::Environment& environment, Candidate& candidate)
   auto& asked = topic.partitions.emplace_back();
   asked.replica_id = candidate.id;
   asked.replica_epoch = candidate.epoch;
-  asked.last_offset_epoch = 1000;  // a better log than any
+  asked.last_offset_epoch = 1000;  // more up to date than any real log
   asked.last_offset = 1000;
   asked.knows_blank_logs = true;
   while (!candidate.is_granted) {
@@ -267,7 +267,8 @@ task<void> ask_for_vote(runtime::Environment& environment, Candidate& candidate)
   }
 }
 
-// An answer in the envelope would go on to the client, which cannot ask a controller by itself.
+// NOT_CONTROLLER must be set on the envelope itself. Inside it, the error would reach the client, which cannot retry
+// with another controller.
 task<void> forward_to_each(runtime::Environment& environment, std::vector<protocol::ErrorCode>& answers) {
   protocol::CreateTopicsRequest creation;
   creation.topics.push_back({.name = "t", .num_partitions = 1, .replication_factor = 1});
@@ -297,7 +298,7 @@ task<void> forward_to_each(runtime::Environment& environment, std::vector<protoc
   }
 }
 
-TEST(Voters, only_the_active_controller_answers_what_brokers_forward) {
+TEST(Voters, only_active_controller_handles_forwarded_requests) {
   using enum protocol::ErrorCode;
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
@@ -308,7 +309,7 @@ TEST(Voters, only_the_active_controller_answers_what_brokers_forward) {
   EXPECT_THAT(answers, testing::UnorderedElementsAre(none, not_controller, not_controller));
 }
 
-TEST(Voters, a_vote_survives_a_kill) {
+TEST(Voters, vote_survives_crash) {
   TestCluster cluster = three();
   ASSERT_TRUE(cluster.run_until_ready());
   cluster.kill(2);
