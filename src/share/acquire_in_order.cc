@@ -1,4 +1,4 @@
-// SharePartition for groups that read in the order of keys.
+// The key-ordered delivery mode of SharePartition.
 #include <algorithm>
 #include <ranges>
 
@@ -8,13 +8,13 @@
 
 namespace moldau::share {
 
-// After the order was turned off, what waits still needs it.
+// Even after key ordering is disabled, records that are already blocked still need their keys.
 bool SharePartition::needs_keys(const Limits& limits) const {
   return limits.in_key_order ||
          std::ranges::any_of(runs_, [](const auto& entry) { return entry.second.state == RecordState::by_key; });
 }
 
-// The end of the last run of which nobody has learned the keys since the start; 0 if there is none.
+// The end offset of the last by_key run whose keys have not been recovered since loading; 0 if there is none.
 int64_t SharePartition::learning_end() const {
   if (examined_ >= end_) return 0;
   for (const auto& [first, run] : std::views::reverse(runs_)) {
@@ -24,8 +24,9 @@ int64_t SharePartition::learning_end() const {
   return 0;
 }
 
-// A record is gone, and its key was not stored: Apache Kafka's share coordinator keeps none. Any record may have waited
-// for it, so those that are not known are delivered, perhaps once more.
+// Called when a record is gone from the log and its key was not persisted (Apache Kafka's share coordinator stores no
+// keys). Any record may have been blocked by it, so all unscanned by_key records become available, possibly causing
+// redelivery.
 void SharePartition::stop_learning() {
   must_store_all_ = true;
   for (auto run = split(std::max(examined_, start_)); run != runs_.end(); ++run) {
@@ -36,7 +37,7 @@ void SharePartition::stop_learning() {
   }
 }
 
-// Of a run that is available or acquired.
+// `run` must be available or acquired.
 uint64_t SharePartition::key_to_store(const Run& run) const {
   if (MOLDAU_MUTANT("share-keys-not-stored")) return unknown_key;
   if (run.key != 0) return run.key;
@@ -73,7 +74,7 @@ bool SharePartition::acquire_in_order(const HolderPtr& holder, int64_t from, std
   return left > 0;
 }
 
-// Learns the record's key, if it is new. Returns the record's run unless the record is done or was passed over.
+// Registers the record's key on first sight. Returns the record's run, or end() if the record is complete or blocked.
 SharePartition::Runs::iterator SharePartition::examine(const ReadRecord& record, const Limits& limits) {
   const auto& [offset, key] = record;
   const bool is_known = offset < examined_;
@@ -91,7 +92,7 @@ SharePartition::Runs::iterator SharePartition::examine(const ReadRecord& record,
   auto run = std::prev(runs_.upper_bound(offset));
   if (run->second.state == RecordState::by_key && !is_known && keys_.is_busy(key)) {
     (void)keys_.enter(key, offset);
-    has_changed_ = true;  // an earlier write may have counted the record as done
+    has_changed_ = true;  // an earlier write may have counted the record as complete
   }
   if (is_final(run->second.state) || run->second.state == RecordState::archiving) return runs_.end();
   if (is_known || key == 0 || run->second.stored_key == no_key) return run;
@@ -105,7 +106,7 @@ SharePartition::Runs::iterator SharePartition::examine(const ReadRecord& record,
   return runs_.end();
 }
 
-// Nobody can get these: there are no such records, they have expired, or their transaction was aborted.
+// Skips undeliverable offsets: the records do not exist, have expired, or belong to an aborted transaction.
 void SharePartition::leave_out(int64_t first, int64_t last) {
   if (last < first) return;
   examined_ = std::max(examined_, last + 1);
@@ -116,7 +117,7 @@ void SharePartition::leave_out(int64_t first, int64_t last) {
     if (run->second.last > last) (void)split(last + 1);
     const uint64_t key = run->second.stored_key;
     if (key != no_key && learning_end() > 0) {
-      if (key != unknown_key) {  // it holds its key until those that wait for it are known
+      if (key != unknown_key) {  // keep blocking the key until its later records are known
         run = isolate(run->first);
         run->second.key = key;
         run->second.locked_until_ms = 0;
@@ -130,11 +131,11 @@ void SharePartition::leave_out(int64_t first, int64_t last) {
   if (last >= end_) append_by_key(std::max(first, end_), last);
 }
 
-// New records of which nobody gets any now.
+// Appends new offsets that are currently not deliverable.
 void SharePartition::append_by_key(int64_t first, int64_t last) {
   done_ += last - first + 1;
   end_ = last + 1;
-  if (runs_.empty()) has_changed_ = true;  // the start moves
+  if (runs_.empty()) has_changed_ = true;  // the start offset advances
   Run* const before = runs_.empty() ? nullptr : &std::prev(runs_.end())->second;
   if (before != nullptr && before->state == RecordState::by_key && before->write == next_write_ &&
       before->next == RecordState::by_key)
@@ -145,7 +146,7 @@ void SharePartition::append_by_key(int64_t first, int64_t last) {
         Run{.last = last, .state = RecordState::by_key, .write = next_write_, .next = RecordState::by_key});
 }
 
-// Gives the first record of a key a run of its own, so that the stored state names it.
+// Moves a key's first incomplete record into its own run, so that it appears in the persisted state.
 void SharePartition::bring_forward(uint64_t key, int64_t offset) {
   const Run& found = run_of(offset)->second;
   if (found.state != RecordState::by_key || (found.write != 0 && found.next != RecordState::by_key)) return;
@@ -155,7 +156,7 @@ void SharePartition::bring_forward(uint64_t key, int64_t offset) {
   change(run, RecordState::available);
 }
 
-// The first ones of the key are done once the next write is stored.
+// Promotes the key's first record that will still be incomplete after the next write.
 void SharePartition::bring_next_forward(uint64_t key) {
   for (const int64_t offset : keys_.of(key)) {
     if (!may_end(run_of(offset)->second)) return bring_forward(key, offset);

@@ -1,4 +1,4 @@
-// What a member gets of a share group's records in one go.
+// A contiguous range of records that a share group member has acquired.
 #pragma once
 
 #include <algorithm>
@@ -22,8 +22,8 @@ inline void add(std::vector<AcquiredRange>& ranges, AcquiredRange range) {
     ranges.push_back(range);
 }
 
-// A record that cannot be processed often takes those around it down. So records that failed in half of their
-// deliveries go out with fewer and fewer others, and alone in the end. `limit`: share.delivery.count.limit.
+// A poison record often fails the records delivered with it. So records that have used half of their delivery attempts
+// are delivered in ever smaller ranges, and finally alone. `limit` is share.delivery.count.limit.
 inline bool is_suspect(int16_t deliveries, int32_t limit) { return deliveries >= std::max(2, (limit + 1) / 2); }
 inline int64_t max_together(int64_t length, int16_t deliveries, int32_t limit) {
   if (!is_suspect(deliveries, limit)) return length;

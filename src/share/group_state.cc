@@ -17,7 +17,7 @@ using protocol::ShareUpdateValue;
 
 std::string StateKey::to_string() const { return fmt::format("{}:{}:{}", group, topic_id, partition); }
 
-// `newer` must be ascending and not overlap.
+// `newer` must be sorted and non-overlapping.
 static std::vector<StateBatch> overlay(std::vector<StateBatch> older, std::span<const StateBatch> newer) {
   std::vector<StateBatch> combined;
   const auto put = [&combined](const StateBatch& batch) { append_batch(combined, batch); };
@@ -66,7 +66,7 @@ static Bytes key_bytes(const StateKey& key) {
                                Key{.group_id = key.group, .topic_id = key.topic_id, .partition = key.partition}, 0);
 }
 
-// A state that a newer release has written counts as available: the records are delivered once more.
+// An unknown delivery state from a newer release is treated as available, so the records are redelivered.
 template <class Value>
 static std::vector<StateBatch> batches_of(const Value& value) {
   std::vector<StateBatch> batches = batches_in(value);
@@ -107,7 +107,7 @@ result<std::optional<ParsedState>, std::string> parse_state_record(ByteView key,
   const int16_t type = reader.int16();
   if (type != ShareSnapshotKey::record_type && type != ShareUpdateKey::record_type) return std::optional<ParsedState>();
   const auto parsed_key = protocol::decode<ShareSnapshotKey>(reader, 0);  // both keys have the same fields
-  if (!parsed_key) return fail("key of a share group's state: " + parsed_key.error().to_string());
+  if (!parsed_key) return fail("invalid share state record key: " + parsed_key.error().to_string());
   ParsedState parsed{.key = {parsed_key->group_id, parsed_key->topic_id, parsed_key->partition}, .value = {}};
   if (!value) return std::optional(std::move(parsed));
   if (type == ShareUpdateKey::record_type) {

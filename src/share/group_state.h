@@ -1,7 +1,7 @@
-// GroupState: what the share coordinator keeps of a group in one partition, and its records in __share_group_state.
+// GroupState: the share coordinator's state for one share-partition, and its records in __share_group_state.
 //
-// A snapshot has the whole state, an update what has changed since. Keys start with the record's type, values with
-// their version, both int16.
+// A snapshot record holds the full state, and an update record holds a delta. Keys start with the record type and
+// values with their version, both int16.
 #pragma once
 
 #include <optional>
@@ -23,28 +23,28 @@ struct StateKey {
   int32_t partition = 0;
   friend auto operator<=>(const StateKey&, const StateKey&) = default;
 
-  // By this id its coordinator is found, as a group's by the group id.
+  // The coordinator key, used to find the share coordinator as a group id is used to find the group coordinator.
   [[nodiscard]] std::string to_string() const;
 };
 
 struct GroupState : StoredState {
-  int32_t leader_epoch = -1;  // of the partition's leader that read the state last
+  int32_t leader_epoch = -1;  // of the partition leader that last read the state
   int32_t delivery_complete_count = -1;
-  int32_t snapshot_epoch = 0;  // rises with each snapshot
+  int32_t snapshot_epoch = 0;  // incremented with each snapshot
   int32_t updates = 0;         // since the last snapshot
   int64_t created_ms = 0;
   int64_t written_ms = 0;
 };
 
-// Lays newer batches over the older ones, and drops what is before `start_offset`.
+// Overlays the newer batches on the older batches, and drops offsets below `start_offset`.
 [[nodiscard]] std::vector<StateBatch> combine(std::vector<StateBatch> older, std::span<const StateBatch> newer,
                                               int64_t start_offset);
 
 struct StateRecord {
   Bytes key;
-  std::optional<Bytes> value;  // null: the state is deleted
+  std::optional<Bytes> value;  // null for a tombstone
 };
-// What an update changes.
+// The contents of an update record.
 struct StateUpdate {
   int32_t leader_epoch = 0;
   int64_t start_offset = 0;
@@ -59,9 +59,9 @@ void apply(GroupState& state, const StateUpdate& update);
 
 struct ParsedState {
   StateKey key;
-  std::variant<std::monostate, GroupState, StateUpdate> value;  // monostate: deleted
+  std::variant<std::monostate, GroupState, StateUpdate> value;  // monostate for a tombstone
 };
-// Returns null for a record type that is not known. The error says why the bytes are not a valid record, for the log.
+// Returns null for an unknown record type. For a malformed record, returns an error message to log.
 [[nodiscard]] result<std::optional<ParsedState>, std::string> parse_state_record(ByteView key,
                                                                                  std::optional<ByteView> value);
 

@@ -1,4 +1,4 @@
-// Who has a lock on records of a share group.
+// The owner of an acquisition lock in a share group.
 #pragma once
 
 #include <cstdint>

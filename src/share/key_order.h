@@ -1,6 +1,6 @@
-// KeyOrder: the records that are not done of the keys that have any, for a share group that reads in the order of keys.
+// KeyOrder: a per-key queue of incomplete records, for a share group with key-ordered delivery.
 //
-// A key is known by its hash; keys that hash alike wait for each other. One whose records are all done takes no memory.
+// Keys are identified by hash, so colliding keys block each other. A key without incomplete records uses no memory.
 #pragma once
 
 #include <cstdint>
@@ -12,22 +12,22 @@ namespace moldau::share {
 
 class KeyOrder {
  public:
-  // Adds a record behind the others of its key. Returns whether it is the first.
+  // Appends a record to its key's queue. Returns whether it is at the head.
   bool enter(uint64_t key, int64_t offset);
-  // The record is done, or no longer there.
+  // Removes a record that is complete or no longer in the log.
   void leave(uint64_t key, int64_t offset);
 
-  // The key's records, ascending.
+  // The key's offsets, in ascending order.
   [[nodiscard]] std::span<const int64_t> of(uint64_t key) const;
   [[nodiscard]] bool is_busy(uint64_t key) const { return keys_.contains(key); }
   [[nodiscard]] bool is_first(uint64_t key, int64_t offset) const;
-  // Records that are not the first of their key.
+  // The number of records blocked by an earlier record with the same key.
   [[nodiscard]] int64_t waiting() const { return records_ - static_cast<int64_t>(keys_.size()); }
 
  private:
   struct Queue {
     std::vector<int64_t> offsets;
-    size_t gone = 0;  // so many of them
+    size_t gone = 0;  // index of the first live offset
   };
   std::unordered_map<uint64_t, Queue> keys_;
   int64_t records_ = 0;

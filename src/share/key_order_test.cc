@@ -1,4 +1,4 @@
-// Share groups that read in the order of keys.
+// Tests for share groups with key-ordered delivery.
 #include <gmock/gmock.h>
 
 #include <map>
@@ -19,7 +19,8 @@ enum Answer : int8_t { accepts = 1, releases = 2, rejects = 3 };
 
 uint64_t hash_of(int key) { return key == 0 ? 0 : no_key + static_cast<uint64_t>(key); }
 
-// A log whose records have the given keys, in batches of five; -1: there is no such record. Its state is stored.
+// A share-partition with persisted state, over a log with the given keys in batches of five. A key of -1 marks a
+// missing record.
 struct Ordered {
   explicit Ordered(std::vector<int> record_keys) : keys(std::move(record_keys)) { limits.in_key_order = true; }
 
@@ -35,7 +36,7 @@ struct Ordered {
     }
     return batches;
   }
-  // Returns offsets.
+  // Returns the acquired offsets.
   std::vector<int64_t> fetch(const std::string& member, int32_t most = 500) {
     std::vector<AcquiredRange> acquired;
     const auto holder = std::make_shared<const Holder>(Holder{member, 1});
@@ -60,10 +61,10 @@ struct Ordered {
     const Acknowledgement one{offset, offset, {&type, 1}};
     return partition.acknowledge(member, {&one, 1}, limits, now_ms).has_value();
   }
-  // Accepts records until none comes, and returns their offsets.
+  // Fetches and accepts records until none remain, and returns their offsets.
   std::vector<int64_t> accept_all() {
     std::vector<int64_t> accepted;
-    for (int fruitless = 0; fruitless < 2; store()) {  // a fetch may only find that a record is gone
+    for (int fruitless = 0; fruitless < 2; store()) {  // a fetch may merely discover a deleted record
       const std::vector<int64_t> got = fetch("z");
       fruitless = got.empty() ? fruitless + 1 : 0;
       for (const int64_t offset : got) EXPECT_TRUE(acknowledge("z", offset, accepts));
@@ -71,7 +72,7 @@ struct Ordered {
     }
     return accepted;
   }
-  // Returns whether all was stored. After a failure, the coordinator may have the write or not.
+  // Returns whether all changes were persisted. A failed write may or may not have reached the coordinator.
   bool store(bool succeeds = true, bool arrives = true) {
     while (auto write = partition.take_write()) {
       if (!stores_keys)
@@ -85,7 +86,7 @@ struct Ordered {
     }
     return true;
   }
-  // What a new leader would make of the stored state.
+  // Whether a new leader would consider the record complete, given the persisted state.
   [[nodiscard]] bool is_stored_as_done(int64_t offset) const {
     if (offset < stored.start_offset) return true;
     const auto find = [this](int64_t at) {
@@ -129,8 +130,8 @@ struct Ordered {
   int64_t now_ms = 1'000'000;
 };
 
-// Until it has learned the keys, it cannot tell the records that wait from those that are done.
-TEST(KeyOrder, a_new_leader_corrects_the_count_of_records_that_are_done) {
+// Until a new leader has recovered the keys, it cannot distinguish blocked records from complete records.
+TEST(KeyOrder, new_leader_corrects_the_delivery_complete_count) {
   Ordered world({1, 1, 1, 1, 0, 0});
   world.limits.has_dead_letters = true;
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 4, 5));
@@ -145,21 +146,22 @@ TEST(KeyOrder, a_new_leader_corrects_the_count_of_records_that_are_done) {
   EXPECT_EQ(world.stored.delivery_complete_count, 2);
 }
 
-TEST(KeyOrder, gives_each_key_to_one_member_and_record_after_record) {
+TEST(KeyOrder, delivers_one_record_per_key_at_a_time) {
   Ordered world({1, 2, 1, 3, 1, 2});
   EXPECT_THAT(world.fetch("a", 2), ElementsAre(0, 1));
   EXPECT_THAT(world.fetch("b"), ElementsAre(3));
   EXPECT_TRUE(world.acknowledge("a", 0, accepts));
-  EXPECT_THAT(world.fetch("b"), IsEmpty()) << "it is not stored yet";
+  EXPECT_THAT(world.fetch("b"), IsEmpty()) << "the acknowledgement is not persisted yet";
   world.store();
   EXPECT_THAT(world.fetch("b"), ElementsAre(2));
   EXPECT_TRUE(world.acknowledge("a", 1, rejects));
   EXPECT_TRUE(world.acknowledge("b", 2, releases));
   world.store();
-  EXPECT_THAT(world.fetch("a"), ElementsAre(2, 5)) << "a released record goes before those that follow it";
+  EXPECT_THAT(world.fetch("a"), ElementsAre(2, 5))
+      << "a released record is redelivered before later records with its key";
 }
 
-TEST(KeyOrder, a_key_pauses_with_its_record) {
+TEST(KeyOrder, retry_backoff_blocks_the_key) {
   Ordered world({1, 2, 1, 2});
   world.limits.retry_ms = world.limits.retry_max_ms = 1'000;
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
@@ -171,13 +173,13 @@ TEST(KeyOrder, a_key_pauses_with_its_record) {
   EXPECT_THAT(world.fetch("a"), ElementsAre(0));
 }
 
-TEST(KeyOrder, records_without_a_key_are_free) {
+TEST(KeyOrder, records_without_a_key_are_unordered) {
   Ordered world({0, 1, 0, 1, 0});
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1, 2, 4));
 }
 
-// However many records a stuck key has, all others go on, and the stored state stays small.
-TEST(KeyOrder, a_stuck_key_blocks_no_other) {
+// However many records a stuck key has, other keys make progress and the persisted state stays small.
+TEST(KeyOrder, stuck_key_does_not_block_other_keys) {
   std::vector<int> keys;
   for (int i = 0; i < 100'000; ++i) {
     keys.push_back(7);
@@ -199,13 +201,13 @@ TEST(KeyOrder, a_stuck_key_blocks_no_other) {
   EXPECT_EQ(world.partition.in_flight(), 100'000);
   EXPECT_EQ(world.stored.delivery_complete_count, 100'000);
   world.restart();
-  EXPECT_THAT(world.fetch("c"), ElementsAre(0)) << "all that was accepted is done, and the rest waits";
+  EXPECT_THAT(world.fetch("c"), ElementsAre(0)) << "accepted records are complete, and the rest are blocked";
   ASSERT_TRUE(world.acknowledge("c", 0, accepts));
   world.store();
   EXPECT_THAT(world.fetch("c"), ElementsAre(2));
 }
 
-TEST(KeyOrder, a_record_that_left_the_log_holds_its_key_no_longer) {
+TEST(KeyOrder, deleted_record_no_longer_blocks_its_key) {
   for (const bool restarts : {false, true}) {
     Ordered world({1, 2, 3, 1, 2, 3, 1, 2, 3});
     EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1, 2));
@@ -222,8 +224,8 @@ TEST(KeyOrder, a_record_that_left_the_log_holds_its_key_no_longer) {
   }
 }
 
-// The first record was never acknowledged, and has a key or none. Leaders change before and after it leaves the log.
-TEST(KeyOrder, no_accepted_record_returns_when_one_before_it_has_left_the_log) {
+// The first record, with or without a key, is never acknowledged. The leader changes before and after it is deleted.
+TEST(KeyOrder, accepted_records_are_not_redelivered_after_an_earlier_record_is_deleted) {
   for (const int first_key : {1, 0}) {
     for (const bool is_compacted : {false, true}) {
       for (const bool fetches_between : {false, true}) {
@@ -244,7 +246,7 @@ TEST(KeyOrder, no_accepted_record_returns_when_one_before_it_has_left_the_log) {
   }
 }
 
-TEST(KeyOrder, stores_keys_again_after_a_failure) {
+TEST(KeyOrder, persists_keys_again_after_a_failed_write) {
   Ordered world({1, 2});
   EXPECT_THAT(world.fetch("a"), ElementsAre(0, 1));
   EXPECT_TRUE(world.acknowledge("a", 1, accepts));
@@ -256,8 +258,9 @@ TEST(KeyOrder, stores_keys_again_after_a_failure) {
   EXPECT_THAT(world.accept_all(), IsEmpty());
 }
 
-// Without its key, the records behind one that is gone no longer count as done. The next leader must know that, too.
-TEST(KeyOrder, loses_no_record_if_leaders_change_after_one_has_left_the_log) {
+// If a deleted record's key is unknown, later records no longer count as complete. That must be persisted for the next
+// leader.
+TEST(KeyOrder, loses_no_record_on_leader_change_after_a_deletion) {
   for (const bool is_compacted : {false, true}) {
     for (const bool fails_first : {false, true}) {
       Ordered world({1, 2, 1, 2, 1});
@@ -280,7 +283,7 @@ TEST(KeyOrder, loses_no_record_if_leaders_change_after_one_has_left_the_log) {
   }
 }
 
-TEST(KeyOrder, stores_the_next_record_of_a_key_again_after_a_failure) {
+TEST(KeyOrder, retries_persisting_the_next_record_of_a_key) {
   Ordered world({1, 1});
   EXPECT_THAT(world.fetch("a", 1), ElementsAre(0));
   EXPECT_TRUE(world.acknowledge("a", 0, accepts));
@@ -294,7 +297,7 @@ TEST(KeyOrder, stores_the_next_record_of_a_key_again_after_a_failure) {
   EXPECT_THAT(world.fetch("a"), ElementsAre(1));
 }
 
-TEST(KeyOrder, leaves_out_no_record_if_room_comes_while_a_member_looks_further) {
+TEST(KeyOrder, skips_no_record_if_capacity_frees_up_during_a_scan) {
   Ordered world({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
   world.limits.locks = 2;
   EXPECT_THAT(world.fetch("a", 1), ElementsAre(0));
@@ -322,16 +325,16 @@ TEST(KeyOrder, can_be_turned_on_and_off_while_records_are_in_flight) {
   world.restart();
   EXPECT_THAT(world.fetch("b"), ElementsAre(0, 2));
   world.limits.in_key_order = false;
-  EXPECT_THAT(world.fetch("c"), IsEmpty()) << "what waits still has its order";
+  EXPECT_THAT(world.fetch("c"), IsEmpty()) << "blocked records keep their order";
   EXPECT_TRUE(world.acknowledge("b", 0, accepts));
   EXPECT_TRUE(world.acknowledge("b", 2, accepts));
   world.store();
   EXPECT_THAT(world.fetch("c"), ElementsAre(3, 4));
 }
 
-// Random members, failures, lost answers and restarts. A record goes out only once all before it with its key are done.
-// In every other run, records leave the log, by retention or compaction.
-TEST(KeyOrder, holds_whatever_happens) {
+// Random members, failures, lost responses and restarts. A record is delivered only after all earlier records with its
+// key are complete. In every other run, retention and compaction delete records.
+TEST(KeyOrder, holds_under_random_faults) {
   constexpr int records = 150;
   for (unsigned seed = 0; seed < static_cast<unsigned>(rounds_for_test(100)); ++seed) {
     SCOPED_TRACE(seed);
@@ -348,8 +351,8 @@ TEST(KeyOrder, holds_whatever_happens) {
     const bool may_repeat = removes && !world.stores_keys;
     std::map<int64_t, std::string> holders;
     std::set<int64_t> done;
-    std::map<int64_t, std::string> ending;  // acknowledged, but not stored
-    std::set<int64_t> ended;                // all that ever were in `ending`
+    std::map<int64_t, std::string> ending;  // acknowledged, but not persisted
+    std::set<int64_t> ended;                // all offsets whose completion may have been persisted
     const auto tries = [&world](int64_t offset) {
       for (const StateBatch& run : world.partition.runs())
         if (run.first_offset <= offset && offset <= run.last_offset) return int{run.delivery_count};
@@ -363,7 +366,7 @@ TEST(KeyOrder, holds_whatever_happens) {
         case 2:
           for (const int64_t offset : world.fetch(id, 1 + pick(20))) {
             ASSERT_FALSE(holders.contains(offset)) << offset;
-            ASSERT_TRUE(may_repeat || !done.contains(offset)) << offset << " comes again";
+            ASSERT_TRUE(may_repeat || !done.contains(offset)) << offset << " was redelivered";
             const int key = world.keys[static_cast<size_t>(offset)];
             ASSERT_NE(key, -1);
             holders[offset] = id;
@@ -397,7 +400,7 @@ TEST(KeyOrder, holds_whatever_happens) {
           for (int64_t offset = 0; offset < records; ++offset) {
             if (world.keys[static_cast<size_t>(offset)] == -1) continue;
             const bool is_done = world.is_stored_as_done(offset);
-            ASSERT_TRUE(is_done || may_repeat || !done.contains(offset)) << offset << " would come again";
+            ASSERT_TRUE(is_done || may_repeat || !done.contains(offset)) << offset << " would be redelivered";
             ASSERT_TRUE(!is_done || ended.contains(offset)) << offset << " would be lost";
             if (is_done) done.insert(offset);
           }
@@ -411,7 +414,7 @@ TEST(KeyOrder, holds_whatever_happens) {
           if (world.store(pick(5) != 0, pick(3) != 0))
             for (const auto& [offset, holder] : ending) done.insert(offset);
           else
-            holders.merge(ending);  // their locks are as before
+            holders.merge(ending);  // their locks are restored
           ending.clear();
           break;
       }

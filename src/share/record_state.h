@@ -1,4 +1,4 @@
-// What a share group knows of each record of a partition (KIP-932), and how it is stored in __share_group_state.
+// The delivery state of records in a share-partition (KIP-932), and its representation in __share_group_state.
 #pragma once
 
 #include <cstdint>
@@ -6,14 +6,14 @@
 
 namespace moldau::share {
 
-// The values are those of the log and of the protocol.
+// The numeric values are used on disk and on the wire.
 enum class RecordState : int8_t {
   available = 0,
-  acquired = 1,  // a member has a lock on it; never stored
+  acquired = 1,  // locked by a member; never persisted
   acknowledged = 2,
-  archiving = 3,  // rejected or delivered too often, and about to be copied to the dead-letter topic
+  archiving = 3,  // rejected or at the delivery limit; the dead-letter write is pending
   archived = 4,
-  by_key = 5,  // follows from the record's key; see SharePartition. Stored as available, with the count `known_by_key`
+  by_key = 5,  // derived from the key (see SharePartition); persisted as available with count `known_by_key`
 };
 inline constexpr int16_t known_by_key = -1;
 
@@ -21,16 +21,16 @@ inline constexpr int16_t known_by_key = -1;
   return state == RecordState::acknowledged || state == RecordState::archived || state == RecordState::by_key;
 }
 
-// What is stored of a record's key, unless that is its hash.
+// Sentinel values for a persisted key hash.
 inline constexpr uint64_t unknown_key = 0;
-inline constexpr uint64_t no_key = 1;  // nothing waits for the record
+inline constexpr uint64_t no_key = 1;  // the record blocks no other record
 
 struct StateBatch {
   int64_t first_offset = 0;
   int64_t last_offset = 0;
   RecordState state = RecordState::available;
   int16_t delivery_count = 0;
-  uint64_t key = unknown_key;  // of available records, if the group reads in the order of keys
+  uint64_t key = unknown_key;  // for available records, with key-ordered delivery
   friend bool operator==(const StateBatch&, const StateBatch&) = default;
 };
 
@@ -38,7 +38,7 @@ struct StateBatch {
   return batch.first_offset >= 0 && batch.first_offset <= batch.last_offset && batch.last_offset < INT64_MAX;
 }
 
-// Adds a batch behind the others, or extends the last one.
+// Appends a batch, merging it into the last batch if possible.
 inline void append_batch(std::vector<StateBatch>& batches, const StateBatch& batch) {
   StateBatch* const last = batches.empty() ? nullptr : &batches.back();
   if (last != nullptr && last->last_offset + 1 == batch.first_offset && last->state == batch.state &&
@@ -48,7 +48,7 @@ inline void append_batch(std::vector<StateBatch>& batches, const StateBatch& bat
     batches.push_back(batch);
 }
 
-// To and from the field `state_batches` of a message or a record.
+// Conversions to and from the `state_batches` field of a message or record.
 template <class Message>
 void put_batches(Message& message, const std::vector<StateBatch>& batches) {
   for (const StateBatch& batch : batches) {
@@ -69,12 +69,12 @@ template <class Message>
   return batches;
 }
 
-inline constexpr int64_t no_start_offset = -1;  // nothing is stored yet: share.auto.offset.reset decides
+inline constexpr int64_t no_start_offset = -1;  // not set yet; share.auto.offset.reset applies
 
-// The state of a group in one partition. All records before `start_offset` are done. Those that no batch contains are
-// available and were never delivered.
+// The persisted state of a share-partition. All records below `start_offset` are complete. Later records that are in no
+// batch are available and have never been delivered.
 struct StoredState {
-  int32_t state_epoch = 0;  // rises when the group's offsets are set anew
+  int32_t state_epoch = 0;  // incremented when the group's offsets are reset
   int64_t start_offset = no_start_offset;
   std::vector<StateBatch> batches;  // ascending
 };

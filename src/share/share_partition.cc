@@ -15,14 +15,14 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr int64_t retry_ms = 1'000;  // after the state could not be stored
+constexpr int64_t retry_ms = 1'000;  // after a failed state write
 
 enum AcknowledgeType : int8_t { gap = 0, accept = 1, release = 2, reject = 3, renew = 4 };
 
 bool is_done(RecordState state) { return is_final(state) && state != RecordState::by_key; }
 
 template <class Run>
-int64_t length_of(const Run& run) {  // of an entry of the map
+int64_t length_of(const Run& run) {  // takes a map entry
   return run.second.last - run.first + 1;
 }
 
@@ -34,12 +34,14 @@ result<void, Refusal> check_shape(std::span<const Acknowledgement> batches) {
   int64_t behind = 0;
   for (const Acknowledgement& batch : batches) {
     if (batch.first_offset > batch.last_offset || batch.first_offset < behind)
-      return refuse(ErrorCode::invalid_request, "The acknowledged offsets must be ascending, each of them once.");
+      return refuse(ErrorCode::invalid_request,
+                    "Acknowledgement batches must be in ascending offset order and must not overlap.");
     if (batch.types.size() != 1 &&
         static_cast<uint64_t>(batch.last_offset) - static_cast<uint64_t>(batch.first_offset) + 1 != batch.types.size())
-      return refuse(ErrorCode::invalid_request, "There must be one acknowledge type for all records, or one for each.");
+      return refuse(ErrorCode::invalid_request,
+                    "An acknowledgement batch must have either one acknowledge type or one per record.");
     if (std::ranges::any_of(batch.types, [](int8_t type) { return type < gap || type > renew; }))
-      return refuse(ErrorCode::invalid_request, "The acknowledge type is not known.");
+      return refuse(ErrorCode::invalid_request, "Unknown acknowledge type.");
     behind = batch.last_offset + 1;
   }
   return {};
@@ -65,7 +67,7 @@ SharePartition::SharePartition(const StoredState& stored)
   settle();
 }
 
-// The run that begins at `offset`, which is made if the offset is within one.
+// Returns the run that starts at `offset`, splitting the containing run if necessary.
 SharePartition::Runs::iterator SharePartition::split(int64_t offset) {
   const auto behind = runs_.lower_bound(offset);
   if (behind != runs_.end() && behind->first == offset) return behind;
@@ -77,7 +79,7 @@ SharePartition::Runs::iterator SharePartition::split(int64_t offset) {
   return runs_.emplace_hint(behind, offset, std::move(rest));
 }
 
-// The record's run, which has no other.
+// Splits off and returns a run that contains only `offset`.
 SharePartition::Runs::iterator SharePartition::isolate(int64_t offset) {
   const auto run = split(offset);
   if (run->second.last > offset) (void)split(offset + 1);
@@ -89,7 +91,7 @@ SharePartition::Runs::const_iterator SharePartition::run_of(int64_t offset) cons
   return behind == runs_.begin() ? behind : std::prev(behind);
 }
 
-// Moves the start over what is done, and joins neighbours that no longer differ.
+// Advances the start offset past complete records and merges equivalent adjacent runs.
 void SharePartition::settle() {
   for (auto run = runs_.begin(); run != runs_.end() && run->second.write == 0 && is_final(run->second.state);
        run = runs_.erase(run)) {
@@ -115,11 +117,11 @@ void SharePartition::settle() {
   count_pausing();
 }
 
-// So many more records the group may take from the log. Those that members cannot get yet do not count as long as they
-// are few enough for memory and the stored state.
+// How many more records the group may acquire. Blocked records and records in backoff do not count toward the limit, up
+// to bounds on memory and persisted state size.
 int64_t SharePartition::room(const Limits& limits) const {
-  constexpr int64_t most_pausing = 10'000;     // up to 20 bytes each in the stored state
-  constexpr int64_t most_waiting = 1'000'000;  // behind others with their key: eight bytes each
+  constexpr int64_t most_pausing = 10'000;     // up to 20 bytes each in the persisted state
+  constexpr int64_t most_waiting = 1'000'000;  // blocked by their key; 8 bytes each
   if (keys_.waiting() >= most_waiting) return 0;
   return limits.locks - held() + (pausing_ < most_pausing ? pausing_ : 0);
 }
@@ -143,7 +145,7 @@ std::optional<int64_t> SharePartition::next_offset(const Limits& limits, int64_t
     if (in_order && run.first >= examined_) break;
     if (run.second.last >= least && is_ready(run)) return std::max(run.first, least);
   }
-  // Nothing may be left out here, even if there was no room for it when `least` was found.
+  // Never skip an unscanned offset, even if there was no capacity for it when `min_offset` was computed.
   const int64_t next = in_order && examined_ < end_ ? std::max(examined_, start_) : end_;
   return least <= next && (next < end_ || room(limits) > 0) ? std::optional(next) : std::nullopt;
 }
@@ -165,7 +167,7 @@ std::vector<AcquiredRange> SharePartition::acquire(const HolderPtr& holder, std:
   const int64_t last = batches.back().last_offset;
   int64_t left = wish.max_records;
 
-  // Those that were delivered before, or are held back between others.
+  // First, available records within the in-flight range: redeliveries, and gaps between other runs.
   for (auto run = split(std::max(start_, batches.front().first_offset));
        run != runs_.end() && run->first <= last && left > 0; ++run) {
     if (!is_ready(*run)) continue;
@@ -182,7 +184,7 @@ std::vector<AcquiredRange> SharePartition::acquire(const HolderPtr& holder, std:
     if (goes_apart) return acquired;
   }
 
-  // New ones. Unless the client is strict, a record batch is not divided, because the whole of it is sent anyway.
+  // Then new records. Except in strict mode, a record batch is not split, because it is sent whole anyway.
   const int64_t most = std::min(left, room(limits));
   if (most <= 0 || last < end_) return acquired;
   const int64_t first = end_;
@@ -214,7 +216,7 @@ void SharePartition::skip_missing(int64_t from, std::span<const ReadBatch> batch
   }
 }
 
-// Nobody gets these records.
+// Archives these records without delivering them.
 void SharePartition::skip(int64_t first, int64_t last) {
   if (last < start_) return;
   if (last >= end_) {
@@ -228,7 +230,7 @@ void SharePartition::skip(int64_t first, int64_t last) {
   }
 }
 
-// --- changes that must be stored ---
+// --- state transitions, which must be persisted ---
 
 void SharePartition::change(Runs::iterator run, RecordState next) {
   MOLDAU_ASSERT(run->second.write == 0);
@@ -238,13 +240,13 @@ void SharePartition::change(Runs::iterator run, RecordState next) {
   has_changed_ = true;
 }
 
-// The record is done. `next` says why.
+// Completes the run's delivery with the final state `next`.
 void SharePartition::finish(Runs::iterator run, RecordState next) {
   const bool is_known = run->first < examined_ && (run->second.key == 0 || keys_.is_first(run->second.key, run->first));
   change(run, is_known ? RecordState::by_key : next);
 }
 
-// The record was not processed: it goes to somebody else, unless it has had all its chances.
+// Makes unprocessed records available for redelivery, unless they have reached the delivery count limit.
 void SharePartition::give_back(Runs::iterator run, const Limits& limits) {
   if (run->second.deliveries >= limits.delivery_count && !MOLDAU_MUTANT("delivery-limit-ignored"))
     return give_up(run, limits);
@@ -263,20 +265,20 @@ result<WriteId, Refusal> SharePartition::acknowledge(std::string_view member, st
                                                      const Limits& limits, int64_t now_ms) {
   MOLDAU_CHECK(check_shape(batches));
   for (const Acknowledgement& batch : batches) {
-    if (batch.last_offset < start_) continue;  // done, or no longer in the log
+    if (batch.last_offset < start_) continue;  // already complete, or deleted from the log
     if (batch.last_offset >= end_)
       return refuse(ErrorCode::invalid_request,
                     fmt::format("The record at offset {} was not delivered.", batch.last_offset));
     if (!limits.may_renew && std::ranges::find(batch.types, renew) != batch.types.end())
       return refuse(ErrorCode::invalid_record_state,
-                    "The group does not allow to renew locks (share.renew.acknowledge.enable).");
+                    "The group does not allow renewing acquisition locks (share.renew.acknowledge.enable).");
     for (auto run = run_of(std::max(batch.first_offset, start_)); run != runs_.end() && run->first <= batch.last_offset;
          ++run) {
       const bool is_locked = run->second.state == RecordState::acquired && run->second.write == 0;
       if (!is_locked || (run->second.holder->member != member && !MOLDAU_MUTANT("strangers-acknowledge")))
         return refuse(ErrorCode::invalid_record_state,
-                      fmt::format("The lock of the record at offset {} has ended, or belongs to another member. Locks "
-                                  "last {} ms (share.record.lock.duration.ms).",
+                      fmt::format("The acquisition lock on the record at offset {} has expired or belongs to another "
+                                  "member. Locks last {} ms (share.record.lock.duration.ms).",
                                   std::max(run->first, batch.first_offset), limits.lock_ms));
     }
   }
@@ -298,7 +300,7 @@ result<WriteId, Refusal> SharePartition::acknowledge(std::string_view member, st
         case renew:
           run->second.locked_until_ms = now_ms + limits.lock_ms;
           break;
-        default:  // there is no such record: it was compacted away, or it is a marker
+        default:  // a gap: the record was compacted away or is a transaction marker
           finish(run, RecordState::archived);
       }
     }
@@ -379,7 +381,8 @@ void SharePartition::pause(const Limits& limits, int64_t now_ms, const SharePart
 bool SharePartition::forget_before(int64_t log_start_offset) {
   if (log_start_offset <= start_) return false;
   if (learning_end() > 0) leave_out(std::max(examined_, start_), log_start_offset - 1);
-  // The write that moves the start must name the records that have waited for those that are gone.
+  // The write that advances the start offset must include the records that the deleted records were blocking, or they
+  // would be considered complete.
   if (learning_end() > 0 && !MOLDAU_MUTANT("share-start-moves-before-keys-are-learned")) return false;
   const auto behind = split(log_start_offset);
   std::set<uint64_t> keys;
@@ -399,9 +402,9 @@ bool SharePartition::forget_before(int64_t log_start_offset) {
   return true;
 }
 
-// --- storing ---
+// --- persistence ---
 
-// Whether the record is done in what is stored next, or may be already.
+// Whether the next write completes the record, or a failed write may have done so.
 bool SharePartition::may_end(const Run& run) {
   return run.is_unsure || (run.write != 0 && run.state != RecordState::by_key && run.next != RecordState::available);
 }
@@ -433,9 +436,10 @@ std::optional<SharePartition::Write> SharePartition::take_write() {
     const bool has_new_key = std::exchange(run.stored_key, key) != key && is_open;
     if (has_new_key && !MOLDAU_MUTANT("share-keys-not-stored-again")) must_repeat_write_ = true;
     if (run.write == 0 && !has_new_key && !stores_all) continue;
-    // Why a record is done no longer matters. So the state stays small however many follow one that is not.
+    // Acknowledged and archived records are persisted alike so that their ranges merge. The state then stays small
+    // however many records follow an incomplete record.
     StateBatch changed{first, run.last, state, run.deliveries, key};
-    if (state == RecordState::acquired)  // a delivery counts once it has ended
+    if (state == RecordState::acquired)  // a delivery is counted only when it ends
       changed = {first, run.last, RecordState::available, static_cast<int16_t>(run.deliveries - 1), key};
     else if (state == RecordState::by_key)
       changed = {first, run.last, RecordState::available, known_by_key};

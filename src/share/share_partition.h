@@ -1,20 +1,22 @@
-// SharePartition: the records of one partition that a share group has in flight (KIP-932). It decides which of them a
-// member gets, keeps their locks, and counts how often each was delivered.
+// SharePartition: a share group's in-flight records for one partition (KIP-932). It decides which records a member
+// acquires, and tracks acquisition locks and delivery counts.
 //
-// A state machine without I/O and clock, on the partition's leader. The caller reads records, passes the current time,
-// and stores what take_write() returns in __share_group_state. A change counts once it is stored: until then an
-// acknowledged record stays locked. There is one write at a time, and all changes that come meanwhile go together into
-// the next one.
+// A state machine without I/O or a clock, on the partition leader. The caller reads the log, passes in the current
+// time, and persists the result of take_write() in __share_group_state. A change takes effect only once persisted;
+// until then, an acknowledged record stays locked. One write is in flight at a time, and concurrent changes are batched
+// into the next.
 //
 // The offsets from start_offset() to end_offset() are divided into runs of records in the same state. A lock belongs to
-// a member and to the connection over which it came, because a member whose connection breaks loses its locks.
+// both a member and the connection that acquired it, because a disconnect releases the member's locks.
 //
-// A group can read in the order of keys: then a record goes out once all before it with its key are done. Those that
-// wait would tear the runs apart, so a run of records that are done or wait is `by_key`: such a record waits if one
-// before it with its key is available or acquired, and else it is done. The first of a key that is not done is never in
-// such a run. So the runs, also the stored ones, are at most three times as many as the records that members have or
-// may get, whatever waits behind them. After a start, nobody gets a record until the keys of these runs are learned
-// from the log once more. The others are stored with their keys, because they may have left the log by then.
+// With key-ordered delivery, a record is delivered only after all earlier records with its key are complete. Tracking
+// blocked records individually would fragment the runs, so complete and blocked records share the state `by_key`: such
+// a record is blocked if an earlier record with its key is available or acquired, and complete otherwise. A key's first
+// incomplete record is never `by_key`. So there are at most three runs, in memory or persisted, per acquired or
+// available record, however many records are blocked.
+//
+// After loading, nothing is delivered until the keys of the `by_key` runs have been recovered from the log. Available
+// and acquired records are persisted with their keys, because they may have been deleted from the log by then.
 #pragma once
 
 #include <algorithm>
@@ -36,9 +38,9 @@
 
 namespace moldau::share {
 
-using WriteId = uint64_t;  // consecutive numbers; 0: none
+using WriteId = uint64_t;  // sequential; 0 means none
 
-// The group's settings, with Kafka's names and defaults.
+// The group's configs, with Kafka's defaults.
 struct Limits {
   int32_t delivery_count = 5;     // share.delivery.count.limit
   int32_t lock_ms = 30'000;       // share.record.lock.duration.ms
@@ -49,7 +51,7 @@ struct Limits {
   int64_t retry_ms = 0;           // moldau.share.retry.backoff.ms
   int64_t retry_max_ms = 0;       // moldau.share.retry.backoff.max.ms
 
-  // How long a record waits after so many deliveries without success.
+  // The redelivery backoff after `deliveries` failed deliveries.
   [[nodiscard]] int64_t pause_ms(int16_t deliveries) const {
     const int doublings = std::clamp(deliveries - 1, 0, 30);
     return retry_ms > retry_max_ms >> doublings ? retry_max_ms : retry_ms << doublings;
@@ -58,31 +60,30 @@ struct Limits {
 
 struct ReadRecord {
   int64_t offset = 0;
-  uint64_t key =
-      0;  // a hash, which must stay the same forever because stored runs depend on it; 0: the record has none
+  uint64_t key = 0;  // key hash, or 0 for no key; must be stable, because persisted runs depend on it
 };
 
-// A record batch as it was read, or a part of one.
+// A record batch read from the log, or a part of a batch.
 struct ReadBatch {
   int64_t first_offset = 0;
   int64_t last_offset = 0;
-  bool is_unreadable = false;  // nobody may have its records
-  uint64_t position = 0;       // in its file
+  bool is_unreadable = false;  // its records must not be delivered
+  uint64_t position = 0;       // file position
   uint64_t end_position = 0;
-  std::vector<ReadRecord> records;  // those that members may get; only if the partition needs keys
+  std::vector<ReadRecord> records;  // the deliverable records; set only if the partition needs keys
 };
 
-// What a fetch asks for.
+// The acquisition parameters of a ShareFetch.
 struct Wish {
   int32_t max_records = 500;
-  int32_t batch_size = 500;  // in so many records the client wants to process them
-  bool is_strict = false;    // never more than `max_records`; else whole record batches (share.acquire.mode)
+  int32_t batch_size = 500;  // preferred number of records per acquired range
+  bool is_strict = false;    // never exceed `max_records`, even mid-batch (share.acquire.mode)
 };
 
-// Records that are not done, all in the same state.
+// A range of incomplete records in the same state.
 struct InFlightRange : StateBatch {
-  std::string member;    // holds the lock; empty unless the records are acquired
-  int64_t until_ms = 0;  // the end of the lock or of the back-off; 0: neither
+  std::string member;    // the lock holder; empty unless the records are acquired
+  int64_t until_ms = 0;  // when the lock or backoff expires; 0 if there is neither
 };
 
 // `types` has one value for the whole range, or one for each record.
@@ -99,69 +100,71 @@ struct Refusal {
 
 class SharePartition {
  public:
-  // `stored.start_offset` must be known.
+  // `stored.start_offset` must not be no_start_offset.
   explicit SharePartition(const StoredState& stored);
 
   // Whether acquire_in_order() must be used.
   [[nodiscard]] bool needs_keys(const Limits& limits) const;
-  // The first record from `least` on that somebody may get, or whose key is not known yet; null if the group has as
-  // many records in flight as it may.
+  // The first offset at or above `min_offset` that is acquirable or whose key is still unknown. Null if the group has
+  // reached its in-flight limit.
   [[nodiscard]] std::optional<int64_t> next_offset(const Limits& limits, int64_t least = 0) const;
-  // `batches` are what the log has from offset `from` on: compaction has removed the records between them, so nobody
-  // can get them any more.
+  // Archives the offsets missing from `batches`, which were read starting at `from`. Those records were compacted away
+  // and can no longer be delivered.
   void skip_missing(int64_t from, std::span<const ReadBatch> batches);
-  // Locks records of `batches`, which were read from next_offset() on, for a member.
+  // Acquires records from `batches`, which were read starting at next_offset(), for a member.
   [[nodiscard]] std::vector<AcquiredRange> acquire(const HolderPtr& holder, std::span<const ReadBatch> batches,
                                                    const Wish& wish, const Limits& limits, int64_t now_ms);
-  // The same for a group that needs keys: `batches` are what the log has from next_offset() `from` on. Adds to
-  // `acquired`, and returns whether the member can take more.
+  // Like acquire(), for use when needs_keys() is true. `batches` were read starting at `from`, the result of
+  // next_offset(). Appends to `acquired` and returns whether the member can acquire more.
   [[nodiscard]] bool acquire_in_order(const HolderPtr& holder, int64_t from, std::span<const ReadBatch> batches,
                                       const Wish& wish, const Limits& limits, int64_t now_ms,
                                       std::vector<AcquiredRange>& acquired);
-  // Does all or nothing. Returns the write that must succeed before the acknowledgements count; 0: they do already.
+  // Applies all acknowledgements or none. Returns the write that must succeed for them to take effect, or 0 if no write
+  // is needed.
   [[nodiscard]] result<WriteId, Refusal> acknowledge(std::string_view member, std::span<const Acknowledgement> batches,
                                                      const Limits& limits, int64_t now_ms);
-  // Ends the locks of a member, or of a connection.
+  // Releases the acquisition locks of a member.
   void release_member(std::string_view member, const Limits& limits);
-  // `was_sent`: whether the member may have seen the records. Else this delivery does not count.
+  // Releases the locks of a connection. If `was_sent` is false, the member never received the records, and the delivery
+  // is not counted.
   void release_connection(uint64_t connection, const Limits& limits, bool was_sent = true);
 
-  // What to store next; null if nothing has changed, or a write is under way.
+  // The next state update to persist. take_write() returns null if nothing has changed or a write is in flight.
   struct Write {
     WriteId id = 0;
     int64_t start_offset = 0;
-    int32_t delivery_complete_count = 0;  // records behind `start_offset` that are done
-    std::vector<StateBatch> batches;      // only what has changed
+    int32_t delivery_complete_count = 0;  // complete records after `start_offset`
+    std::vector<StateBatch> batches;      // changed ranges only
   };
   [[nodiscard]] std::optional<Write> take_write();
-  // The write under way has ended. If it failed, all its changes are undone; expired locks are tried again later.
+  // Completes the in-flight write. On failure, its changes are rolled back, and lock expirations are retried later.
   void written(bool is_stored, int64_t now_ms);
 
-  // Records to copy to the dead-letter topic. They stay in flight until dead_lettered() says that they are there.
+  // Records to write to the dead-letter topic. They stay in flight until mark_dead_lettered() is called.
   [[nodiscard]] std::vector<StateBatch> dead_letters() const;
   void dead_lettered(int64_t first_offset, int64_t last_offset);
 
-  // The log begins at this offset now: nobody can read what was before. Returns whether start_offset() has moved, which
-  // it does not until all keys are learned.
+  // Drops the records below a new log start offset. Returns whether start_offset() advanced, which it does not until
+  // all keys are recovered.
   bool forget_before(int64_t log_start_offset);
 
-  // When to call tick() next; null if no record is locked or waits for another try.
+  // When to call tick() next; null if no lock, backoff or write retry is pending.
   [[nodiscard]] std::optional<int64_t> next_deadline() const { return next_lock_end_ms_; }
-  // Ends expired locks and pauses.
+  // Expires locks and backoffs.
   void tick(const Limits& limits, int64_t now_ms);
-  // After a start: records that were delivered before pause anew, because no pause is stored. If the state was only
-  // loaded again, `before` knows the rest of theirs.
+  // Call after loading. Restarts the backoff of previously delivered records, because backoffs are not persisted. After
+  // a reload on the same leader, `previous` supplies the remaining backoffs.
   void pause(const Limits& limits, int64_t now_ms, const SharePartition* before);
 
   [[nodiscard]] int64_t start_offset() const { return start_; }
   [[nodiscard]] int64_t end_offset() const { return end_; }
-  // Records that are locked, waiting for another delivery, or on their way to the dead-letter topic.
+  // Records that are acquired, awaiting redelivery, blocked by their key, or pending a dead-letter write.
   [[nodiscard]] int64_t in_flight() const { return held() + keys_.waiting(); }
-  // Those of in_flight() that wait until earlier records with their key are done.
+  // The in-flight records that are blocked by earlier records with the same key.
   [[nodiscard]] int64_t waiting_for_key() const { return keys_.waiting(); }
-  // The others, in ascending order; at most `most` ranges.
+  // The other in-flight records, as up to `max_ranges` ascending ranges.
   [[nodiscard]] std::vector<InFlightRange> in_flight_ranges(size_t most) const;
-  // Whether everything is stored and no record is locked, so that the state can be loaded again without loss.
+  // Whether all changes are persisted and no record is acquired, so that the state can safely be reloaded.
   [[nodiscard]] bool is_at_rest() const;
   // The state of each run, for tests and tools.
   [[nodiscard]] std::vector<StateBatch> runs() const;
@@ -171,15 +174,15 @@ class SharePartition {
     int64_t last = 0;
     RecordState state = RecordState::available;
     int16_t deliveries = 0;
-    int64_t first_length = 0;     // of the run in which these records were delivered first; 0: unknown
+    int64_t first_length = 0;     // size of the range of the first delivery; 0 if unknown
     HolderPtr holder;             // while acquired
-    int64_t locked_until_ms = 0;  // while available: when it may go out again; 0: now
-    int64_t pause_ms = 0;         // after `write`
-    WriteId write = 0;            // which makes `next` the state; 0: nothing is changing
+    int64_t locked_until_ms = 0;  // lock expiry if acquired; backoff expiry, or 0, if available
+    int64_t pause_ms = 0;         // starts when `write` completes
+    WriteId write = 0;            // the write that makes `next` the state; 0 if none is pending
     RecordState next = RecordState::available;
-    uint64_t key = 0;                   // of a single record that is in `keys_`
+    uint64_t key = 0;                   // set for a single-record run that is in `keys_`
     uint64_t stored_key = unknown_key;  // as loaded or last written
-    bool is_unsure = false;             // a write has failed: the stored state may say that the record is done
+    bool is_unsure = false;             // a failed write may have persisted the record as complete
   };
   using Runs = std::map<int64_t, Run>;  // by first offset; without gaps
 
@@ -201,7 +204,7 @@ class SharePartition {
   void lock(Run& run, const HolderPtr& holder, const Limits& limits, int64_t now_ms);
   void skip(int64_t first, int64_t last);
 
-  // In the order of keys.
+  // Key-ordered delivery.
   [[nodiscard]] Runs::iterator examine(const ReadRecord& record, const Limits& limits);
   void leave_out(int64_t first, int64_t last);
   void append_by_key(int64_t first, int64_t last);
@@ -213,18 +216,19 @@ class SharePartition {
 
   int64_t start_;
   int64_t end_;
-  int64_t done_ = 0;  // records in a final state, stored or not
+  int64_t done_ = 0;  // records in a final state, persisted or not
   Runs runs_;
-  int64_t pausing_ = 0;  // records that wait for another try
+  int64_t pausing_ = 0;  // records in retry backoff
   KeyOrder keys_;
-  int64_t examined_;  // the keys of the records before this offset are known
+  int64_t examined_;  // all keys below this offset are known
   WriteId next_write_ = 1;
   WriteId writing_ = 0;
   bool has_changed_ = false;
   bool must_try_again_ = false;  // a write has failed
-  // After stop_learning(), the stored runs are wrong as soon as the stored start moves, so all are stored with it.
+  // After abort_key_recovery(), advancing the persisted start offset invalidates the persisted runs, so the same write
+  // must include all runs.
   bool must_store_all_ = false;
-  bool must_repeat_write_ = false;  // if the one under way fails: it has more than the changes that are undone then
+  bool must_repeat_write_ = false;  // the in-flight write has more than a rollback undoes, so repeat it on failure
   std::optional<int64_t> next_lock_end_ms_;  // a lower bound
 };
 

@@ -20,7 +20,7 @@ HolderPtr member(const std::string& id, uint64_t connection = 1) {
   return std::make_shared<const Holder>(Holder{id, connection});
 }
 
-// A partition whose log has record batches of ten.
+// A share-partition over a log with ten records per batch.
 struct World {
   explicit World(const StoredState& stored = {.start_offset = 0}) : partition(stored) {}
 
@@ -51,21 +51,21 @@ struct World {
   SharePartition::Write last_write;
 };
 
-TEST(SharePartition, GivesEachRecordToOneMember) {
+TEST(SharePartition, each_record_is_acquired_by_one_member) {
   World world;
   EXPECT_THAT(world.fetch(member("a"), 20), ElementsAre(AcquiredRange{0, 19, 1}));
   EXPECT_THAT(world.fetch(member("b"), 20), ElementsAre(AcquiredRange{20, 39, 1}));
   EXPECT_EQ(world.partition.in_flight(), 40);
 }
 
-TEST(SharePartition, DividesNoRecordBatchUnlessTheClientIsStrict) {
+TEST(SharePartition, splits_a_record_batch_only_in_strict_mode) {
   World world;
   EXPECT_THAT(world.fetch(member("a"), 5), ElementsAre(AcquiredRange{0, 9, 1}));
   EXPECT_THAT(world.fetch(member("a"), 5, 1'000, true), ElementsAre(AcquiredRange{10, 14, 1}));
   EXPECT_THAT(world.fetch(member("b"), 5, 1'000, true), ElementsAre(AcquiredRange{15, 19, 1}));
 }
 
-TEST(SharePartition, AnAcknowledgementCountsOnceItIsStored) {
+TEST(SharePartition, acknowledgement_takes_effect_once_persisted) {
   World world;
   (void)world.fetch(member("a"), 20);
   EXPECT_EQ(world.acknowledge("a", 0, 9, {accept}), ErrorCode::none);
@@ -76,7 +76,7 @@ TEST(SharePartition, AnAcknowledgementCountsOnceItIsStored) {
   EXPECT_THAT(world.last_write.batches, IsEmpty());
 }
 
-TEST(SharePartition, AnAcknowledgementThatCannotBeStoredLeavesTheLock) {
+TEST(SharePartition, failed_write_rolls_back_the_acknowledgement) {
   World world;
   (void)world.fetch(member("a"), 10);
   EXPECT_EQ(world.acknowledge("a", 0, 9, {accept}), ErrorCode::none);
@@ -87,7 +87,7 @@ TEST(SharePartition, AnAcknowledgementThatCannotBeStoredLeavesTheLock) {
   EXPECT_EQ(world.partition.in_flight(), 0);
 }
 
-TEST(SharePartition, ChangesThatComeDuringAWriteGoTogetherIntoTheNext) {
+TEST(SharePartition, changes_during_a_write_are_batched_into_the_next) {
   World world;
   (void)world.fetch(member("a"), 40);
   (void)world.acknowledge("a", 30, 39, {accept});
@@ -105,7 +105,7 @@ TEST(SharePartition, ChangesThatComeDuringAWriteGoTogetherIntoTheNext) {
   EXPECT_THAT(second->batches, ElementsAre(StateBatch{5, 9, available, 1}));
 }
 
-TEST(SharePartition, RecordsThatCompactionHasRemovedAreDone) {
+TEST(SharePartition, archives_records_removed_by_compaction) {
   World world;
   (void)world.fetch(member("a"), 40);
   world.partition.release_member("a", world.limits);
@@ -119,7 +119,7 @@ TEST(SharePartition, RecordsThatCompactionHasRemovedAreDone) {
   EXPECT_EQ(world.partition.next_offset(world.limits), 10);
 }
 
-TEST(SharePartition, TheStateStaysSmallHoweverManyRecordsAreDoneBehindOneThatIsNot) {
+TEST(SharePartition, state_stays_small_after_an_incomplete_record) {
   World world;
   (void)world.fetch(member("a"), 1'000);
   StoredState stored{.start_offset = 0};
@@ -132,7 +132,7 @@ TEST(SharePartition, TheStateStaysSmallHoweverManyRecordsAreDoneBehindOneThatIsN
   EXPECT_EQ(world.partition.runs().size(), 3u);
 }
 
-TEST(SharePartition, StrangersCannotAcknowledge) {
+TEST(SharePartition, only_the_lock_holder_can_acknowledge) {
   World world;
   (void)world.fetch(member("a"), 10);
   EXPECT_EQ(world.acknowledge("b", 0, 9, {accept}), ErrorCode::invalid_record_state);
@@ -143,7 +143,7 @@ TEST(SharePartition, StrangersCannotAcknowledge) {
   EXPECT_EQ(world.acknowledge("a", 0, 9, {accept}), ErrorCode::invalid_record_state);
 }
 
-TEST(SharePartition, ARefusedAcknowledgementChangesNothing) {
+TEST(SharePartition, invalid_acknowledgement_changes_nothing) {
   World world;
   (void)world.fetch(member("a"), 10);
   (void)world.fetch(member("b"), 10);
@@ -151,7 +151,7 @@ TEST(SharePartition, ARefusedAcknowledgementChangesNothing) {
   EXPECT_FALSE(world.partition.take_write());
 }
 
-TEST(SharePartition, ALockThatEndsMakesTheRecordsAvailableAgain) {
+TEST(SharePartition, lock_expiry_makes_records_available) {
   World world;
   (void)world.fetch(member("a"), 10);
   EXPECT_EQ(world.partition.next_deadline(), world.now_ms + 30'000);
@@ -167,7 +167,7 @@ TEST(SharePartition, ALockThatEndsMakesTheRecordsAvailableAgain) {
   EXPECT_EQ(world.acknowledge("a", 0, 4, {accept}), ErrorCode::invalid_record_state);
 }
 
-TEST(SharePartition, ABrokenConnectionEndsItsLocksOnly) {
+TEST(SharePartition, disconnect_releases_only_that_connections_locks) {
   World world;
   (void)world.fetch(member("a", 1), 10);
   (void)world.fetch(member("a", 2), 10);
@@ -179,7 +179,7 @@ TEST(SharePartition, ABrokenConnectionEndsItsLocksOnly) {
   EXPECT_THAT(world.partition.runs(), ElementsAre(StateBatch{0, 19, available, 1}));
 }
 
-TEST(SharePartition, ARecordIsDeliveredOnlySoOften) {
+TEST(SharePartition, enforces_the_delivery_count_limit) {
   World world;
   const HolderPtr reader = member("a");
   for (int16_t attempt = 1; attempt <= 5; ++attempt) {
@@ -191,7 +191,7 @@ TEST(SharePartition, ARecordIsDeliveredOnlySoOften) {
   EXPECT_THAT(world.fetch(reader, 1, 1), IsEmpty());
 }
 
-TEST(SharePartition, SuspectsGoOutWithFewerNeighbours) {
+TEST(SharePartition, suspected_poison_records_are_delivered_in_smaller_ranges) {
   World world;
   const HolderPtr reader = member("a");
   std::vector<int64_t> sizes;
@@ -204,7 +204,7 @@ TEST(SharePartition, SuspectsGoOutWithFewerNeighbours) {
   EXPECT_THAT(sizes, ElementsAre(80, 80, 80, 40, 1));
 }
 
-TEST(SharePartition, SuspectsAreHalvedOncePerDelivery) {
+TEST(SharePartition, suspected_poison_range_is_halved_per_delivery) {
   World world;
   world.limits.delivery_count = 10;
   const HolderPtr reader = member("a");
@@ -218,7 +218,7 @@ TEST(SharePartition, SuspectsAreHalvedOncePerDelivery) {
   EXPECT_THAT(sizes, ElementsAre(160, 160, 160, 160, 160, 80, 40, 20, 10, 1));
 }
 
-TEST(SharePartition, RejectedRecordsWaitUntilTheyAreDeadLettered) {
+TEST(SharePartition, rejected_records_stay_in_flight_until_dead_lettered) {
   World world;
   world.limits.has_dead_letters = true;
   (void)world.fetch(member("a"), 10);
@@ -233,7 +233,7 @@ TEST(SharePartition, RejectedRecordsWaitUntilTheyAreDeadLettered) {
   EXPECT_EQ(world.partition.in_flight(), 0);
 }
 
-TEST(SharePartition, HoldsSoManyRecordsAtMost) {
+TEST(SharePartition, enforces_max_record_locks) {
   World world;
   world.limits.locks = 30;
   (void)world.fetch(member("a"), 25);
@@ -243,7 +243,7 @@ TEST(SharePartition, HoldsSoManyRecordsAtMost) {
   EXPECT_THAT(world.fetch(member("b"), 100), ElementsAre(AcquiredRange{30, 39, 1}));
 }
 
-TEST(SharePartition, GoesOnWhereItWasStored) {
+TEST(SharePartition, resumes_from_persisted_state) {
   World world(
       {.start_offset = 5, .batches = {{7, 8, acknowledged, 1}, {10, 10, available, 3}, {12, 14, archiving, 5}}});
   EXPECT_THAT(world.partition.runs(), ElementsAre(StateBatch{5, 6, available, 0}, StateBatch{7, 8, acknowledged, 1},
@@ -254,7 +254,7 @@ TEST(SharePartition, GoesOnWhereItWasStored) {
   EXPECT_THAT(world.partition.dead_letters(), ElementsAre(StateBatch{12, 14, archiving, 5}));
 }
 
-TEST(SharePartition, ForgetsWhatTheLogNoLongerHas) {
+TEST(SharePartition, drops_records_below_the_log_start_offset) {
   World world;
   (void)world.fetch(member("a"), 30);
   (void)world.acknowledge("a", 20, 24, {accept});
@@ -268,14 +268,14 @@ TEST(SharePartition, ForgetsWhatTheLogNoLongerHas) {
   EXPECT_EQ(world.partition.next_offset(world.limits), 100);
 }
 
-TEST(SharePartition, SkipsAbortedTransactions) {
+TEST(SharePartition, skips_aborted_transactions) {
   World world;
   const std::vector<ReadBatch> batches{{0, 9}, {10, 19, true}, {20, 29}};
   EXPECT_THAT(world.partition.acquire(member("a"), batches, {}, world.limits, 0),
               ElementsAre(AcquiredRange{0, 9, 1}, AcquiredRange{20, 29, 1}));
 }
 
-TEST(SharePartition, PausesARecordLongerAfterEachDelivery) {
+TEST(SharePartition, backoff_grows_with_each_delivery) {
   World world;
   world.limits.retry_ms = 1'000;
   world.limits.retry_max_ms = 3'000;
@@ -292,7 +292,7 @@ TEST(SharePartition, PausesARecordLongerAfterEachDelivery) {
   EXPECT_EQ(world.fetch(member("a"), 1, 1).size(), 1u);
 }
 
-TEST(SharePartition, PausesAnewAfterARestart) {
+TEST(SharePartition, backoff_restarts_after_a_restart) {
   World world({.start_offset = 0, .batches = {{0, 9, available, 2}}});
   world.limits.retry_ms = 1'000;
   world.limits.retry_max_ms = 60'000;
@@ -300,10 +300,10 @@ TEST(SharePartition, PausesAnewAfterARestart) {
   EXPECT_THAT(world.fetch(member("a"), 10, 20), ElementsAre(AcquiredRange{10, 19, 1}));
   SharePartition again({.start_offset = 0, .batches = {{0, 9, available, 2}}});
   again.pause(world.limits, world.now_ms + 500, &world.partition);
-  EXPECT_EQ(again.next_deadline(), world.now_ms + 2'000) << "it was only loaded again";
+  EXPECT_EQ(again.next_deadline(), world.now_ms + 2'000) << "a reload must keep the remaining backoff";
 }
 
-TEST(SharePartition, RecordsThatPauseLeaveRoomForOthers) {
+TEST(SharePartition, records_in_backoff_do_not_count_toward_max_record_locks) {
   World world;
   world.limits.locks = 20;
   world.limits.retry_ms = world.limits.retry_max_ms = 60'000;
@@ -314,7 +314,7 @@ TEST(SharePartition, RecordsThatPauseLeaveRoomForOthers) {
   }
 }
 
-TEST(SharePartition, ADeliveryThatWasNeverSentDoesNotCount) {
+TEST(SharePartition, unsent_delivery_is_not_counted) {
   World world;
   (void)world.fetch(member("a"), 10);
   world.partition.release_connection(1, world.limits, false);
@@ -322,8 +322,9 @@ TEST(SharePartition, ADeliveryThatWasNeverSentDoesNotCount) {
   EXPECT_THAT(world.fetch(member("b"), 10), ElementsAre(AcquiredRange{0, 9, 1}));
 }
 
-// Random members, failures and restarts: each record ends accepted or dropped, and never has two holders.
-TEST(SharePartition, DeliversEachRecordWhateverHappens) {
+// Random members, failures and restarts: every record is eventually accepted or archived, and never has two lock
+// holders.
+TEST(SharePartition, delivers_every_record_under_random_faults) {
   for (unsigned seed = 0; seed < 200; ++seed) {
     std::mt19937 random(seed);
     const auto pick = [&random](int below) { return static_cast<int>(random() % static_cast<unsigned>(below)); };
@@ -362,7 +363,7 @@ TEST(SharePartition, DeliversEachRecordWhateverHappens) {
           holders.clear();
           world.partition.tick(world.limits, world.now_ms);
           break;
-        case 6: {  // another leader
+        case 6: {  // leader change
           for (const auto& [offset, batch] : saved) stored.batches.push_back(batch);
           world.partition = SharePartition(stored);
           stored.batches.clear();
@@ -382,7 +383,7 @@ TEST(SharePartition, DeliversEachRecordWhateverHappens) {
               saved[at] = {at, at, batch.state, batch.delivery_count};
           saved.erase(saved.begin(), saved.lower_bound(stored.start_offset));
           for (const auto& [offset, count] : unconfirmed) accepted[offset] += count;
-        } else {  // who acknowledged has the lock again
+        } else {  // the acknowledging members regain their locks
           for (const StateBatch& run : world.partition.runs()) (void)run;
           world.now_ms += 31'000;
           holders.clear();

@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t records_in_batch = 500;
 constexpr size_t batch_bytes = 256 << 10;
-// The log is written anew when it has so many records, and four for each state.
+// The log is rewritten once it has at least this many records, and at least four per state.
 constexpr size_t fewest_records_to_rewrite = 10'000;
 
 ErrorCode error_of_append(ErrorCode error) {
@@ -29,7 +29,8 @@ bool has_letters(const std::vector<StateBatch>& batches) {
   return std::ranges::find(batches, RecordState::archiving, &StateBatch::state) != batches.end();
 }
 
-// A group's coordinator asks again if it has missed the answer, or has moved. The group must not begin anew then.
+// The group coordinator retries initialization after a lost response or a failover. A retry must not reset the group's
+// progress.
 bool is_repeated(const InitializeState& request, const GroupState& state) {
   if (request.state_epoch != state.state_epoch) return false;
   if (request.start_offset == no_start_offset) return true;
@@ -151,6 +152,8 @@ void StateCoordinator::serve(Turn& turn, const ReadState& request) {
     return turn.reply({.error = ErrorCode::fenced_leader_epoch, .message = {}, .state = {}});
   StateAnswer answer;
   answer.state = *state;
+  // Persist a newer leader epoch before responding, so that the old leader cannot change the state that the new leader
+  // has read.
   if (request.leader_epoch == state->leader_epoch) return reply_when_settled(turn, std::move(answer));
   update(turn, request.key, *state,
          {.leader_epoch = request.leader_epoch,
@@ -168,9 +171,10 @@ void StateCoordinator::serve(Turn& turn, const WriteState& request) {
   if (request.state_epoch < state->state_epoch)
     return turn.reply({.error = ErrorCode::fenced_state_epoch, .message = {}, .state = {}});
   if (!std::ranges::all_of(request.update.batches, is_valid))
-    return turn.reply({.error = ErrorCode::invalid_request,
-                       .message = "The offsets of a batch must be at least 0, and the first not above the last.",
-                       .state = {}});
+    return turn.reply(
+        {.error = ErrorCode::invalid_request,
+         .message = "State batch offsets must not be negative, and the first offset must not exceed the last.",
+         .state = {}});
   if (!may_have_letters_ && has_letters(request.update.batches)) {
     may_have_letters_ = true;
     next_look_ms_ = turn.now_ms + look_every_ms;
@@ -230,13 +234,14 @@ void StateCoordinator::update(Turn& turn, const StateKey& key, const GroupState&
   writing.replies.push_back({turn.token, std::move(answer)});
 }
 
+// The result may reflect in-flight appends, so it must not be exposed until they are committed.
 void StateCoordinator::reply_when_settled(Turn& turn, StateAnswer answer) {
   if (in_flight_.empty()) return turn.reply(std::move(answer));
   if (in_flight_.back().is_late) return turn.reply({.error = ErrorCode::coordinator_not_available});
   in_flight_.back().replies.push_back({turn.token, std::move(answer)});
 }
 
-// Everything that is in the log now is superfluous once each state has a later snapshot.
+// The current log becomes redundant once every state has a newer snapshot.
 void StateCoordinator::rewrite_if_due(Turn& turn) {
   if (rewrite_ || status_ != Status::running || !deletion_.topics.empty() || states_.empty()) return;
   if (records_ < std::max(fewest_records_to_rewrite, 4 * states_.size())) return;
@@ -258,7 +263,8 @@ void StateCoordinator::continue_rewrite(Turn& turn) {
     if (!records.empty() && bytes > batch_bytes) break;
     records.push_back(std::move(snapshot));
   }
-  // The remaining states were deleted meanwhile, but their tombstones may still fail. The next rewrite will do.
+  // The remaining states were deleted concurrently, but their tombstones may still fail. Leave pruning to the next
+  // rewrite.
   if (records.empty()) return rewrite_.reset();
   rewrite_->next = next == states_.end() ? std::nullopt : std::optional(next->first);
   rewrite_->in_flight = append(turn, std::move(records)).id;

@@ -1,9 +1,8 @@
-// The share coordinator for one partition of __share_group_state: it keeps what share groups have done with the records
-// of their partitions (KIP-932).
+// The share coordinator for one partition of __share_group_state. It persists share-partition state (KIP-932).
 //
-// A state machine without I/O, for coordinators::CoordinatorHost; groups/coordinator_shard.h describes how the caller
-// uses such a machine. The topic is not compacted. Instead, the machine writes all states anew when most of the log is
-// superfluous, and then says from where on the log is needed (Output::delete_before).
+// A state machine without I/O, driven by coordinators::CoordinatorHost; groups/coordinator_shard.h documents the
+// interface. The topic is not compacted. Instead, when most of the log is redundant, the coordinator snapshots every
+// state and then reports the offset below which the log can be pruned (Output::delete_before).
 #pragma once
 
 #include <deque>
@@ -24,17 +23,17 @@ namespace moldau::share {
 
 using protocol::ErrorCode;
 using ReplyToken = uint64_t;
-using AppendId = uint64_t;  // consecutive numbers; 0: none
+using AppendId = uint64_t;  // sequential; 0 means none
 
-// --- requests, each about one group in one partition ---
+// --- requests, each for one share-partition ---
 
-// The group begins at `start_offset`, or at no_start_offset where its settings say.
+// Sets the start offset. With no_start_offset, share.auto.offset.reset applies.
 struct InitializeState {
   StateKey key;
   int32_t state_epoch = 0;
   int64_t start_offset = no_start_offset;
 };
-// By the partition's leader, which keeps the state from then on. Leaders of earlier epochs are refused.
+// Sent by the partition leader, which then owns the state. Fences leaders of earlier epochs.
 struct ReadState {
   StateKey key;
   int32_t leader_epoch = 0;
@@ -47,7 +46,7 @@ struct WriteState {
 struct DeleteState {
   StateKey key;
 };
-// By anybody who only wants to know.
+// A read-only query, without fencing.
 struct SummarizeState {
   StateKey key;
 };
@@ -56,7 +55,7 @@ using StateRequest = std::variant<InitializeState, ReadState, WriteState, Delete
 struct StateAnswer {
   ErrorCode error = ErrorCode::none;
   std::string message;
-  GroupState state;  // after ReadState and SummarizeState
+  GroupState state;  // set for ReadState and SummarizeState
 };
 
 class StateCoordinator {
@@ -78,8 +77,8 @@ class StateCoordinator {
   struct Output {
     std::vector<Append> appends;
     std::vector<Reply> replies;
-    std::optional<int64_t> delete_before;  // offset: the log before it is superfluous
-    std::vector<StateKey> with_letters;    // dead letters wait there, perhaps for a leader that does not know of them
+    std::optional<int64_t> delete_before;  // the log below this offset is redundant
+    std::vector<StateKey> with_letters;    // their leaders may be unaware of the pending dead letters
   };
 
   // `updates_per_snapshot`: share.coordinator.snapshot.update.records.per.snapshot. `log_end` returns the end offset of
@@ -101,7 +100,7 @@ class StateCoordinator {
   [[nodiscard]] std::optional<int64_t> next_deadline() const {
     return may_have_letters_ && status_ == Status::running ? std::optional(next_look_ms_) : std::nullopt;
   }
-  // Looks for dead letters that wait.
+  // Checks for pending dead letters.
   [[nodiscard]] Output tick(int64_t now_ms);
 
   // Null if there is none.
@@ -136,17 +135,17 @@ class StateCoordinator {
   int32_t updates_per_snapshot_;
   std::function<int64_t()> log_end_;
   Status status_ = Status::loading;
-  States states_;  // as they will be once all appends in flight are committed
+  States states_;  // including the effects of in-flight appends
   std::deque<Writing> in_flight_;
   AppendId last_append_ = 0;
-  size_t records_ = 0;  // in the log, since it was last written anew
+  size_t records_ = 0;  // records in the log since the last rewrite
   struct Rewrite {
     int64_t from_offset = 0;
     std::optional<StateKey> next;  // null once the last snapshots are in flight
     AppendId in_flight = 0;
   };
   std::optional<Rewrite> rewrite_;
-  // The states of deleted topics go a batch at a time, because their tombstones take more memory than they do.
+  // States of deleted topics are removed one batch at a time, because a tombstone uses more memory than the state.
   struct Deletion {
     std::set<Uuid> topics;
     std::optional<StateKey> from;

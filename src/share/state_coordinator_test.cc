@@ -16,7 +16,7 @@ using enum RecordState;
 
 const StateKey orders{"workers", Uuid{1, 2}, 0};
 
-// A coordinator whose appends are committed at once, unless they are held.
+// A coordinator whose appends are committed immediately unless `is_holding` is set.
 struct CoordinatorWorld {
   explicit CoordinatorWorld(int32_t updates_per_snapshot = 500) : updates(updates_per_snapshot) { restart(); }
 
@@ -63,7 +63,7 @@ struct CoordinatorWorld {
   std::optional<StateCoordinator> machine;
 };
 
-TEST(StateCoordinator, KeepsWhatItsLeaderWrites) {
+TEST(StateCoordinator, persists_leader_writes) {
   CoordinatorWorld world;
   EXPECT_EQ(world.ask(ReadState{orders, 0}).error, ErrorCode::invalid_request);
   EXPECT_EQ(world.ask(InitializeState{orders, 0, 10}).error, ErrorCode::none);
@@ -82,7 +82,7 @@ TEST(StateCoordinator, KeepsWhatItsLeaderWrites) {
   EXPECT_EQ(world.machine->size(), 0U);
 }
 
-TEST(StateCoordinator, KeepsTheKeysOfRecords) {
+TEST(StateCoordinator, persists_record_keys) {
   for (const int32_t updates_per_snapshot : {0, 500}) {
     CoordinatorWorld world(updates_per_snapshot);
     (void)world.ask(InitializeState{orders, 0, 0});
@@ -93,17 +93,17 @@ TEST(StateCoordinator, KeepsTheKeysOfRecords) {
   }
 }
 
-TEST(StateCoordinator, AnAddedPartitionBeginsOnlyOnce) {
+TEST(StateCoordinator, added_partition_is_initialized_only_once) {
   CoordinatorWorld world;
   (void)world.ask(InitializeState{orders, 0, 0});
   EXPECT_EQ(world.write(12, {}), ErrorCode::none);
   EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
   EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 12);
   EXPECT_EQ(world.ask(InitializeState{orders, 1, 0}).error, ErrorCode::none);
-  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 0) << "an operator has set the offset";
+  EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 0) << "an operator reset the offset";
 }
 
-TEST(StateCoordinator, RefusesFormerLeadersAndFormerStates) {
+TEST(StateCoordinator, fences_stale_leader_and_state_epochs) {
   CoordinatorWorld world;
   (void)world.ask(InitializeState{orders, 0, 0});
   EXPECT_EQ(world.ask(ReadState{orders, 5}).error, ErrorCode::none);
@@ -115,7 +115,7 @@ TEST(StateCoordinator, RefusesFormerLeadersAndFormerStates) {
   EXPECT_EQ(world.ask(InitializeState{orders, 1, 0}).error, ErrorCode::fenced_state_epoch);
 }
 
-TEST(StateCoordinator, UndoesWhatCannotBeWritten) {
+TEST(StateCoordinator, rolls_back_failed_appends) {
   CoordinatorWorld world;
   (void)world.ask(InitializeState{orders, 0, 0});
   world.is_holding = true;
@@ -130,7 +130,7 @@ TEST(StateCoordinator, UndoesWhatCannotBeWritten) {
   EXPECT_EQ(world.write(7, {}), ErrorCode::none);
 }
 
-TEST(StateCoordinator, TheLogStaysShort) {
+TEST(StateCoordinator, prunes_its_log) {
   CoordinatorWorld world(10);
   (void)world.ask(InitializeState{orders, 0, 0});
   (void)world.ask(InitializeState{{"others", Uuid{1, 2}, 3}, 0, 77});
@@ -142,7 +142,7 @@ TEST(StateCoordinator, TheLogStaysShort) {
   EXPECT_EQ(world.machine->find({"others", Uuid{1, 2}, 3})->start_offset, 77);
 }
 
-TEST(StateCoordinator, RewritesItsLogABatchAtATime) {
+TEST(StateCoordinator, rewrites_its_log_one_batch_at_a_time) {
   constexpr int32_t partitions = 2000;
   for (const bool fails : {false, true}) {
     CoordinatorWorld world;
@@ -172,7 +172,7 @@ TEST(StateCoordinator, RewritesItsLogABatchAtATime) {
   }
 }
 
-TEST(StateCoordinator, NoRequestWaitsForAnAppendThatHasTimedOut) {
+TEST(StateCoordinator, requests_do_not_wait_for_a_timed_out_append) {
   CoordinatorWorld world;
   world.is_holding = true;
   (void)world.ask(InitializeState{orders, 0, 0});
@@ -180,7 +180,7 @@ TEST(StateCoordinator, NoRequestWaitsForAnAppendThatHasTimedOut) {
   EXPECT_EQ(world.ask(SummarizeState{orders}).error, ErrorCode::coordinator_not_available);
 }
 
-TEST(StateCoordinator, RemembersWhereDeadLettersWait) {
+TEST(StateCoordinator, tracks_pending_dead_letters) {
   CoordinatorWorld world;
   EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
   EXPECT_EQ(world.write(0, {{3, 3, archiving, 1}}), ErrorCode::none);
@@ -193,7 +193,7 @@ TEST(StateCoordinator, RemembersWhereDeadLettersWait) {
   EXPECT_FALSE(world.machine->next_deadline());
 }
 
-TEST(StateCoordinator, RefusesInvalidOffsets) {
+TEST(StateCoordinator, rejects_invalid_offsets) {
   CoordinatorWorld world;
   EXPECT_EQ(world.ask(InitializeState{orders, 0, 0}).error, ErrorCode::none);
   for (const StateBatch& invalid :
@@ -202,7 +202,7 @@ TEST(StateCoordinator, RefusesInvalidOffsets) {
   EXPECT_EQ(world.write(0, {{3, 4, archived, 0}}), ErrorCode::none);
 }
 
-TEST(StateCoordinator, ARepeatedInitializationKeepsTheState) {
+TEST(StateCoordinator, retried_initialization_keeps_the_state) {
   CoordinatorWorld world;
   EXPECT_EQ(world.ask(InitializeState{orders, 0, no_start_offset}).error, ErrorCode::none);
   EXPECT_EQ(world.write(7, {}), ErrorCode::none);
@@ -210,7 +210,7 @@ TEST(StateCoordinator, ARepeatedInitializationKeepsTheState) {
   EXPECT_EQ(world.ask(ReadState{orders, 0}).state.start_offset, 7);
 }
 
-TEST(StateCoordinator, ForgetsDeletedTopics) {
+TEST(StateCoordinator, removes_the_state_of_deleted_topics) {
   CoordinatorWorld world;
   (void)world.ask(InitializeState{orders, 0, 0});
   (void)world.ask(InitializeState{{"workers", Uuid{3, 4}, 0}, 0, 0});
@@ -220,7 +220,7 @@ TEST(StateCoordinator, ForgetsDeletedTopics) {
   EXPECT_EQ(world.machine->find(orders), nullptr);
 }
 
-TEST(StateCoordinator, ForgetsALargeTopicABatchAtATimeAndAfterAFailure) {
+TEST(StateCoordinator, removes_a_large_topic_in_batches_and_retries_after_a_failure) {
   CoordinatorWorld world;
   for (int32_t partition = 0; partition < 3000; ++partition)
     (void)world.ask(InitializeState{{"workers", Uuid{3, 4}, partition}, 0, 0});
@@ -232,13 +232,13 @@ TEST(StateCoordinator, ForgetsALargeTopicABatchAtATimeAndAfterAFailure) {
   EXPECT_EQ(world.machine->size(), 1U);
 }
 
-TEST(StateCoordinator, AddsNoStateDuringAMemoryAlarm) {
+TEST(StateCoordinator, adds_no_state_during_a_memory_alarm) {
   CoordinatorWorld world;
   world.take(world.machine->step({1, AlarmLevel::no_new_members}, InitializeState{orders, 0, 0}, 0));
   EXPECT_EQ(world.machine->size(), 0U);
 }
 
-TEST(Combine, GivesEachOffsetItsNewestState) {
+TEST(Combine, gives_each_offset_its_latest_state) {
   std::mt19937 random(7);
   const auto below = [&random](int64_t end) { return static_cast<int64_t>(random() % static_cast<uint64_t>(end)); };
   std::vector<StateBatch> batches;
@@ -256,12 +256,13 @@ TEST(Combine, GivesEachOffsetItsNewestState) {
     std::map<int64_t, std::pair<RecordState, int16_t>> seen;
     for (const StateBatch& batch : batches)
       for (int64_t at = batch.first_offset; at <= batch.last_offset; ++at)
-        EXPECT_TRUE(seen.emplace(at, std::pair{batch.state, batch.delivery_count}).second) << "twice: " << at;
+        EXPECT_TRUE(seen.emplace(at, std::pair{batch.state, batch.delivery_count}).second)
+            << "duplicate offset: " << at;
     ASSERT_EQ(seen, wanted) << "in round " << round;
   }
 }
 
-TEST(Combine, NewerBatchesCoverOlderOnes) {
+TEST(Combine, newer_batches_override_older_batches) {
   const std::vector<StateBatch> old{{10, 19, available, 1}, {30, 39, acknowledged, 1}};
   EXPECT_THAT(combine(old, std::vector<StateBatch>{{15, 34, archived, 2}}, 0),
               ElementsAre(StateBatch{10, 14, available, 1}, StateBatch{15, 34, archived, 2},
