@@ -67,27 +67,28 @@ bool BatchCheck::take_front() {
   const ByteView front(front_.data(), front_bytes_);
   const uint64_t left = bounds_.size - batch_;
   if (front_bytes_ <= protocol::batch_up_to_magic_bytes)
-    return damaged(fmt::format("{} bytes are too few for a batch", left));
+    return damaged(fmt::format("a partial batch header of {} bytes", left));
   const auto length = load_be<int32_t>(front.data() + 8);
   const auto magic = load_be<int8_t>(front.data() + 16);
-  if (magic > newest_magic && magic <= newest_credible_magic) return damaged("a batch of " + about_newer_magic(magic));
-  if (magic < 0 || magic > newest_magic) return damaged(fmt::format("a batch of magic {}", magic));
+  if (magic > newest_magic && magic <= newest_credible_magic)
+    return damaged("a batch with " + about_newer_magic(magic));
+  if (magic < 0 || magic > newest_magic) return damaged(fmt::format("a batch with invalid magic {}", magic));
   const uint64_t size = uint64_t{protocol::batch_overhead_bytes} + static_cast<uint32_t>(std::max(length, 0));
   if (length < smallest_legacy_length || (magic == 2 && size < protocol::record_batch_header_bytes))
-    return damaged(fmt::format("a batch of length {}", length));
-  if (size > left) return damaged(fmt::format("a batch of {} bytes where the file has {}", size, left));
+    return damaged(fmt::format("a batch with invalid length {}", length));
+  if (size > left) return damaged(fmt::format("a batch of {} bytes with only {} bytes left in the file", size, left));
   header_ = protocol::read_header_of_any_magic(front);
   claimed_ = header_;
   const Offset last = header_.last_offset();
   if (header_.base_offset < next_) {
-    // If the batch before left a hole in front of it, and this one fits where it would lie without, the offset of the
-    // batch before is what is wrong.
+    // The CRC does not cover the base offset, so either batch may be at fault. Blame the previous batch if it follows
+    // an offset gap and this batch would be in order without that gap.
     const bool fits = previous_ && previous_->base_offset > previous_least_ &&
                       header_.base_offset >= previous_least_ + previous_->last_offset_delta + 1;
-    std::string what = fmt::format("a batch of offset {} where {} is next", header_.base_offset, next_);
+    std::string what = fmt::format("a batch with offset {} instead of expected offset {}", header_.base_offset, next_);
     if (fits) {
-      what =
-          fmt::format("a batch of offset {} in front of one of offset {}", previous_->base_offset, header_.base_offset);
+      what = fmt::format("a batch with offset {} before a batch with offset {}", previous_->base_offset,
+                         header_.base_offset);
       claimed_ = previous_;
       batch_ = previous_position_;
       next_ = previous_least_;
@@ -95,19 +96,20 @@ bool BatchCheck::take_front() {
     return damaged(std::move(what));
   }
   if (header_.last_offset_delta < 0 || last < header_.base_offset || last >= bounds_.limit)
-    return damaged(
-        fmt::format("a batch of offsets {} to {} where less than {} may be", header_.base_offset, last, bounds_.limit));
+    return damaged(fmt::format("a batch with invalid offsets {} to {} (must be below {})", header_.base_offset, last,
+                               bounds_.limit));
   if (bounds_.epochs != nullptr && !MOLDAU_MUTANT("header-fields-believed")) {
     if ((previous_ || bounds_.is_least_exact) && header_.base_offset != next_)
-      return damaged(fmt::format("a batch of offset {} where {} is next", header_.base_offset, next_));
+      return damaged(fmt::format("a batch with offset {} instead of expected offset {}", header_.base_offset, next_));
     if (batch_ + size == bounds_.size && bounds_.end != no_offset && !previous_ && !bounds_.is_least_exact &&
         header_.next_offset() != bounds_.end)
-      return damaged(fmt::format("a last batch that ends at offset {} instead of {}", last, bounds_.end - 1));
+      return damaged(fmt::format("a final batch that ends at offset {} instead of {}", last, bounds_.end - 1));
     if (const auto epoch = bounds_.epochs->epoch_of(last); epoch && magic == 2 && *epoch != header_.leader_epoch)
-      return damaged(fmt::format("a batch of leader epoch {} instead of {}", header_.leader_epoch, *epoch));
+      return damaged(fmt::format("a batch with leader epoch {} instead of {}", header_.leader_epoch, *epoch));
   }
   if (previous_ && is_first_ && !bounds_.is_least_exact && header_.base_offset != next_)
-    return damaged(fmt::format("a batch of offset {} behind one that ends at {}", header_.base_offset, next_ - 1));
+    return damaged(
+        fmt::format("a batch with offset {} after a batch that ends at offset {}", header_.base_offset, next_ - 1));
   if (previous_) is_first_ = false;
   crc_ = 0;
   add_to_crc(front.subspan(magic == 2 ? crc_from : legacy_crc_from,
@@ -120,7 +122,7 @@ bool BatchCheck::take_front() {
 bool BatchCheck::finish_batch() {
   const uint32_t stated = header_.magic >= 2 ? header_.crc : load_be<uint32_t>(front_.data() + legacy_crc_at);
   if (crc_ != stated)
-    return damaged(fmt::format("a batch of offset {} whose checksum is {:08x} and should be {:08x}",
+    return damaged(fmt::format("a checksum mismatch in the batch at offset {} (computed CRC {:08x}, stored CRC {:08x})",
                                header_.base_offset, crc_, stated));
   if (visit_) visit_(header_, batch_);
   previous_ = header_;
@@ -128,7 +130,7 @@ bool BatchCheck::finish_batch() {
   previous_least_ = next_;
   next_ = header_.next_offset();
   batch_ += header_.size_bytes();
-  // A small batch of an old form is shorter than the front that was taken: the rest belongs to the next one.
+  // A small v0 or v1 message can be shorter than the buffered header; the excess bytes belong to the next batch.
   const size_t own = std::min<size_t>(header_.size_bytes(), front_bytes_);
   std::copy(front_.begin() + static_cast<ptrdiff_t>(own), front_.begin() + static_cast<ptrdiff_t>(front_bytes_),
             front_.begin());
@@ -144,7 +146,7 @@ bool BatchCheck::finish_batch() {
 
 void BatchCheck::finish() {
   if (is_damaged() || batch_ >= bounds_.stop || batch_ >= bounds_.size) return;
-  (void)damaged(fmt::format("a batch of which the file has no more than {} bytes", taken_end_ - batch_));
+  (void)damaged(fmt::format("an incomplete batch of only {} bytes at the end of the file", taken_end_ - batch_));
 }
 
 }  // namespace moldau::storage

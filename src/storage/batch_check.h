@@ -1,7 +1,8 @@
-// BatchCheck: checks the batches of a log file, given to it in blocks of any size: framing, magic, checksum, and that
-// offsets rise. It holds one header, so a batch of a gigabyte costs no more memory than one of a hundred bytes.
+// BatchCheck: validates the batches of a log file, fed to it in blocks of any size: framing, magic, checksum, and
+// increasing offsets. It buffers only one header, so memory use does not depend on the batch size.
 //
-// No I/O, any thread; the caller reads the file and passes the bytes in order. It stops at the first damage.
+// Does no I/O and may be used on any thread; the caller reads the file and passes the bytes in order. Stops at the
+// first corruption.
 #pragma once
 
 #include <array>
@@ -16,42 +17,42 @@ namespace moldau::storage {
 class BatchCheck {
  public:
   struct Bounds {
-    uint64_t begin = 0;  // of the first batch in the file
-    uint64_t stop = 0;   // batches that begin at or behind it are not checked, but for the front of the first of them
-    uint64_t size = 0;   // of the file: a batch that reaches beyond it is cut off
-    Offset least;        // no record lies below
-    Offset limit;        // nor at or above
-    // Whether `least` is exactly what should come first. If not, a hole behind the first batch is taken for damage, for
-    // its offset may be what is wrong.
+    uint64_t begin = 0;  // file position of the first batch
+    uint64_t stop = 0;   // checking ends with the header of the first batch at or past this position
+    uint64_t size = 0;   // file size; a batch that extends past it is incomplete
+    Offset least;        // lower bound of the offsets, inclusive
+    Offset limit;        // upper bound, exclusive
+    // Whether `min_offset` is exactly the expected first offset. If not, an offset gap after the first batch counts as
+    // corruption, because that batch's base offset may be wrong.
     bool is_least_exact = true;
-    // Given for a dense segment (SegmentLayout): any hole is damage, and so is an epoch that differs from this history.
-    // Must outlive the check.
+    // Set for a dense segment (SegmentLayout): any offset gap is corruption, and so is a leader epoch that differs from
+    // this history. Must outlive the check.
     const LeaderEpochs* epochs = nullptr;
-    Offset end = no_offset;  // behind the last batch of the file, if that is known
+    Offset end = no_offset;  // offset after the file's last batch, if known
   };
-  // Called for each sound batch, in order.
+  // Called for each valid batch, in order.
   using Visit = std::function<void(const protocol::RecordBatchHeader&, uint64_t position)>;
 
   explicit BatchCheck(const Bounds& bounds, Visit visit = {});
 
-  // Takes the bytes behind those it has. False: nothing more is wanted, see is_damaged().
+  // Consumes the next bytes of the file. Returns false if no more input is needed; see is_corrupt().
   bool take(ByteView bytes);
-  // How many bytes it has taken, from bounds.begin on.
+  // The file position up to which bytes have been consumed. Starts at bounds.begin.
   [[nodiscard]] uint64_t taken_end() const { return taken_end_; }
-  // Where the batch ends whose front it has; where the next one begins, without a front.
+  // The end position of the current batch, or its start position if its header has not been read yet.
   [[nodiscard]] uint64_t batch_end() const { return has_front_ ? batch_ + header_.size_bytes() : batch_; }
-  // The file has ended: an unfinished batch is damage.
+  // Signals end of file. An incomplete batch counts as corruption.
   void finish();
-  // The next bytes cannot be read.
+  // Reports that the next bytes cannot be read.
   void fail(std::string why) { (void)damaged(std::move(why)); }
 
   [[nodiscard]] bool is_damaged() const { return !damage_.empty(); }
   [[nodiscard]] const std::string& damage() const { return damage_; }
-  // Everything before it is sound. If there is damage, it begins here.
+  // All bytes before this position are valid. Corruption, if any, starts here.
   [[nodiscard]] uint64_t sound_end() const { return batch_; }
-  // The least offset that a batch there may have.
+  // The lowest offset that a batch at valid_end() may have.
   [[nodiscard]] Offset next_offset() const { return next_; }
-  // With damage: what the header there claims, as far as it could be read.
+  // The header of the corrupt batch, if it could be parsed. Its fields are unverified.
   [[nodiscard]] const std::optional<protocol::RecordBatchHeader>& claimed() const { return claimed_; }
 
  private:
@@ -63,16 +64,16 @@ class BatchCheck {
   Bounds bounds_;
   Visit visit_;
   uint64_t taken_end_;
-  uint64_t batch_;  // where the batch begins that is walked through
+  uint64_t batch_;  // start position of the current batch
   Offset next_;
   std::array<std::byte, protocol::record_batch_header_bytes> front_{};
   size_t front_bytes_ = 0;
   size_t front_wanted_ = 0;
   bool has_front_ = false;
   protocol::RecordBatchHeader header_;
-  uint64_t missing_bytes_ = 0;  // of the batch
+  uint64_t missing_bytes_ = 0;  // of the current batch
   uint32_t crc_ = 0;
-  // The batch before, for when the next one shows that its offset was wrong.
+  // The previous batch, kept in case the next batch reveals that its base offset was wrong.
   std::optional<protocol::RecordBatchHeader> previous_;
   uint64_t previous_position_ = 0;
   Offset previous_least_;

@@ -7,7 +7,7 @@
 namespace moldau::storage::test {
 namespace {
 
-// `count` batches of two records that follow each other from `base` on.
+// `count` consecutive batches of two records each, starting at offset `base`.
 Bytes batches_from(int64_t base, int count) {
   Bytes all;
   for (int i = 0; i < count; ++i) {
@@ -31,7 +31,7 @@ BatchCheck check_of(ByteView bytes, size_t block, BatchCheck::Bounds bounds,
   return check;
 }
 
-TEST(BatchCheck, sees_the_same_in_blocks_of_every_size) {
+TEST(BatchCheck, result_is_independent_of_block_size) {
   const Bytes sound = batches_from(10, 5);
   Bytes damaged = sound;
   damaged[3 * sound.size() / 5 + 70] ^= std::byte{1};
@@ -49,7 +49,7 @@ TEST(BatchCheck, sees_the_same_in_blocks_of_every_size) {
   }
 }
 
-TEST(BatchCheck, blames_the_batch_whose_offset_is_wrong) {
+TEST(BatchCheck, blames_the_batch_with_the_wrong_offset) {
   Bytes bytes = batches_from(0, 5);
   const size_t batch = bytes.size() / 5;
   Bytes too_high = bytes;
@@ -60,7 +60,7 @@ TEST(BatchCheck, blames_the_batch_whose_offset_is_wrong) {
   EXPECT_EQ(check_of(too_low, 100, {.least = Offset(0), .limit = Offset(1000)}).sound_end(), 3 * batch);
 }
 
-TEST(BatchCheck, a_hole_is_no_fault_unless_it_is_behind_a_batch_that_nothing_vouches_for) {
+TEST(BatchCheck, offset_gap_is_corruption_only_after_an_unverified_first_batch) {
   Bytes bytes = batches_from(0, 2);
   add(bytes, batches_from(50, 2));
   EXPECT_FALSE(check_of(bytes, 64, {.least = Offset(0), .limit = Offset(100)}).is_damaged());
@@ -70,10 +70,10 @@ TEST(BatchCheck, a_hole_is_no_fault_unless_it_is_behind_a_batch_that_nothing_vou
   EXPECT_TRUE(check_of(late, 64, {.least = Offset(0), .limit = Offset(100), .is_least_exact = false}).is_damaged());
 }
 
-TEST(BatchCheck, stops_behind_the_front_of_the_next_batch) {
+TEST(BatchCheck, stops_after_the_next_batch_header) {
   Bytes bytes = batches_from(0, 3);
   const size_t batch = bytes.size() / 3;
-  bytes[batch + 70] ^= std::byte{1};  // the contents of the second
+  bytes[batch + 70] ^= std::byte{1};  // payload of the second batch
   const BatchCheck first = check_of(bytes, 32, {.stop = 1, .least = Offset(0), .limit = Offset(100)});
   EXPECT_FALSE(first.is_damaged());
   EXPECT_EQ(first.sound_end(), batch);
@@ -81,7 +81,7 @@ TEST(BatchCheck, stops_behind_the_front_of_the_next_batch) {
   EXPECT_TRUE(check_of(bytes, 32, {.stop = 1, .least = Offset(0), .limit = Offset(100)}).is_damaged());
 }
 
-TEST(BatchCheck, misses_what_the_file_does_not_have) {
+TEST(BatchCheck, detects_a_truncated_batch) {
   const Bytes bytes = batches_from(0, 2);
   for (size_t cut = bytes.size() / 2 + 1; cut < bytes.size(); ++cut) {
     const BatchCheck check = check_of(ByteView(bytes).first(cut), 64, {.least = Offset(0), .limit = Offset(100)});

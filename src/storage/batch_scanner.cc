@@ -8,9 +8,9 @@
 
 namespace moldau::storage {
 namespace {
-constexpr uint64_t header_block = 4096;  // one entry of an index away, by default
+constexpr uint64_t header_block = 4096;  // the default index.interval.bytes
 constexpr uint64_t whole_block = 256 * 1024;
-constexpr int32_t smallest_length = 14;  // of any format that Kafka ever had
+constexpr int32_t smallest_length = 14;  // across all Kafka message formats
 }  // namespace
 
 BatchScanner::BatchScanner(runtime::FilePtr file, uint64_t position, uint64_t end, ScanDepth depth)
@@ -27,7 +27,7 @@ ScanStep BatchScanner::next() {
   const std::byte* at = buffer_.data() + (position_ - buffer_position_);
   const auto length = load_be<int32_t>(at + 8);
   if (length < smallest_length) {
-    damage_ = fmt::format("a batch of length {} at position {}", length, position_);
+    damage_ = fmt::format("invalid batch length {} at position {}", length, position_);
     return ScanStep::damaged;
   }
   const uint64_t size = uint64_t{protocol::batch_overhead_bytes} + static_cast<uint32_t>(length);
@@ -35,11 +35,11 @@ ScanStep BatchScanner::next() {
   const auto magic = load_be<int8_t>(at + 16);
   if (magic > newest_magic && magic <= newest_credible_magic && load_be<int64_t>(at) >= 0) {
     newer_ = {.position = position_, .offset = Offset(load_be<int64_t>(at)), .magic = magic};
-    damage_ = fmt::format("a batch at position {} of {}", position_, about_newer_magic(magic));
+    damage_ = fmt::format("a batch at position {} with {}", position_, about_newer_magic(magic));
     return ScanStep::damaged;
   }
   if (magic < 0 || magic > newest_magic || (magic == newest_magic && size < protocol::record_batch_header_bytes)) {
-    damage_ = fmt::format("magic {} and length {} at position {}", magic, length, position_);
+    damage_ = fmt::format("invalid magic {} or length {} at position {}", magic, length, position_);
     return ScanStep::damaged;
   }
   if (depth_ == ScanDepth::whole_batches && !has(position_, size)) {
@@ -47,9 +47,10 @@ ScanStep BatchScanner::next() {
     return ScanStep::need_bytes;
   }
   header_ = protocol::read_header_of_any_magic(ByteView(at, head));
-  // So that the distance between two offsets never overflows.
+  // Reject negative offsets, so that the difference of two offsets cannot overflow.
   if (std::min(header_.base_offset, header_.last_offset()) < Offset(0)) {
-    damage_ = fmt::format("offsets {} to {} at position {}", header_.base_offset, header_.last_offset(), position_);
+    damage_ =
+        fmt::format("invalid offsets {} to {} at position {}", header_.base_offset, header_.last_offset(), position_);
     return ScanStep::damaged;
   }
   batch_position_ = position_;
@@ -65,7 +66,7 @@ runtime::task<log_result<>> BatchScanner::fill() {
   MOLDAU_CO_TRY(const size_t got, co_await file_->read_at(position_, buffer_));
   buffer_.resize(got);
   if (got < wanted_bytes_)
-    co_return fail(Error(protocol::ErrorCode::corrupt_message, file_->path() + " is shorter than it was written"));
+    co_return fail(Error(protocol::ErrorCode::corrupt_message, file_->path() + " is shorter than expected"));
   co_return log_result<>{};
 }
 

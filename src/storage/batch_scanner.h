@@ -1,15 +1,15 @@
-// BatchScanner: walks the batches of a part of a log file, reading ahead in blocks.
+// BatchScanner: iterates over the batches in a byte range of a log file, reading ahead in blocks.
 //
 //   while (true) {
 //     switch (scanner.next()) {
 //       case ScanStep::batch: use scanner.header(), scanner.position(); break;
 //       case ScanStep::need_bytes: MOLDAU_CO_CHECK(co_await scanner.fill()); break;
-//       case ScanStep::end: case ScanStep::damaged: ...
+//       case ScanStep::end: case ScanStep::corrupt: ...
 //     }
 //   }
-// A batch that the part cuts off is the end, not damage; damage is a length or a magic that no batch has. With
-// ScanDepth::whole_batches the bytes of each batch can be had too, else only headers are read. The file may grow
-// meanwhile; the scanner keeps to the end that it was given.
+// A batch that extends past the range ends the scan; only an invalid length, magic or offset is corruption. With
+// ScanDepth::whole_batches each batch's bytes are available; otherwise only headers are read. The file may grow
+// during the scan, but the scanner stops at the given end position.
 #pragma once
 
 #include <cstdint>
@@ -33,16 +33,17 @@ class BatchScanner {
   ScanStep next();
   runtime::task<log_result<>> fill();
 
-  // Of the batch that next() found; of any magic (see protocol::read_header_of_any_magic).
+  // The header of the batch that next() found, for any magic (see protocol::read_header_of_any_magic).
   [[nodiscard]] const protocol::RecordBatchHeader& header() const { return header_; }
   [[nodiscard]] uint64_t position() const { return batch_position_; }
-  // All its bytes; only with ScanDepth::whole_batches, and until the next fill().
+  // The whole batch. Requires ScanDepth::whole_batches; valid until the next fill().
   [[nodiscard]] ByteView bytes() const;
-  // Where the next batch would begin: all before it was whole.
+  // The start position of the next batch. All batches before it were complete.
   [[nodiscard]] uint64_t next_position() const { return position_; }
-  // What is wrong, after ScanStep::damaged.
+  // Describes the corruption after ScanStep::corrupt.
   [[nodiscard]] const std::string& damage() const { return damage_; }
-  // After ScanStep::damaged: it is a frame like any other but for its magic, and its offset is `least` or above.
+  // After ScanStep::corrupt: the batch, if it is well framed, has a newer magic, and its offset is at least
+  // `min_offset`. Otherwise null.
   [[nodiscard]] const NewerBatch* newer_batch(Offset least) const {
     return newer_ && newer_->offset >= least ? &*newer_ : nullptr;
   }

@@ -1,12 +1,12 @@
-// For tests that end a process at every change of its disk.
+// Helper for tests that crash a process after each disk mutation.
 #pragma once
 
 #include "runtime/simulated/world.h"
 
 namespace moldau::storage::test {
 
-// Runs the world until the partition's directory was changed so often, each operation in a turn of its own, so that
-// there is a moment behind it. False: the story was over before.
+// Runs the world until the partition directory has been mutated `changes` times. Each operation gets its own turn, so
+// that the caller can crash right after it. Returns false if the scenario finished first.
 inline bool run_until_changed(runtime::simulated::World& world, runtime::simulated::Node& node, int changes,
                               const bool& is_over) {
   node.disk_faults.later = 1;

@@ -17,7 +17,7 @@ std::optional<Integer> parse_number(std::string_view text) {
   return value;
 }
 
-// Takes one line off `rest`; null at the end.
+// Removes and returns the first line of `rest`; null at the end.
 std::optional<std::string_view> next_line(std::string_view& rest) {
   if (rest.empty()) return std::nullopt;
   const size_t end = rest.find('\n');
@@ -39,8 +39,8 @@ std::vector<std::string_view> words(std::string_view line) {
   }
 }
 
-// Reads the two lines before the entries, then gives each entry's words to `take`, which says whether they are right.
-// Kafka creates the files empty and fills them at its first checkpoint: an empty one has no entries.
+// Parses the two header lines, then passes each entry's fields to `parse_entry`, which returns whether they are valid.
+// An empty file has no entries: Kafka creates these files empty and fills them at its first checkpoint.
 template <class Take>
 result<void, Malformed> decode_entries(ByteView text, Take take) {
   std::string_view rest = as_text(text);
@@ -50,14 +50,14 @@ result<void, Malformed> decode_entries(ByteView text, Take take) {
     return fail(fmt::format("unknown version '{}'", version.value_or("")));
   const auto count_line = next_line(rest);
   const auto count = count_line ? parse_number<int32_t>(*count_line) : std::nullopt;
-  if (!count || *count < 0) return fail(Malformed("the second line is not a number of entries"));
+  if (!count || *count < 0) return fail(Malformed("invalid entry count on line 2"));
   int32_t found = 0;
   while (const auto line = next_line(rest)) {
     if (line->empty() && rest.empty()) break;
-    if (!take(words(*line))) return fail(fmt::format("line {} is no entry: '{}'", found + 3, *line));
+    if (!take(words(*line))) return fail(fmt::format("malformed entry on line {}: '{}'", found + 3, *line));
     ++found;
   }
-  if (found != *count) return fail(fmt::format("{} entries were expected, {} are there", *count, found));
+  if (found != *count) return fail(fmt::format("expected {} entries but found {}", *count, found));
   return {};
 }
 
@@ -119,7 +119,7 @@ result<Uuid, Malformed> decode_partition_metadata(ByteView text) {
   if (!version || parse_number<int32_t>(*version) != 0) return fail(Malformed("the first line is not 'version: 0'"));
   const auto id_text = field(next_line(rest), "topic_id:");
   const auto id = id_text ? Uuid::parse(*id_text) : std::nullopt;
-  if (!id) return fail(Malformed("the second line is not 'topic_id:' and an id"));
+  if (!id) return fail(Malformed("the second line is not 'topic_id: <id>'"));
   if (id->is_zero()) return fail(Malformed("the topic id is zero"));
   return *id;
 }

@@ -1,8 +1,8 @@
-// Kafka's small text files: the checkpoints of a log directory and of a partition, and `partition.metadata`.
+// Kafka's small text files: the log directory checkpoints, the leader epoch checkpoint, and `partition.metadata`.
 //
-// A checkpoint is a version line ("0"), a line with the number of entries, and one line for each. Pure text here; they
-// are replaced as runtime::write_file_atomically does. Reading takes nothing on trust: what does not parse, or holds
-// another number of entries than it says, is malformed and gives a sentence that says what is wrong.
+// A checkpoint consists of a version line ("0"), an entry count, and one line per entry. These functions only encode
+// and decode; callers replace the files atomically (see runtime::write_file_atomically). Decoding is strict: a syntax
+// error or a wrong entry count yields an error message.
 #pragma once
 
 #include <string>

@@ -5,7 +5,7 @@
 namespace moldau::storage {
 namespace {
 
-TEST(Checkpoints, are_written_as_kafka_writes_them) {
+TEST(Checkpoints, encoding_matches_kafka) {
   EXPECT_EQ(as_text(encode_partition_offsets({{"a b", 0, Offset(7)}, {"t", 12, Offset(9)}})),
             "0\n2\na b 0 7\nt 12 9\n");
   EXPECT_EQ(as_text(encode_partition_metadata(Uuid{1, 2})), "version: 0\ntopic_id: AAAAAAAAAAEAAAAAAAAAAg");
@@ -15,7 +15,7 @@ TEST(Checkpoints, are_written_as_kafka_writes_them) {
   EXPECT_EQ(as_text(encode_leader_epochs(epochs)), "0\n2\n0 0\n3 8\n");
 }
 
-TEST(Checkpoints, are_read_back) {
+TEST(Checkpoints, decodes_valid_files) {
   const auto offsets = decode_partition_offsets(as_bytes("0\n2\nx 1 5\ny 0 -1\n"));
   ASSERT_TRUE(offsets);
   EXPECT_EQ(*offsets, (std::vector<PartitionOffset>{{"x", 1, Offset(5)}, {"y", 0, Offset(-1)}}));
@@ -23,7 +23,7 @@ TEST(Checkpoints, are_read_back) {
   EXPECT_EQ(*decode_partition_metadata(as_bytes("version: 0\ntopic_id: AAAAAAAAAAEAAAAAAAAAAg")), (Uuid{1, 2}));
 }
 
-TEST(Checkpoints, are_not_believed_when_they_are_malformed) {
+TEST(Checkpoints, rejects_malformed_files) {
   for (const char* wrong : {"1\n0\n", "0\n", "0\nx\n", "0\n-1\n", "0\n2\nt 0 1\n", "0\n1\nt 0 1\nt 1 1\n",
                             "0\n1\nt 0\n", "0\n1\nt zero 1\n", "0\n1\nt 0 1 1\n", "0\n1\nt 0 99999999999999999999\n"})
     EXPECT_FALSE(decode_partition_offsets(as_bytes(wrong))) << wrong;

@@ -20,10 +20,11 @@ namespace {
 struct Damage {
   uint64_t position = 0;
   std::string what;
-  bool was_written_whole = false;  // so it is no torn end, whatever follows
+  bool was_written_whole = false;  // rules out a torn tail, regardless of what follows
 };
 
-// The first place where no whole batch with the next offset begins; null if the file is sound to its end.
+// Finds the first position that does not start an intact batch with the expected offset; null if the whole file is
+// valid.
 task<log_result<std::optional<Damage>>> first_damage(runtime::FilePtr file, uint64_t size_bytes, Offset& next,
                                                      const LeaderEpochs& epochs) {
   const std::string path = file->path();
@@ -38,32 +39,34 @@ task<log_result<std::optional<Damage>>> first_damage(runtime::FilePtr file, uint
           co_return fail(Error(
               ErrorCode::kafka_storage_error,
               about_newer_batch(path, *newer) +
-                  ". Nothing was changed. Start the release that wrote it, or put the directory back from a copy"));
+                  ". Nothing was changed. Start the release that wrote it, or restore the directory from a backup"));
         co_return Damage{scanner.next_position(), scanner.damage()};
       case ScanStep::end:
         if (scanner.next_position() == size_bytes) co_return std::nullopt;
-        co_return Damage{scanner.next_position(),
-                         fmt::format("a batch longer than the {} bytes left", size_bytes - scanner.next_position())};
+        co_return Damage{scanner.next_position(), fmt::format("a batch longer than the remaining {} bytes",
+                                                              size_bytes - scanner.next_position())};
       case ScanStep::batch:
         break;
     }
     const protocol::RecordBatchHeader& batch = scanner.header();
     const bool is_crc_right = protocol::is_crc_right_in_any_magic(scanner.bytes());
-    // No checksum covers the offset; but sectors that the power took are zeros, which make no number greater.
+    // The CRC does not cover the base offset. But sectors lost in a power loss read as zeros, so a torn write cannot
+    // make the offset too high.
     if (batch.base_offset != next || batch.last_offset_delta < 0)
-      co_return Damage{scanner.position(), fmt::format("offset {} where {} is next", batch.base_offset, next),
+      co_return Damage{scanner.position(),
+                       fmt::format("offset {} instead of expected offset {}", batch.base_offset, next),
                        is_crc_right && batch.base_offset > next};
     if (!is_crc_right)
-      co_return Damage{scanner.position(), fmt::format("a wrong checksum at offset {}", batch.base_offset)};
+      co_return Damage{scanner.position(), fmt::format("checksum mismatch at offset {}", batch.base_offset)};
     if (const auto epoch = epochs.epoch_of(batch.base_offset); epoch && *epoch != batch.leader_epoch)
       co_return Damage{scanner.position(),
-                       fmt::format("leader epoch {}, where leader-epoch-checkpoint has {}", batch.leader_epoch, *epoch),
+                       fmt::format("leader epoch {}, but leader-epoch-checkpoint has {}", batch.leader_epoch, *epoch),
                        true};
     next = batch.next_offset();
   }
 }
 
-// A whole batch of `next` or above somewhere in `bytes`, behind their front.
+// Searches `bytes`, skipping position 0, for an intact batch with an offset of at least `next`.
 std::optional<size_t> find_whole_batch(ByteView bytes, Offset next) {
   for (size_t at = 1; at + protocol::record_batch_header_bytes <= bytes.size(); ++at) {
     if (load_be<int8_t>(bytes.data() + at + 16) != 2) continue;
@@ -76,9 +79,9 @@ std::optional<size_t> find_whole_batch(ByteView bytes, Offset next) {
   return std::nullopt;
 }
 
-// Whether a sector of [position, position + size) is one that a power cut took: it never reached the disk, so it is
-// zeros, while what was written behind it may have. `bytes` begin at `position` of the file. A sector in which
-// something whole begins is none, unless it has only the first bytes of an offset, which are zeros anyway.
+// Whether a sector in [position, position + size) was lost in a power loss. Such a sector reads as zeros, although
+// later writes may have reached the disk. `bytes` starts at file position `position`. A sector in which an intact batch
+// starts was not lost, unless it holds only the leading bytes of the base offset, which are zeros anyway.
 bool has_lost_sector(ByteView bytes, uint64_t position, uint64_t size) {
   constexpr uint64_t sector_bytes = 512;
   constexpr uint64_t offset_bytes = 8;
@@ -96,11 +99,9 @@ bool has_lost_sector(ByteView bytes, uint64_t position, uint64_t size) {
 
 std::string advice(const std::string& path, const Damage& damage, const std::string& after) {
   return fmt::format(
-      "{} cannot be read from position {} on ({}), but {}: so this is not a torn end: committed records are "
-      "damaged. Nothing was changed. Put the directory back from a copy; or, to begin again with what stands before "
-      "the damage, remove the "
-      "segments "
-      "behind this one and cut it: truncate -s {} {}",
+      "{} is unreadable starting at position {} ({}), but {}, so this is not a torn tail: committed records are "
+      "corrupt. Nothing was changed. Restore the directory from a backup or, to keep only the records before the "
+      "corruption, remove all later segments and truncate this one: truncate -s {} {}",
       path, damage.position, damage.what, after, damage.position, path);
 }
 
@@ -124,14 +125,14 @@ task<log_result<>> check_for_damage(runtime::FileSystem& files, std::string dire
     MOLDAU_CO_TRY(const std::optional<Damage> damage, co_await first_damage(file, size_bytes, next, epochs));
     if (!damage) continue;
     if (damage->was_written_whole)
-      co_return fail(Error(ErrorCode::corrupt_message, advice(path, *damage, "the checksum of that batch is right")));
+      co_return fail(Error(ErrorCode::corrupt_message, advice(path, *damage, "the batch has a valid checksum")));
     Bytes rest(size_bytes - damage->position);
     MOLDAU_CO_TRY(const size_t got, co_await file->read_at(damage->position, rest));
     const auto whole = find_whole_batch(ByteView(rest).first(got), next);
     if (whole && !has_lost_sector(ByteView(rest).first(got), damage->position, *whole))
       co_return fail(
           Error(ErrorCode::corrupt_message,
-                advice(path, *damage, fmt::format("whole records follow at position {}", damage->position + *whole))));
+                advice(path, *damage, fmt::format("intact records follow at position {}", damage->position + *whole))));
     for (size_t later = i + 1; later < segments.size(); ++later) {
       const std::string later_path = file_path(directory, segments[later].base_offset, FileKind::log);
       MOLDAU_CO_TRY(const runtime::FileStatus status, co_await files.status(later_path));

@@ -1,8 +1,8 @@
-// Tells damage in the middle of a log from the torn end that a crash leaves, without changing anything.
+// A read-only check that distinguishes mid-log corruption from the torn tail that a crash leaves.
 //
-// For the metadata log. Each of its batches is on stable storage before the next one is written, so only the last can
-// be torn. If whole batches follow one that cannot be read, committed records are damaged, and recovery, which cuts
-// there, would drop the rest as well. To be called before the log is opened. docs/internals/metadata.md.
+// Used for the metadata log, where each batch is durable before the next is written, so only the last can be torn. If
+// intact batches follow an unreadable batch, committed records are corrupt, and recovery, which truncates there, would
+// drop the rest as well. Call it before opening the log. See docs/internals/metadata.md.
 #pragma once
 
 #include <string>
@@ -13,8 +13,8 @@
 
 namespace moldau::storage {
 
-// Reads all segments in `directory`; corrupt_message names file, position, what is wrong, and what to do.
-// A batch whose leader epoch differs from `epochs` is damage too.
+// Reads all segments in `directory`. On corruption, fails with corrupt_message and reports the file, position, cause
+// and remedy. A batch whose leader epoch differs from `epochs` is also corrupt.
 [[nodiscard]] runtime::task<log_result<>> check_for_damage(runtime::FileSystem& files, std::string directory,
                                                            LeaderEpochs epochs = {});
 

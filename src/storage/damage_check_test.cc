@@ -28,20 +28,20 @@ struct DamagedWorld : LogWorld {
   }
 };
 
-TEST(DamageCheck, a_whole_log_and_no_log_are_not_damaged) {
+TEST(CorruptionCheck, accepts_an_intact_or_missing_log) {
   DamagedWorld world;
   EXPECT_EQ(world.check(), "");
   EXPECT_TRUE(now(check_for_damage(world.environment.disk, "/data/none-0")));
 }
 
-TEST(DamageCheck, every_torn_end_is_a_torn_end) {
+TEST(CorruptionCheck, accepts_every_torn_tail) {
   DamagedWorld world;
   const Bytes whole = world.segment(12);
   for (size_t size = 0; size < whole.size(); ++size) {
     world.segment(12) = Bytes(whole.begin(), whole.begin() + static_cast<ptrdiff_t>(size));
     EXPECT_EQ(world.check(), "") << size;
   }
-  // Of the last batch any sectors may be missing.
+  // Any sector of the last batch may be missing.
   for (size_t at = whole.size() / 2; at < whole.size(); ++at) {
     world.segment(12) = whole;
     world.segment(12)[at] = std::byte{0};
@@ -49,11 +49,11 @@ TEST(DamageCheck, every_torn_end_is_a_torn_end) {
   }
 }
 
-TEST(DamageCheck, every_turned_bit_before_the_last_batch_is_damage) {
+TEST(CorruptionCheck, detects_every_bit_flip_before_the_last_batch) {
   for (const int base : {0, 6, 12}) {
     DamagedWorld world;
     const Bytes whole = world.segment(base);
-    // The leader epoch is not under the checksum.
+    // The CRC does not cover the leader epoch.
     for (size_t at = 0; at < (base == 12 ? whole.size() / 2 : whole.size()); ++at) {
       if (const size_t of_batch = at % (whole.size() / 2); of_batch >= 8 && of_batch < 16) continue;
       world.segment(base) = whole;
@@ -65,20 +65,21 @@ TEST(DamageCheck, every_turned_bit_before_the_last_batch_is_damage) {
   }
 }
 
-// No checksum covers the offset of a batch: one that is too high was taken for a log with a gap.
-TEST(DamageCheck, an_offset_that_is_too_high_is_damage_wherever_it_stands) {
+// The CRC does not cover the base offset. An offset that is too high must not be mistaken for a gap in the log.
+TEST(CorruptionCheck, detects_a_too_high_offset_in_any_batch) {
   for (const int base : {0, 6, 12})
     for (const bool is_second : {false, true})
       for (size_t at = 0; at < 8; ++at) {
         DamagedWorld world;
         Bytes& segment = world.segment(base);
         segment[(is_second ? segment.size() / 2 : 0) + at] |= std::byte{0x40};
-        EXPECT_NE(world.check().find("is next"), std::string::npos) << base << " " << is_second << " byte " << at;
+        EXPECT_NE(world.check().find("instead of expected offset"), std::string::npos)
+            << base << " " << is_second << " byte " << at;
       }
 }
 
-// Two batches that went to the disk together: the power took a sector of the first, and none of the second.
-TEST(DamageCheck, a_sector_that_was_never_written_is_a_torn_end) {
+// Two batches were written together, and a power loss dropped a sector of the first but none of the second.
+TEST(CorruptionCheck, unwritten_sector_is_a_torn_tail) {
   LogWorld world;
   world.open();
   for (int i = 0; i < 3; ++i) ASSERT_TRUE(append(world, batch_of(60)));
@@ -94,14 +95,14 @@ TEST(DamageCheck, a_sector_that_was_never_written_is_a_torn_end) {
     file = whole;
     zeros(std::max(sector * 512, second), (sector + 1) * 512);
     EXPECT_FALSE(is_refused()) << "sector " << sector;
-    // With a bit of it turned it was written.
+    // A nonzero bit proves that the sector was written.
     file[(sector + 1) * 512 - 1] = std::byte{1};
     EXPECT_TRUE(is_refused()) << "sector " << sector;
   }
 }
 
-// The first bytes of an offset are zeros, written or not.
-TEST(DamageCheck, a_lost_sector_may_end_within_the_next_offset) {
+// The leading bytes of an offset are zeros whether or not they were written.
+TEST(CorruptionCheck, a_lost_sector_may_end_within_the_next_offset) {
   constexpr size_t sector_bytes = 512;
   int found = 0;
   for (int first = 60; first < 200 && found < 3; ++first)
@@ -122,13 +123,13 @@ TEST(DamageCheck, a_lost_sector_may_end_within_the_next_offset) {
   EXPECT_EQ(found, 3);
 }
 
-TEST(DamageCheck, a_length_that_is_wrong_hides_nothing) {
+TEST(CorruptionCheck, corrupt_length_does_not_hide_later_batches) {
   DamagedWorld world;
   const size_t half = world.segment(12).size() / 2;
   for (const int byte : {0, 1, 2, 3}) {
     DamagedWorld damaged;
     damaged.segment(12)[8U + static_cast<size_t>(byte)] ^= std::byte{0x7F};
-    EXPECT_NE(damaged.check().find(fmt::format("whole records follow at position {}", half)), std::string::npos)
+    EXPECT_NE(damaged.check().find(fmt::format("intact records follow at position {}", half)), std::string::npos)
         << byte;
   }
 }

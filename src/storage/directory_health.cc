@@ -10,20 +10,20 @@ namespace moldau::storage {
 
 void DirectoryHealth::set_offline(const std::string& why) {
   if (offline_.exchange(true)) return;
-  // First of all: if the process were killed before this is noted, the next one would serve records from the page cache
-  // that no flush will ever write.
+  // Record the failure first. If the process crashed before that, the next process would serve records from the page
+  // cache that no flush will ever write.
   if (run_file_ != nullptr && !MOLDAU_MUTANT("failed-flush-noted-late"))
     is_noted_.store(note_failed_flush(*run_file_, why).has_value(), std::memory_order_release);
   if (!is_silent_) log_error("log directory {} is offline: {}", path_, why);
   if (on_offline_) on_offline_();
 }
 
-// Two shards at once may both get the same part of it, which does no harm.
+// Two shards may race and both spend the same budget, which is harmless.
 bool DirectoryHealth::take_verification_budget(uint32_t bytes, int64_t now_ms) {
   constexpr int64_t bytes_per_ms = 4'000;
-  constexpr int64_t min_cost_ms = 4;  // for the system calls
+  constexpr int64_t min_cost_ms = 4;  // system call overhead
   constexpr int64_t max_saved_ms = 4'000;
-  constexpr int64_t max_debt_ms = 60'000;  // more: the clock was set back
+  constexpr int64_t max_debt_ms = 60'000;  // a larger debt means that the clock went backward
   const int64_t spent_until_ms = budget_spent_until_ms_.load(std::memory_order_relaxed);
   if (spent_until_ms > now_ms && spent_until_ms < now_ms + max_debt_ms) return false;
   budget_spent_until_ms_.store(std::clamp(spent_until_ms, now_ms - max_saved_ms, now_ms) +

@@ -1,12 +1,12 @@
-// DirectoryHealth: whether one entry of log.dirs can be trusted with data.
+// DirectoryHealth: the online state and free space of one entry of log.dirs.
 //
-// Shared by all logs of a directory, on whatever shard. A call that fails because the disk is full or because the
-// process has no descriptors left fails alone. Any other failed write or sync takes the directory offline until the
-// next start: what its files hold is unknown.
+// Shared by all logs in the directory, across shards. A full disk or file descriptor exhaustion fails only the affected
+// call. Any other failed write or sync takes the directory offline until the next restart (KIP-112), because the
+// contents of its files are then unknown.
 //
-// The last part of a disk is reserved, so that a node can still write what it must when clients' records have filled
-// the rest: offsets of groups, metadata, checkpoints, the next start. The directory's owner measures the free room now
-// and then; appends subtract from it in between.
+// Some disk space is reserved, so that a node can still write group offsets, metadata and checkpoints, and can restart,
+// after client records have filled the rest. The directory's owner measures the free space periodically; appends
+// subtract from it between measurements.
 #pragma once
 
 #include <atomic>
@@ -26,51 +26,51 @@ class DirectoryHealth {
 
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] bool is_offline() const { return offline_.load(std::memory_order_acquire); }
-  // For a log that is being deleted: files that go missing under a task that still uses it say nothing about the disk.
+  // For a log that is being deleted: files that vanish while a task still uses the log do not indicate a disk failure.
   [[nodiscard]] static std::shared_ptr<DirectoryHealth> of_deleted_log(const std::string& path) {
     auto health = std::make_shared<DirectoryHealth>(path);
     health->is_silent_ = true;
-    health->has_failed_flush_ = true;  // nor is a failure noted for the next start
+    health->has_failed_flush_ = true;  // do not record a failure for the next startup either
     return health;
   }
 
-  // The first call also notes the failure for the next start, which then rewrites what was not flushed (run_file.h).
+  // The first call also records the failure for the next startup, which then rewrites unflushed data (run_file.h).
   void set_offline(const std::string& why);
-  // Called once, on whatever shard, when the directory fails. To be set before the health is shared.
+  // The callback runs once, on any shard, when the directory fails. Set it before sharing this object.
   void on_offline(std::function<void()> tell) { on_offline_ = std::move(tell); }
-  // Takes the directory offline if the error says that the disk failed.
+  // Takes the directory offline if the error indicates a disk failure.
   void note(const Error& error) {
     if (error.io_error_number != 0 && !error.may_pass()) set_offline(error.message);
   }
-  // Bytes that clients' records may still take, until the next measurement.
+  // Sets the bytes available for client records until the next measurement.
   void set_room(int64_t bytes) { room_bytes_.store(bytes, std::memory_order_relaxed); }
   [[nodiscard]] bool take_room(int64_t bytes) {
     if (room_bytes_.fetch_sub(bytes, std::memory_order_relaxed) >= bytes) return true;
-    // Refuses everybody from now on, so that a small batch does not overtake a large one of the same producer.
+    // Reject all further appends, so that a small batch cannot overtake a large batch from the same producer.
     room_bytes_.store(0, std::memory_order_relaxed);
     return false;
   }
   [[nodiscard]] bool has_room() const { return room_bytes_.load(std::memory_order_relaxed) > 0; }
   [[nodiscard]] Error full_error() const {
     return Error(protocol::ErrorCode::kafka_storage_error,
-                 "log directory " + path_ + " is full: the rest is reserved for the node itself");
+                 "log directory " + path_ + " is full: the remaining disk space is reserved for internal use");
   }
 
-  // The budget for verifying bytes again that are trusted already: 4 MB per second, of which four seconds can be saved
-  // up. False: it is used up. `now_ms` is the wall clock.
+  // Charges the budget for reverifying trusted bytes: 4 MB per second, with a burst of up to four seconds. Returns
+  // false if the budget is exhausted. `now_ms` is wall-clock time.
   [[nodiscard]] bool take_verification_budget(uint32_t bytes, int64_t now_ms);
 
-  // The file in which a failure is noted for the next start (run_file.h). To be set before other shards have the
-  // health.
+  // Sets the file that records a failure for the next startup (run_file.h). Call before sharing this object with other
+  // shards.
   void keep_run_file(runtime::FilePtr file) { run_file_ = std::move(file); }
-  // Null if the note could not be written there; only valid when offline.
+  // The run file, or null if the failure could not be recorded in it. Only valid when offline.
   [[nodiscard]] runtime::FilePtr noted_in() const {
     return is_noted_.load(std::memory_order_acquire) ? run_file_ : nullptr;
   }
-  // True for the first flush that failed, whose task has to write the note.
+  // Returns true for the first failed flush only. That caller must record the failure.
   [[nodiscard]] bool claim_failed_flush() { return !has_failed_flush_.exchange(true); }
 
-  // Something that a clean stop promises could not be written, so the next start has to recover.
+  // Forces recovery at the next startup, because state that a clean shutdown guarantees could not be written.
   void need_recovery() { needs_recovery_.store(true, std::memory_order_relaxed); }
   [[nodiscard]] bool needs_recovery() const { return needs_recovery_.load(std::memory_order_relaxed); }
 

@@ -16,9 +16,9 @@ void Durability::open_at(Offset recovery_point, Offset durable_end, int64_t now_
 void Durability::note_commit(Offset end) { durable_end_ = std::max(durable_end_, end); }
 
 void Durability::note_flush(Offset end, int64_t now_ms) {
-  MOLDAU_ASSERT_MSG(end >= recovery_point_, "a flush takes nothing back");
+  MOLDAU_ASSERT_MSG(end >= recovery_point_, "a flush must not move the recovery point backward");
   durable_end_ = std::max(durable_end_, end);
-  // A start finds the log's end behind its last record, so the recovery point must not lie in the gap.
+  // Startup derives the log end offset from the last record, so the recovery point must not fall in the gap.
   recovery_point_ = end == gap_.to ? gap_.from : end;
   last_flush_ms_ = now_ms;
 }

@@ -1,5 +1,5 @@
-// storage::Error: why a log refused an operation: Kafka's error code, a message, and for a refused batch the records at
-// fault.
+// storage::Error: the error of a failed log operation. Holds a Kafka error code, a message and, for a rejected batch,
+// the offending records.
 #pragma once
 
 #include <fmt/format.h>
@@ -24,7 +24,7 @@ struct Error {
       : code(with_code), message(std::move(with_message)), record_errors(std::move(with_record_errors)) {}
   Error(protocol::BatchRejection rejected)  // NOLINT(google-explicit-constructor)
       : code(rejected.code), message(std::move(rejected.message)), record_errors(std::move(rejected.record_errors)) {}
-  // Clients are told kafka_storage_error. Implicit, so that MOLDAU_CO_TRY converts it.
+  // Maps an I/O error to kafka_storage_error. Implicit, so that MOLDAU_CO_TRY converts it.
   Error(const runtime::IoError& io)  // NOLINT(google-explicit-constructor)
       : code(protocol::ErrorCode::kafka_storage_error),
         message(io.message()),
@@ -34,11 +34,11 @@ struct Error {
   protocol::ErrorCode code;
   std::string message;
   std::vector<RecordError> record_errors;
-  int io_error_number = 0;   // the errno value behind it; 0: not an I/O error
+  int io_error_number = 0;   // the underlying errno; 0 if not an I/O error
   bool is_shortage = false;  // runtime::IoError::is_shortage()
 
   [[nodiscard]] bool is_full_disk() const { return io_error_number == ENOSPC || io_error_number == EDQUOT; }
-  // The disk is sound, and the same operation may succeed later.
+  // Whether the disk is healthy and a retry may succeed.
   [[nodiscard]] bool may_pass() const { return is_shortage || is_full_disk(); }
 };
 

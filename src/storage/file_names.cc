@@ -30,7 +30,7 @@ std::string_view extension(FileKind kind) {
     case FileKind::producer_snapshot:
       return ".snapshot";
   }
-  MOLDAU_UNREACHABLE("no such kind of file");
+  MOLDAU_UNREACHABLE("unknown file kind");
 }
 
 std::string_view suffix(FileStage stage) {
@@ -44,7 +44,7 @@ std::string_view suffix(FileStage stage) {
     case FileStage::swap:
       return ".swap";
   }
-  MOLDAU_UNREACHABLE("no such stage of a file");
+  MOLDAU_UNREACHABLE("unknown file stage");
 }
 
 std::string file_name(Offset base_offset, FileKind kind, FileStage stage) {

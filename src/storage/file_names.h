@@ -1,5 +1,5 @@
-// The names of the files in a partition's directory: twenty digits of base offset, what the file is, and in which stage
-// of its life it is. Pure functions on text; nothing here touches a disk.
+// File names in a partition directory: a 20-digit base offset, an extension for the file kind, and a suffix for the
+// lifecycle stage. Pure string functions without I/O.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ namespace moldau::storage {
 
 enum class FileKind : uint8_t { log, offset_index, time_index, transaction_index, producer_snapshot };
 
-// `deleted` waits for its removal, `cleaned` is the unfinished output of compaction, `swap` the finished one.
+// `deleted` is pending removal, `cleaned` is incomplete compaction output, and `swap` is complete compaction output.
 enum class FileStage : uint8_t { live, deleted, cleaned, swap };
 
 struct SegmentFileName {
@@ -32,7 +32,7 @@ struct SegmentFileName {
 [[nodiscard]] std::string file_name(Offset base_offset, FileKind kind, FileStage stage = FileStage::live);
 [[nodiscard]] std::string file_path(std::string_view directory, Offset base_offset, FileKind kind,
                                     FileStage stage = FileStage::live);
-// Null for any name that file_name cannot have made.
+// Null for any name that file_name() cannot produce.
 [[nodiscard]] std::optional<SegmentFileName> parse_file_name(std::string_view name);
 
 }  // namespace moldau::storage

@@ -13,9 +13,9 @@ using runtime::task;
 namespace {
 
 constexpr uint32_t copy_bytes = 1 << 20;
-constexpr uint64_t last_copy_max_bytes = 4 << 20;  // while appends wait
+constexpr uint64_t last_copy_max_bytes = 4 << 20;  // while appends are blocked
 
-// Where a copy of the whole log begins: at its first batch, which may begin before the log start.
+// The start offset for a full copy: the base offset of the first batch, which may be below the log start offset.
 task<log_result<Offset>> first_offset_of(Log& current) {
   const Offset start = current.log_start_offset();
   MOLDAU_CO_TRY(const ReadInfo read, co_await current.read(start, 1, true, ReadIsolation::log_end));
@@ -28,7 +28,8 @@ task<log_result<>> begin_anew(Log& current, Log& future) {
   co_return co_await future.truncate_fully_and_start_at(first);
 }
 
-// The log start follows the current one's as far as records were copied; what lies below it goes.
+// Advances the future log's high watermark and log start offset to those of the current log, as far as records have
+// been copied, and deletes the segments below the log start offset.
 task<log_result<>> follow_offsets(Log& current, Log& future) {
   future.update_high_watermark(current.high_watermark());
   const Offset start = std::min(current.log_start_offset(), future.high_watermark());
@@ -41,7 +42,7 @@ task<log_result<>> follow_offsets(Log& current, Log& future) {
 }  // namespace
 
 LogConfig future_log_config(LogConfig config) {
-  config.is_deleted = false;  // beside what lies below the log start
+  config.is_deleted = false;  // segments below the log start offset are still deleted
   config.flush_messages = INT64_MAX;
   config.flush_ms = INT64_MAX;
   return config;
@@ -62,8 +63,8 @@ ChoiceOfTwo choose_of_two(const Log& one, const Log& other, bool prefers_other) 
   ChoiceOfTwo choice;
   choice.takes_other =
       is_decided ? other_holds_all && (!one_holds_all || prefers_other) : other.latest_epoch() > one.latest_epoch();
-  // All may have been deleted before the move; where a kill took that back, the old log has its records again and the
-  // copy has none.
+  // All records may have been deleted before the move. If a crash undid that deletion, the old log has its records
+  // again while the future log is empty.
   const Log& left = choice.takes_other ? one : other;
   choice.loses_records = !is_decided && left.log_start_offset() < left.log_end_offset();
   return choice;
@@ -79,7 +80,7 @@ task<log_result<>> align_future(Log& current, Log& future) {
     MOLDAU_CO_TRY(const bool is_cut, co_await future.truncate_to(to));
     if (!is_cut) co_return co_await begin_anew(current, future);
   }
-  // Nothing was copied yet, or all that was has left the current log.
+  // Nothing has been copied yet, or the current log has since deleted all copied records.
   if (future.log_start_offset() == future.log_end_offset() || future.log_end_offset() < current.log_start_offset())
     co_return co_await begin_anew(current, future);
   co_return log_result<>{};
@@ -87,7 +88,7 @@ task<log_result<>> align_future(Log& current, Log& future) {
 
 task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t max_bytes, Bytes& buffer) {
   if (future.log_end_offset() < current.log_start_offset()) MOLDAU_CO_CHECK(co_await begin_anew(current, future));
-  // The copy may begin before the log start, with the batch that holds it.
+  // The future log may start below the log start offset, with the batch that contains that offset.
   const Offset from = std::max(future.log_end_offset(), current.log_start_offset());
   const uint32_t limit = std::min(max_bytes, future.config().segment_bytes);
   MOLDAU_CO_TRY(const ReadInfo read, co_await current.read(from, limit, true, ReadIsolation::log_end));
@@ -102,7 +103,7 @@ task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t ma
     co_return fail(Error(got.error()));
   }
   buffer.resize(*got);
-  // A copy may not use the reserved room either.
+  // A future log must not use the reserved disk space either.
   if (!future.health()->take_room(static_cast<int64_t>(buffer.size()))) co_return fail(future.health()->full_error());
   if (buffer.size() > future.config().segment_bytes) {  // written when segment.bytes was larger
     LogConfig config = future.config();
@@ -112,13 +113,13 @@ task<log_result<uint64_t>> copy_to_future(Log& current, Log& future, uint32_t ma
   MOLDAU_CO_TRY(const AppendInfo info, co_await future.append_as_follower(buffer, LeaderEpoch(INT32_MAX)));
   if (future.log_end_offset() <= from || future.log_end_offset() != info.last_offset + 1)
     co_return fail(Error(ErrorCode::corrupt_message,
-                         fmt::format("{} holds no whole batch from offset {} on", current.directory(), from)));
+                         fmt::format("{} has no complete batch at or after offset {}", current.directory(), from)));
   MOLDAU_CO_CHECK(co_await follow_offsets(current, future));
   co_return uint64_t{info.size_bytes};
 }
 
 task<log_result<bool>> promote_future(Log& current, Log& future, const std::function<void()>& swap) {
-  // Most of it is on stable storage before anybody has to wait.
+  // Flush most of the data before blocking appends.
   MOLDAU_CO_CHECK(co_await future.flush());
   const auto held = co_await current.hold_changes();
   if (current.is_closed()) co_return false;
@@ -128,7 +129,7 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::func
     if (copied_bytes > last_copy_max_bytes) co_return false;
     MOLDAU_CO_TRY(const uint64_t bytes, co_await copy_to_future(current, future, copy_bytes, buffer));
     copied_bytes += bytes;
-    // The current log was cut through a batch, so its last record ends before the log does.
+    // The current log was truncated mid-batch, so there is a gap between its last record and its log end offset.
     if (bytes == 0) MOLDAU_CO_CHECK(co_await future.end_at(current.log_end_offset()));
   }
   MOLDAU_CO_CHECK(co_await follow_offsets(current, future));
@@ -143,7 +144,7 @@ task<log_result<bool>> promote_future(Log& current, Log& future, const std::func
   co_return true;
 }
 
-// --- the functions of Log that serve a move ---
+// --- Log member functions for directory moves ---
 
 task<log_result<>> Log::take_producers_of(const Log& current) {
   const Locked held(*this, co_await mutex_.lock());

@@ -1,4 +1,4 @@
-// Moving a log to another directory on a simulated disk: while it is appended to, and with a stop at every step.
+// Tests log directory moves on a simulated disk, with concurrent appends and with a crash at every step.
 #include "storage/future_log.h"
 
 #include <gtest/gtest.h>
@@ -34,7 +34,7 @@ Bytes batch_of_producer(int64_t producer, int32_t sequence) {
   return builder.finish();
 }
 
-// Two directories of one machine, and the log of one partition that clients use.
+// Two log directories on one machine, and the current and future logs of one partition.
 struct Directories {
   explicit Directories(Environment& of) : environment(of), open_files(of.files(), 64) {}
 
@@ -74,7 +74,7 @@ struct Directories {
       const std::shared_ptr<Log> log = current;
       Bytes batch = batch_of_producer(producer, sequence);
       const auto appended = co_await log->append_as_leader({.records = batch});
-      if (!appended && log != current) continue;  // it waited while the other log came
+      if (!appended && log != current) continue;  // the logs were swapped while the append was blocked
       EXPECT_TRUE(appended) << appended.error().message;
       if (appended) log->update_high_watermark(log->log_end_offset());
       co_return appended && appended->is_duplicate;
@@ -86,7 +86,7 @@ struct Directories {
       ++acknowledged;
     }
   }
-  // Transactions begin also while appends wait for the swap.
+  // Transactions can start even while the swap blocks appends.
   task<void> verify_until_moved() const {
     for (int64_t id = 100; !is_moved; ++id) {
       const uint64_t guard = current->start_verification(ProducerId(id), 0, ProducerEpoch(0), false);
@@ -149,14 +149,14 @@ task<std::vector<std::string>> read_all(Log& log) {
   co_return values;
 }
 
-TEST(FutureLog, takes_the_place_of_a_log_that_is_appended_to) {
+TEST(FutureLog, replaces_the_current_log_under_concurrent_appends) {
   for (uint64_t seed = 0; seed < rounds_for_test(30); ++seed) {
     World world(seed);
     Node& node = world.add_node("node");
     world.boot(node, [&](Environment& environment) -> task<void> {
       Directories world_of(environment);
       co_await world_of.open();
-      // A producer whose only record goes before the move.
+      // A producer whose only record is deleted before the move.
       EXPECT_FALSE(co_await world_of.append(3, 0));
       for (; world_of.acknowledged < 6; ++world_of.acknowledged) co_await world_of.append(7, world_of.acknowledged);
       EXPECT_TRUE(co_await world_of.current->roll());
@@ -174,7 +174,7 @@ TEST(FutureLog, takes_the_place_of_a_log_that_is_appended_to) {
       EXPECT_EQ(values.size(), static_cast<size_t>(world_of.acknowledged - 1)) << "seed " << seed;
       for (size_t i = 0; i < values.size(); ++i) EXPECT_EQ(values[i], "value " + std::to_string(i + 1));
       EXPECT_TRUE(co_await world_of.append(3, 0))
-          << "the producer's record has gone, and a repeat of it is taken for new";
+          << "a retry of the producer's deleted record was not detected as a duplicate";
       EXPECT_TRUE(co_await world_of.append(7, world_of.acknowledged - 1));
       co_await world_of.close();
     });
@@ -182,7 +182,7 @@ TEST(FutureLog, takes_the_place_of_a_log_that_is_appended_to) {
   }
 }
 
-// Tells a story of an opened log and the copy of it that is begun, on a machine of their own, and closes both.
+// Runs a scenario on a fresh machine with an open current log and future log, then closes both.
 void tell(const std::function<task<void>(Node&, Directories&)>& story) {
   World world(1);
   Node& node = world.add_node("node");
@@ -195,7 +195,7 @@ void tell(const std::function<task<void>(Node&, Directories&)>& story) {
   ASSERT_TRUE(world.run_until([&] { return !node.is_running(); }, 60 * second_us));
 }
 
-TEST(FutureLog, goes_back_to_the_common_history_before_it_goes_on) {
+TEST(FutureLog, truncates_to_the_divergence_point_before_resuming) {
   tell([](Node&, Directories& world_of) -> task<void> {
     for (int i = 0; i < 8; ++i) co_await world_of.append(7, i);
     Bytes buffer;
@@ -206,7 +206,7 @@ TEST(FutureLog, goes_back_to_the_common_history_before_it_goes_on) {
     EXPECT_FALSE(holds_all_of(*world_of.current, *world_of.future));
     EXPECT_TRUE(co_await align_future(*world_of.current, *world_of.future));
     EXPECT_EQ(world_of.future->log_end_offset(), Offset(5));
-    // What is gone from the current log is not asked for again.
+    // Offsets that the current log no longer has are not read again.
     EXPECT_TRUE(co_await world_of.current->truncate_fully_and_start_at(Offset(100)));
     EXPECT_TRUE(co_await align_future(*world_of.current, *world_of.future));
     EXPECT_EQ(world_of.future->log_start_offset(), Offset(100));
@@ -214,8 +214,8 @@ TEST(FutureLog, goes_back_to_the_common_history_before_it_goes_on) {
   });
 }
 
-// The first batch is copied whole, as it lies, though readers see a part of it alone.
-TEST(FutureLog, a_log_that_begins_within_a_batch_is_copied) {
+// The whole first batch is copied verbatim, although consumers see only part of it.
+TEST(FutureLog, copies_a_log_whose_start_offset_is_inside_a_batch) {
   tell([](Node&, Directories& world_of) -> task<void> {
     protocol::BatchBuilder builder(protocol::BatchOptions{});
     for (int i = 0; i < 4; ++i) builder.append(first_timestamp_ms, std::nullopt, as_bytes("value"));
@@ -230,9 +230,9 @@ TEST(FutureLog, a_log_that_begins_within_a_batch_is_copied) {
   });
 }
 
-// Before the move all records were deleted, and a batch was cut that ended behind them: the copy begins, and ends,
-// where none is. A kill brings the deleted ones back in the old log alone.
-TEST(FutureLog, a_copy_without_records_does_not_part_from_a_log_that_has_its_deleted_ones_again) {
+// Before the move, all records were deleted and a batch extending past them was truncated, so the future log starts and
+// ends at an unused offset. A crash restores the deleted records in the old log only.
+TEST(FutureLog, empty_future_log_does_not_diverge_from_a_log_with_resurrected_records) {
   tell([](Node&, Directories& world_of) -> task<void> {
     const auto append = [](Log& log, int64_t producer) -> task<void> {
       Bytes batch = batch_of_producer(producer, 0);
@@ -249,7 +249,7 @@ TEST(FutureLog, a_copy_without_records_does_not_part_from_a_log_that_has_its_del
       EXPECT_TRUE(choice.takes_other);
       EXPECT_FALSE(choice.loses_records);
     }
-    // With a record of its own, of an epoch before the other one's last, it is not given up without a word.
+    // If it has a record of its own, from an epoch before the other log's latest, it is not discarded silently.
     co_await append(*world_of.future, 10);
     const ChoiceOfTwo choice = choose_of_two(*world_of.current, *world_of.future, false);
     EXPECT_FALSE(choice.takes_other);
@@ -257,7 +257,7 @@ TEST(FutureLog, a_copy_without_records_does_not_part_from_a_log_that_has_its_del
   });
 }
 
-TEST(FutureLog, damaged_bytes_are_not_copied) {
+TEST(FutureLog, corrupt_batches_are_not_copied) {
   tell([](Node& node, Directories& world_of) -> task<void> {
     for (int i = 0; i < 3; ++i) co_await world_of.append(7, i);
     node.disk.flip_bit("/a/t-0/00000000000000000000.log", 100, 3);
@@ -270,7 +270,7 @@ TEST(FutureLog, damaged_bytes_are_not_copied) {
   });
 }
 
-TEST(FutureLog, a_copy_does_not_take_what_a_full_disk_keeps_for_the_node) {
+TEST(FutureLog, copy_does_not_use_reserved_disk_space) {
   tell([](Node&, Directories& world_of) -> task<void> {
     for (int i = 0; i < 3; ++i) co_await world_of.append(7, i);
     world_of.b->set_room(10);
@@ -282,7 +282,7 @@ TEST(FutureLog, a_copy_does_not_take_what_a_full_disk_keeps_for_the_node) {
   });
 }
 
-// What a start finds: the logs under the partition's own name, of which the one that holds the other is taken.
+// Mimics startup: opens the logs that have the partition's name and chooses the log that contains the other.
 task<void> expect_all(Environment& environment, int acknowledged, std::string when) {
   Directories world_of(environment);
   std::vector<std::shared_ptr<Log>> live;
@@ -305,13 +305,13 @@ task<void> expect_all(Environment& environment, int acknowledged, std::string wh
   for (const auto& log : live) co_await log->abandon();
 }
 
-TEST(FutureLog, one_whole_log_is_found_after_a_stop_at_any_step) {
+TEST(FutureLog, complete_log_survives_a_crash_at_any_step) {
   int cuts = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(40); ++seed) {
     for (uint64_t steps = 0;; ++steps) {
       World world(seed);
       Node& node = world.add_node("node");
-      Directories* survivor = nullptr;  // in the process's frame, which stays when it is cut off
+      Directories* survivor = nullptr;  // in the process's coroutine frame, which outlives the crash
       bool is_open = false;
       bool done = false;
       world.boot(node, [&](Environment& environment) -> task<void> {

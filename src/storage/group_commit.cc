@@ -7,10 +7,10 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-// Is in every formatted directory, and stays there.
+// Always exists in a formatted log directory.
 static constexpr std::string_view anchor_file = "meta.properties";
 
-// A round that finds no descriptor has flushed nothing and is tried again.
+// A round that runs out of file descriptors has flushed nothing, so it is safe to retry.
 static constexpr int shortage_tries = 50;
 static constexpr int64_t shortage_pause_ms = 100;
 
@@ -25,7 +25,7 @@ void GroupCommit::request(CommitMemberPtr member) {
 }
 
 task<> GroupCommit::run_rounds() {
-  co_await runtime::yield();  // whoever appends in this turn comes along
+  co_await runtime::yield();  // batch with other appends in this turn
   while (!next_.empty()) {
     const Members members = std::exchange(next_, {});
     for (const CommitMemberPtr& member : members) member->waits_for_round_ = false;
@@ -51,10 +51,10 @@ task<log_result<>> GroupCommit::commit(const Members& members) {
   std::vector<std::shared_ptr<Log>> with_new_files;
   for (const CommitMemberPtr& member : members) {
     std::shared_ptr<Log> log = member->log_to_commit();
-    if (log->health() != health_) continue;  // it has moved to another directory since its member asked
+    if (log->health() != health_) continue;  // moved to another log directory since the request
     MOLDAU_CO_TRY(Log::Commit begun, co_await log->begin_commit());
     if (begun.has_new_files) with_new_files.push_back(log);
-    // Beyond that all is flushed at once (sync()), so there is no need to keep every file open.
+    // Above the limit, sync() flushes the whole file system, so there is no need to keep every file open.
     if (files.size() <= files_synced_alone)
       files.insert(files.end(), std::make_move_iterator(begun.files.begin()),
                    std::make_move_iterator(begun.files.end()));
@@ -62,7 +62,7 @@ task<log_result<>> GroupCommit::commit(const Members& members) {
     commits.emplace_back(std::move(log), std::move(begun));
   }
   MOLDAU_CO_CHECK(co_await sync(std::move(files), std::move(with_new_files)));
-  if (health_->is_offline()) co_return fail(health_->offline_error());  // another shard's flush has failed meanwhile
+  if (health_->is_offline()) co_return fail(health_->offline_error());  // a concurrent flush on another shard failed
   for (const auto& [log, begun] : commits) log->end_commit(begun);
   co_return log_result<>{};
 }
@@ -76,7 +76,7 @@ task<log_result<>> GroupCommit::sync(std::vector<FilePtr> files, std::vector<std
   if (!outcome) co_return outcome;
   for (const std::shared_ptr<Log>& log : with_new_files) {
     const auto synced = co_await files_.sync_directory(log->directory());
-    // Of a log that was moved or deleted meanwhile the directory may be gone.
+    // The directory may be gone if the log was concurrently moved or deleted.
     if (!synced && log->health() == health_) co_return fail(Error(synced.error()));
   }
   co_return outcome;

@@ -1,9 +1,10 @@
-// GroupCommit: puts what was appended to many logs of one directory on stable storage, with one flush for all of them.
+// GroupCommit: makes appends to many logs of one log directory durable with a single flush.
 //
-// One for each log directory on each shard; used on that shard. Whoever has appended asks for a commit and is told when
-// it is done. One round runs at a time; all that ask meanwhile share the next, so the more producers wait, the more a
-// flush serves. A round of few files syncs each of them; beyond that one syncfs costs less. A flush that fails takes
-// the directory offline and is never tried again: what the page cache holds from then on proves nothing.
+// There is one instance per log directory and shard, used only on that shard. After an append, a member requests a
+// commit and is notified on completion. One round runs at a time, and all requests that arrive meanwhile share the next
+// round, so batching grows with load. A round with few files syncs each file; with more, one syncfs is cheaper. A
+// failed flush takes the directory offline and is never retried, because the page cache can no longer be trusted to
+// match the disk.
 #pragma once
 
 #include <memory>
@@ -16,14 +17,14 @@
 
 namespace moldau::storage {
 
-// Who asks for commits: a partition.
+// A participant in group commits: a partition.
 class CommitMember {
  public:
   virtual ~CommitMember() = default;
-  // As it is now: a move to another directory puts another log in its place.
+  // The current log. A move to another log directory replaces it.
   [[nodiscard]] virtual std::shared_ptr<Log> log_to_commit() = 0;
-  // A round that it had asked for has ended; on success the log's durable end is at least what its end was when it
-  // asked.
+  // Called when a requested round completes. On success, the durable end offset is at least the log end offset at the
+  // time of the request.
   virtual void on_commit(const log_result<>& outcome) = 0;
 
  private:
@@ -34,21 +35,21 @@ using CommitMemberPtr = std::shared_ptr<CommitMember>;
 
 struct GroupCommitMetrics {
   Counter* rounds = nullptr;
-  Counter* logs = nullptr;  // by round
+  Counter* logs = nullptr;  // summed over all rounds
   LatencyHistogram* flush = nullptr;
 };
 
 class GroupCommit {
  public:
-  // Up to this many files are synced one by one.
+  // Up to this many files are synced individually.
   static constexpr size_t files_synced_alone = 8;
 
   GroupCommit(runtime::FileSystem& files, DirectoryHealthPtr health, GroupCommitMetrics metrics)
       : files_(files), health_(std::move(health)), metrics_(metrics) {}
 
-  // Commits what the member's log holds now, in the next round.
+  // Commits the current contents of the member's log in the next round.
   void request(CommitMemberPtr member);
-  // Waits for the rounds under way; nothing may be requested meanwhile.
+  // Waits for the rounds in progress. Do not call request() meanwhile.
   [[nodiscard]] runtime::task<> stop() { return rounds_.join(); }
 
  private:
@@ -64,7 +65,7 @@ class GroupCommit {
   runtime::FileSystem& files_;
   DirectoryHealthPtr health_;
   GroupCommitMetrics metrics_;
-  runtime::FilePtr anchor_;  // for syncfs; open as long as this lives
+  runtime::FilePtr anchor_;  // for syncfs; open for the lifetime of this object
   Members next_;
   bool running_ = false;
   runtime::Scope rounds_;

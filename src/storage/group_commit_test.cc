@@ -15,7 +15,7 @@ struct Member : CommitMember {
   std::vector<bool> outcomes;
 };
 
-// Several partitions of one directory.
+// Several partitions in one log directory.
 struct CommitWorld : LogWorld {
   std::vector<std::unique_ptr<Log>> logs;
   std::vector<std::shared_ptr<Member>> members;
@@ -42,19 +42,19 @@ struct CommitWorld : LogWorld {
   void append(size_t index) {
     Bytes batch = batch_of(3);
     EXPECT_TRUE(now(logs[index]->append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)})));
-    environment.disk.syncs = 0;  // a new epoch is noted at once
+    environment.disk.syncs = 0;  // a new leader epoch is checkpointed immediately
   }
   void append_to_all() {
     for (size_t i = 0; i < logs.size(); ++i) append(i);
   }
-  // One round for all that were appended to.
+  // Commits all logs in one round.
   void commit_all() {
     for (const auto& member : members) commits.request(member);
     now(commits.stop());
   }
 };
 
-TEST(GroupCommit, few_logs_are_synced_one_by_one) {
+TEST(GroupCommit, few_logs_are_synced_individually) {
   CommitWorld world(3);
   world.append_to_all();
   for (const auto& log : world.logs) EXPECT_EQ(log->durable_end_offset(), Offset(0));
@@ -76,7 +76,7 @@ TEST(GroupCommit, many_logs_share_one_flush) {
   EXPECT_EQ(world.metrics.counter("logs", "").value(), 20u);
 }
 
-TEST(GroupCommit, one_that_asks_twice_is_served_once_a_round) {
+TEST(GroupCommit, repeated_requests_complete_once_per_round) {
   CommitWorld world(1);
   world.commits.request(world.members[0]);
   world.append(0);
@@ -85,7 +85,7 @@ TEST(GroupCommit, one_that_asks_twice_is_served_once_a_round) {
   EXPECT_EQ(world.logs[0]->durable_end_offset(), Offset(3));
 }
 
-TEST(GroupCommit, a_flush_that_fails_takes_the_directory_offline_and_promises_nothing) {
+TEST(GroupCommit, failed_flush_takes_the_directory_offline_and_commits_nothing) {
   for (const int count : {1, 20}) {
     CommitWorld world(count);
     world.append_to_all();
@@ -94,7 +94,7 @@ TEST(GroupCommit, a_flush_that_fails_takes_the_directory_offline_and_promises_no
     EXPECT_TRUE(world.health->is_offline());
     for (const auto& member : world.members) EXPECT_EQ(member->outcomes.front(), false);
     for (const auto& log : world.logs) EXPECT_EQ(log->durable_end_offset(), Offset(0));
-    // It is not tried again: the kernel may call the next one a success.
+    // The flush is not retried, because the kernel may falsely report success the next time.
     world.environment.disk.fail_syncs_with = 0;
     world.commits.request(world.members[0]);
     now(world.commits.stop());
@@ -103,7 +103,7 @@ TEST(GroupCommit, a_flush_that_fails_takes_the_directory_offline_and_promises_no
   }
 }
 
-TEST(GroupCommit, what_was_truncated_meanwhile_is_not_called_durable) {
+TEST(GroupCommit, concurrent_truncation_voids_the_commit) {
   CommitWorld world(1);
   Log& log = *world.logs[0];
   world.append(0);
@@ -116,7 +116,7 @@ TEST(GroupCommit, what_was_truncated_meanwhile_is_not_called_durable) {
   EXPECT_EQ(log.durable_end_offset(), Offset(0));
 }
 
-TEST(GroupCommit, a_flush_of_the_log_counts_too) {
+TEST(GroupCommit, log_flush_also_advances_the_durable_end) {
   CommitWorld world(1);
   world.append(0);
   ASSERT_TRUE(now(world.logs[0]->flush()));

@@ -1,7 +1,7 @@
-// IndexCheck: compares a segment's offset and time index with the batches of its log, which are told to it in order.
+// IndexCheck: validates a segment's offset index and time index against its batches, which are fed to it in order.
 //
-// No I/O, any thread. It holds the entries in memory: five megabytes for a segment of one gigabyte. An index may have
-// fewer entries than it could. It is wrong if it sends a reader behind the offset that he looks for, or names a time
+// Does no I/O and may be used on any thread. It holds the entries in memory: 5 MB for a 1 GB segment. Missing entries
+// are allowed. An index is invalid if it would position a reader past the requested offset, or contains a timestamp
 // that no record has.
 #pragma once
 
@@ -15,7 +15,7 @@
 
 namespace moldau::storage {
 
-// The entries of an index file. The file of a segment that is or was active ends in zeros, room for more entries.
+// The entries of an index file, without the trailing zeros that are preallocated while the segment is active.
 [[nodiscard]] ByteView without_room(ByteView index, size_t entry_bytes);
 
 class IndexCheck {
@@ -23,15 +23,15 @@ class IndexCheck {
   IndexCheck(Offset base_offset, Bytes offset_index, Bytes time_index);
 
   void take(const protocol::RecordBatchHeader& batch, uint64_t position);
-  // After the last batch. `damage`: the parts of the log that were left out. `end`: the offset behind its last batch.
-  // No record of the segment is at or above `limit`.
+  // Call after the last batch. `corrupt_ranges` are the parts of the log that were skipped, `end` is the offset after
+  // the last batch, and `limit` is an exclusive upper bound on the segment's offsets.
   void finish(const std::vector<DamagedRange>& damage, Offset end, Offset limit);
 
-  // Empty if the index is right.
+  // Empty if the index is valid.
   [[nodiscard]] const std::string& offset_index_fault() const { return offset_fault_; }
   [[nodiscard]] const std::string& time_index_fault() const { return time_fault_; }
-  // An offset in [end, limit) that an index knows of and the log, which was told up to `end` and is `size` bytes long,
-  // has lost: null if there is none. An entry that is merely wrong is not taken for one.
+  // An offset in [end, limit) that an index references but the log has lost, or null. The log was scanned up to `end`
+  // and is `size` bytes long. An entry that is merely invalid does not count as data loss.
   [[nodiscard]] std::optional<Offset> lost_offset(uint64_t size, Offset end, Offset limit) const;
 
  private:
@@ -55,7 +55,7 @@ class IndexCheck {
   std::string time_fault_;
 };
 
-// What is wrong with the entries of a transaction index by themselves; empty if nothing. Any thread.
+// Checks a transaction index for internal consistency. Returns the error, or an empty string. Thread-safe.
 [[nodiscard]] std::string transaction_index_fault(ByteView bytes, Offset base_offset, Offset limit);
 
 }  // namespace moldau::storage

@@ -82,7 +82,7 @@ task<io_result<>> IndexFile::truncate(std::string path, uint32_t entries_kept) {
   }
   pending_.clear();
   written_ = entries_kept;
-  // What lies beyond must read as zeros again: cut, and let the next write stretch the file.
+  // The removed entries must read as zeros again, so truncate now and let the next write preallocate.
   MOLDAU_CO_TRY(const FilePtr open, co_await file(std::move(path), OpenMode::read_write));
   MOLDAU_CO_CHECK(co_await open->truncate(uint64_t{written_} * entry_size_));
   is_stretched_ = false;

@@ -1,10 +1,9 @@
-// IndexFile: a file of entries of one size, on which the offset and the time index are built.
+// IndexFile: a file of fixed-size entries, underlying the offset index and the time index.
 //
-// Like Kafka's, the file of the active segment has its full size from the start (a hole, so it costs nothing) and is
-// cut to its entries when the segment is rolled or closed. New entries wait in a small buffer before they are written:
-// a start after a crash takes what is missing from the log. Entries are read from the file, not mapped, so an idle
-// index costs no memory. Owned by a Segment, on its shard; whoever changes it holds the log's mutex, reading needs
-// none.
+// As in Kafka, the active segment's index is preallocated to its full size (as a sparse file) and trimmed to its
+// entries when the segment is rolled or closed. New entries are buffered briefly; crash recovery rebuilds missing
+// entries from the log. The file is read rather than memory-mapped, so an idle index uses no memory. Owned by a Segment
+// and used on its shard. Writers must hold the log's mutex; readers need no lock.
 #pragma once
 
 #include <cstdint>
@@ -20,12 +19,12 @@ class IndexFile {
  public:
   IndexFile(OpenFiles& cache, uint32_t entry_size) : slot_(cache, FileUse::index), entry_size_(entry_size) {}
 
-  // Learns the number of entries of the file at `path` from its size; a missing file counts as empty. A size that is no
-  // multiple of the entry is rounded down and reported by is_ragged(). False: another task has loaded it meanwhile. The
-  // owner calls note_loaded() once it has read what it keeps of the entries; until then other tasks load it too.
+  // Derives the entry count from the size of the file at `path`; a missing file counts as empty. A partial trailing
+  // entry is ignored and reported by has_partial_entry(). Returns false if another task loaded the index first. The
+  // owner calls mark_loaded() after reading the entries that it caches; until then, other tasks load the index too.
   runtime::task<runtime::io_result<bool>> load(std::string path);
   void note_loaded() { is_loaded_ = true; }
-  // For a file that is known to be new or is about to be built again.
+  // For a file that is known to be new or is about to be rebuilt.
   void start_empty();
   [[nodiscard]] bool is_loaded() const { return is_loaded_; }
   [[nodiscard]] bool is_ragged() const { return is_ragged_; }
@@ -34,22 +33,22 @@ class IndexFile {
 
   void append(ByteView entry);
   [[nodiscard]] bool should_write() const { return pending_.size() >= pending_limit; }
-  // Writes the buffered entries. A file that is opened for the first time is stretched to `full_size_bytes`.
+  // Writes the buffered entries. The first write preallocates the file to `full_size_bytes`.
   runtime::task<runtime::io_result<>> write_pending(std::string path, uint64_t full_size_bytes);
 
-  // Copies entries [from, from + count) into `into`. EAGAIN if they are gone: the index was truncated meanwhile.
+  // Copies entries [from, from + count) into `into`. Fails with EAGAIN if a concurrent truncation removed them.
   runtime::task<runtime::io_result<>> read(std::string path, uint32_t from, uint32_t count, MutableByteView into);
 
-  // Keeps the first `entries` of them.
+  // Keeps only the first `entries` entries.
   runtime::task<runtime::io_result<>> truncate(std::string path, uint32_t entries);
-  // Behind the first `entries` the file holds zeros; the next trim() cuts them.
+  // Declares that the file holds only zeros after the first `entries` entries. The next trim() removes the zeros.
   void keep_written(uint32_t entries) {
     written_ = entries;
     is_stretched_ = true;
   }
-  // Writes the buffered entries and cuts the file to its entries; creates the file if it is missing.
+  // Writes the buffered entries and truncates the file to its entries. Creates the file if it is missing.
   runtime::task<runtime::io_result<>> trim(std::string path);
-  // Writes the buffered entries and gives the file, for the caller to sync it; null if the index was never used.
+  // Writes the buffered entries and returns the file for the caller to sync; null if the index was never loaded.
   runtime::task<runtime::io_result<runtime::FilePtr>> settle(std::string path, uint64_t full_size_bytes);
   // Opens the file, if there is one, and keeps it open (CachedFile::keep_open).
   runtime::task<runtime::io_result<>> keep_open(std::string path);

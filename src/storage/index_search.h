@@ -1,4 +1,5 @@
-// Binary search in an index file that is read, not mapped: halves with single entries until the rest fits in one block.
+// Binary search over an index file that is not memory-mapped. Reads single entries until the remaining range fits in
+// one block.
 #pragma once
 
 #include <algorithm>
@@ -9,15 +10,15 @@
 
 namespace moldau::storage {
 
-// How many entries of `index` come before the first for which `is_beyond(const std::byte* entry)` holds; the entries
-// are ordered so that it holds for all after that one.
+// The number of entries before the first for which `is_beyond(const std::byte* entry)` is true. As for
+// std::partition_point, the entries must be partitioned: the predicate is true for all later entries.
 template <uint32_t entry_size, class Beyond>
 runtime::task<runtime::io_result<uint32_t>> count_before(IndexFile& index, std::string path, Beyond is_beyond) {
   constexpr uint32_t block_entries = 128;
-  uint32_t low = 0;                 // entries before `low` are not beyond
-  uint32_t high = index.entries();  // entries from `high` on are beyond
+  uint32_t low = 0;                 // is_beyond is false below `low`
+  uint32_t high = index.entries();  // is_beyond is true at and above `high`
   std::array<std::byte, block_entries * entry_size> block;
-  // Most lookups are near the end: look there first.
+  // Most lookups are near the end, so probe there first.
   if (high > block_entries) {
     const uint32_t probe = high - block_entries;
     MOLDAU_CO_CHECK(co_await index.read(path, probe, 1, MutableByteView(block).first(entry_size)));
@@ -43,13 +44,13 @@ runtime::task<runtime::io_result<uint32_t>> count_before(IndexFile& index, std::
   co_return low + left;
 }
 
-// How many entries of an index were written before the zeros that its file was stretched with begin. Looks only a
-// little further than there: what was never written is not in the page cache.
+// The number of written entries before the preallocated zeros. Uses an exponential search to avoid reading far into the
+// unwritten region, which is not in the page cache.
 template <uint32_t entry_size, class IsZero>
 runtime::task<runtime::io_result<uint32_t>> count_written(IndexFile& index, std::string path, IsZero is_zero) {
   std::array<std::byte, entry_size> entry;
   uint32_t low = 0;                 // entries before `low` were written
-  uint32_t high = index.entries();  // entries from `high` on were not
+  uint32_t high = index.entries();  // entries at and above `high` were not
   for (uint32_t step = 64; low < high; step *= 2) {
     const uint32_t probe = std::min(low + step, high) - 1;
     MOLDAU_CO_CHECK(co_await index.read(path, probe, 1, entry));

@@ -1,5 +1,4 @@
-// The mutant "ack-before-append" calls this instead of writing: the bytes follow 20 ms later, if the process lives.
-// Nothing else uses it.
+// Used only by the mutant "ack-before-append", which delays each write by 20 ms, so that a crash can lose it.
 #pragma once
 
 #include <span>

@@ -1,5 +1,6 @@
-// LeaderCheck: the check of one batch that a leader appends (protocol/batch_validation). It copies the settings it
-// needs, so a large batch can be checked on any thread while the log's mutex keeps the batch's place.
+// LeaderValidator validates one batch that a leader appends (protocol/batch_validation). It copies the settings it
+// needs, so a large batch can be validated on any thread while the log's mutex preserves the append order. Kafka:
+// LogValidator.
 #pragma once
 
 #include <optional>
@@ -14,18 +15,18 @@ class LeaderCheck {
  public:
   using Verdict = result<protocol::ValidatedBatch, protocol::BatchRejection>;
 
-  // `batch` is changed in place by a check that passes.
+  // Successful validation modifies `batch` in place.
   LeaderCheck(MutableByteView batch, const LeaderAppend& append, const LogConfig& config, Offset first_offset,
               int64_t clock_ms, size_t batch_memory_bytes);
 
-  // Whether the check decompresses or compresses.
+  // Whether validation has to decompress or compress the batch.
   [[nodiscard]] bool uses_codec() const;
 
-  // Null, with nothing changed, if the check would hold up the shard.
+  // Returns null and leaves the batch unchanged if validation would stall the shard.
   [[nodiscard]] std::optional<Verdict> check_if_small() const;
-  // Touches nothing but the batch.
+  // Accesses only the batch, so it may run on any thread.
   [[nodiscard]] Verdict check() const;
-  // Prepares a batch that passed for writing.
+  // Prepares a validated batch for writing.
   void take(protocol::ValidatedBatch valid, PreparedAppend& prepared) const;
 
  private:

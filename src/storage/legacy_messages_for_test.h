@@ -1,4 +1,4 @@
-// For tests: messages of magic 0 and 1, as Kafkas before 0.11 wrote them.
+// Test helpers that encode magic 0 and 1 messages, as Kafka wrote them before 0.11.
 #pragma once
 
 #include <zlib.h>
@@ -14,7 +14,7 @@ namespace moldau::storage::test {
 struct LegacyMessage {
   int8_t magic = 1;
   int64_t offset = 0;
-  int64_t timestamp_ms = 0;  // of magic 1
+  int64_t timestamp_ms = 0;  // magic 1 only
   std::optional<std::string_view> value = "value";
   int8_t attributes = 0;
   std::optional<std::string_view> key = std::nullopt;
@@ -44,7 +44,7 @@ inline Bytes encode(const LegacyMessage& message) {
   return encode(message, message.value ? std::optional(as_bytes(*message.value)) : std::nullopt);
 }
 
-// One compressed message around others. Of magic 1 the inner offsets count from 0.
+// Encodes a compressed wrapper message. With magic 1, the inner offsets are relative and start at 0 (KIP-31).
 inline Bytes encode_compressed(protocol::Codec codec, int8_t magic, std::span<const LegacyMessage> messages) {
   Bytes inner;
   LegacyMessage wrapper{.magic = magic, .attributes = static_cast<int8_t>(codec)};

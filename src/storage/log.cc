@@ -22,7 +22,7 @@ Log::Locked::~Locked() {
   if (log_.observer_) log_.observer_();
 }
 
-// Readers take no lock, so this holds whenever the shard runs something else, not only when the mutex is free.
+// Readers take no lock, so these invariants must hold at every suspension point, not only when the mutex is free.
 void Log::check_offsets() const {
   MOLDAU_ASSERT(log_start_offset() <= last_stable_offset());
   MOLDAU_ASSERT(last_stable_offset() <= high_watermark());
@@ -51,7 +51,7 @@ task<log_result<>> Log::load(LoadReport& report) {
   LogLoader loader(state_, report, held);
   MOLDAU_CO_TRY(const Offset end, co_await loader.load());
   set_end(end);
-  // The checkpoint does not speak of the records that a damaged log has in their place.
+  // A corrupt log may have different records at these offsets, so the checkpointed high watermark does not apply.
   update_high_watermark(damage().is_any() ? Offset(0) : state_.options.high_watermark);
   if (state_.options.seal && !damage().is_any()) caught_up_ = state_.options.seal->caught_up;
   update_first_unstable();
@@ -73,7 +73,7 @@ std::vector<SegmentInfo> Log::segments() const {
 }
 
 LogSeal Log::seal() const {
-  // Only compacted logs need the time, and not exactly: an idle node should not have to write its seal.
+  // Only compacted logs need the timestamp. Round it down, so that an idle node rarely has to rewrite its seal.
   const int64_t step_ms = std::max<int64_t>(config().delete_retention_ms / 4, 3'600'000);
   return {.recovery_point = recovery_point(),
           .log_start = state_.log_start > state_.segments.begin()->first ? state_.log_start : Offset(0),
@@ -96,7 +96,7 @@ bool Log::was_recently_caught_up() const {
 void Log::set_records_end(bool records_end) {
   const bool begins = records_end && !records_end_;
   records_end_ = records_end;
-  // A smaller ISR commits what was appended before.
+  // An ISR shrink commits records that were appended earlier, so persist the current end offset too.
   if (begins && end_.offset > high_watermark_.offset && !is_closed_) background_.spawn(record_end_in_background());
 }
 
@@ -181,7 +181,7 @@ task<log_result<>> Log::assign_topic_id(Uuid topic_id) {
   co_return log_result<>{};
 }
 
-// --- the end ---
+// --- shutdown ---
 
 task<log_result<>> Log::close() {
   co_await background_.join();
@@ -210,7 +210,7 @@ task<log_result<>> Log::write_what_a_stop_leaves(const Held& held) {
 
 task<> Log::abandon() {
   co_await background_.join();
-  const Held held = co_await mutex_.lock();  // unchecked: if the log could not be opened, its offsets mean nothing
+  const Held held = co_await mutex_.lock();  // not Locked: the offsets are undefined if loading failed
   is_closed_ = true;
   state_.end_file_handle.reset();
   for (const auto& [base, segment] : state_.segments) segment->close_files();

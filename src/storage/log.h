@@ -1,13 +1,13 @@
-// Log: one partition's records, on disk as Apache Kafka keeps them.
+// Log: the records of one partition, stored in Apache Kafka's on-disk format.
 //
-// A Log lives on one shard; everything is called there. Changes run one at a time, in the order of the calls (a mutex
-// that suspends only while another change is suspended); reads need no turn. Operations fail with a storage::Error,
-// whose code is for the client. A full disk or a lack of descriptors fails the append and leaves the log as it was; the
-// next append may succeed. (If only the flush for flush.messages fails so, the records stay.) After any other I/O error
-// the directory is offline, and every operation says so. Leadership and replication are the broker's business. Kafka:
-// UnifiedLog.
+// A Log belongs to one shard and must only be called there. A mutex serializes mutations in call order (it suspends
+// only while another mutation is suspended); reads take no lock. Operations fail with a storage::Error whose code is
+// meant for the client. A full disk or file descriptor exhaustion fails the append and leaves the log unchanged, and
+// the next append may succeed. (If only the flush for flush.messages fails that way, the records remain.) Any other I/O
+// error takes the log directory offline, and all further operations fail. Leadership and replication are handled by the
+// broker. Kafka's equivalent is UnifiedLog.
 //
-// docs/internals/log.md says how the parts work together.
+// See docs/internals/log.md for the design.
 #pragma once
 
 #include <functional>
@@ -31,7 +31,7 @@ struct PreparedAppend;
 
 class Log {
  public:
-  // Loads what is in the directory (made if missing), recovering it if the last stop was not clean. See recovery.md.
+  // Loads the log, creating its directory if missing and running recovery after an unclean shutdown. See recovery.md.
   static runtime::task<log_result<std::unique_ptr<Log>>> open(LogOptions options, LoadReport* report = nullptr);
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;
@@ -44,135 +44,140 @@ class Log {
   [[nodiscard]] const DirectoryHealthPtr& health() const { return state_.options.health; }
   [[nodiscard]] bool is_offline() const { return state_.options.health->is_offline(); }
   [[nodiscard]] std::optional<Uuid> topic_id() const { return state_.options.topic_id; }
-  // For a log that was opened without one. inconsistent_topic_id if it has another.
+  // For a log opened without a topic id. Fails with inconsistent_topic_id if the log has a different id.
   runtime::task<log_result<>> assign_topic_id(Uuid topic_id);
 
   // --- offsets ---
   [[nodiscard]] Offset log_start_offset() const { return state_.log_start; }
   [[nodiscard]] Offset log_end_offset() const { return end_.offset; }
   [[nodiscard]] Offset high_watermark() const { return high_watermark_.offset; }
-  // The end of committed data: below the high watermark and below the first open transaction.
+  // The limit for read_committed consumers: the lesser of the high watermark and the first unstable offset (KIP-98).
   [[nodiscard]] Offset last_stable_offset() const;
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const { return first_unstable_; }
-  // Everything below is on stable storage.
+  // Everything below this offset is on stable storage.
   [[nodiscard]] Offset recovery_point() const { return state_.durability.recovery_point(); }
-  // Everything below is on stable storage, though indexes and snapshots may have to be built again: at least the
-  // recovery point, and as far as the last commit went (group_commit.h).
+  // All records below this offset are on stable storage, though indexes and snapshots may need rebuilding. It is at
+  // least the recovery point and advances with each group commit (group_commit.h).
   [[nodiscard]] Offset durable_end_offset() const { return state_.durability.durable_end(); }
-  // Sets the high watermark, kept between log start and log end; gives what it became.
+  // Sets the high watermark, clamped to the log start and log end offsets. Returns the new value.
   Offset update_high_watermark(Offset to);
 
-  // Calls `observer` after each change of the log and each note_damage(), whoever made it. Null: nobody.
+  // Calls `observer` after every mutation of the log and every record_corruption(). Null removes the observer.
   void set_observer(std::function<void()> observer) { observer_ = std::move(observer); }
 
   // --- append ---
-  // Checks the batch, gives it offsets, the leader epoch and perhaps the time, and writes it.
+  // Validates the batch, assigns offsets, the leader epoch and, with LogAppendTime, the timestamp, and writes it.
   runtime::task<log_result<AppendInfo>> append_as_leader(LeaderAppend append);
-  // Writes a leader's batches as they are. Batches of an epoch above `leader_epoch` and what follows them are left out.
-  // unknown_server_error for offsets that do not continue the log.
+  // Writes the leader's batches verbatim, stopping before the first batch with an epoch above `leader_epoch`. Fails
+  // with unknown_server_error if offsets are out of order or below the log end offset.
   runtime::task<log_result<AppendInfo>> append_as_follower(ByteView records, LeaderEpoch leader_epoch);
-  // A guard for append_as_leader, before the coordinator is asked (KIP-890); 0: the transaction is open already.
+  // Returns a verification guard for append_as_leader; call before querying the transaction coordinator (KIP-890).
+  // Returns 0 if the transaction is already open.
   uint64_t start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch, bool supports_epoch_bump);
-  // Whether an append with this guard is still accepted. The next transactional batch or marker of the producer ends
-  // it.
+  // Whether this guard is still valid. The producer's next transactional batch or marker invalidates it.
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const {
     return state_.producers.is_verified(id, guard);
   }
-  // For a log that replaces `current` at this moment: the guards of that one stay valid.
+  // Call when this log replaces `current`, so that its verification guards stay valid.
   void take_verifications_of(const Log& current) { state_.producers.take_verifications_of(current.producers()); }
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const {
     return state_.producers.has_ongoing_transaction(id, epoch);
   }
 
   // --- read ---
-  // At most `max_bytes` from the batch that holds `from` on, all in one segment; the first batch whole, however long,
-  // if `min_one_batch`. offset_out_of_range below the log start and above the log end.
+  // Reads up to `max_bytes` from a single segment, starting with the batch that contains `from`. With `min_one_batch`,
+  // returns the whole first batch even if it is larger (KIP-74). Fails with offset_out_of_range below the log start
+  // offset or above the log end offset.
   runtime::task<log_result<ReadInfo>> read(Offset from, uint32_t max_bytes, bool min_one_batch,
                                            ReadIsolation isolation);
-  // From now on a leader's appends also go to `cache`, which must outlive them and all reads. Null: to none.
+  // Also adds subsequent leader appends to `cache`, which must outlive all appends and reads. Null disables caching.
   void set_tail_cache(TailCache* cache) {
     tail_cache_ = cache;
     tail_ = TailCache::Handle::none;
   }
-  // A shortcut for readers that keep up: all that read() would return, which may be nothing, from memory. No aborted
-  // transaction overlaps it. Null: call read().
+  // Fast path for caught-up readers: returns from memory the same bytes as read(), possibly none. No aborted
+  // transaction overlaps them. Returns null on a cache miss; call read() then.
   [[nodiscard]] std::optional<Bytes> read_tail(Offset from, size_t max_bytes, ReadIsolation isolation);
-  // ListOffsets: the first record of this time or newer, or what a special timestamp names; null if there is none.
-  // For latest_timestamp the log end; the caller knows about high watermark and isolation.
+  // For ListOffsets: the first record with a timestamp of at least `timestamp_ms`, or the offset for a sentinel
+  // timestamp; null if there is none. latest_timestamp yields the log end offset; the caller applies the high watermark
+  // and isolation level.
   runtime::task<log_result<std::optional<FoundOffset>>> offset_for_timestamp(int64_t timestamp_ms);
 
   // --- leader epochs ---
   [[nodiscard]] std::optional<LeaderEpoch> latest_epoch() const;
   [[nodiscard]] const LeaderEpochs& leader_epochs() const { return state_.epochs; }
-  // Null: nothing is known of this epoch (KIP-320: undefined).
+  // Null if the epoch is unknown (the undefined end offset of KIP-320).
   [[nodiscard]] std::optional<EpochEnd> end_offset_for_epoch(LeaderEpoch epoch) const {
     return state_.epochs.end_of(epoch, end_.offset);
   }
-  // Another broker, or this one, leads from now on. Appends of older epochs fail with not_leader_or_follower, also
-  // those that are waiting for their turn. One that is being written ends before the next change of the log begins.
+  // Fences older leader epochs: their appends fail with not_leader_or_follower, including appends that are waiting for
+  // the mutex. A write in progress completes before the next mutation starts.
   void begin_leader_epoch(LeaderEpoch epoch) { leader_epoch_ = std::max(leader_epoch_, epoch); }
-  // Notes that a new leader's epoch begins at `start_offset`.
+  // Records that a new leader epoch starts at `start_offset`.
   runtime::task<log_result<>> assign_epoch_start(LeaderEpoch epoch, Offset start_offset);
-  // The same at the log end, in memory only; the first append of the epoch writes the file. For the start of a node
-  // with ten thousand partitions: an epoch in which nothing was written need not outlive the process.
+  // Like assign_epoch_start() at the log end offset, but in memory only; the epoch's first append writes the
+  // checkpoint. This speeds up startup with ten thousand partitions, and an epoch without records need not survive a
+  // restart.
   void note_epoch_start(LeaderEpoch epoch) {
     if (state_.epochs.assign(epoch, end_.offset)) state_.epochs_changed = true;
   }
 
-  // --- shape ---
-  // Begins a new segment; gives its base offset.
+  // --- rolling, truncation and retention ---
+  // Rolls a new segment and returns its base offset.
   runtime::task<log_result<Offset>> roll();
-  // Deletes everything from `offset` on. False: the log ends before it. `following`: the epoch of the leader that wants
-  // it, if any; like appends, this fails once another leads.
+  // Deletes all records at and above `offset`. Returns false if there is nothing to truncate. `leader_epoch`, if set,
+  // is the epoch of the leader being followed; like an append, the call fails once that epoch is fenced.
   runtime::task<log_result<bool>> truncate_to(Offset offset, std::optional<LeaderEpoch> following = {});
-  // Deletes everything and goes on at `offset`.
+  // Deletes all records and restarts the log at `offset`.
   runtime::task<log_result<>> truncate_fully_and_start_at(Offset offset, std::optional<LeaderEpoch> following = {});
-  // Moves the log start (DeleteRecords). False: it was there already. offset_out_of_range above the high watermark.
+  // Advances the log start offset (DeleteRecords, KIP-107). Returns false if it did not change. Fails with
+  // offset_out_of_range above the high watermark.
   runtime::task<log_result<bool>> delete_records_before(Offset offset);
-  // Deletes old segments by log start, size and time; gives how many. Their files go after file.delete.delay.ms.
+  // Deletes old segments by log start offset, retention.bytes and retention.ms, and returns their number. The files are
+  // removed after file.delete.delay.ms.
   runtime::task<log_result<int>> delete_old_segments();
-  // In a schedule topic, retention deletes only records below `offset`: no older one waits for its time. Before the
-  // first call, it deletes none.
+  // In a schedule topic, limits retention to records below `offset`, none of which is pending delivery. Retention
+  // deletes nothing before the first call.
   void release_before(Offset offset) { released_before_ = offset; }
-  // Removes the files whose delay is over. To be called now and then, and before close().
+  // Removes the files whose delete delay has elapsed. Call periodically and before close().
   runtime::task<log_result<>> remove_deleted_files(int64_t now_ms);
   [[nodiscard]] bool has_deleted_files() const { return !state_.deleted_files.empty(); }
 
-  // --- damage (log_damage.cc, docs/internals/scrubbing.md) ---
-  // Reads and checks a whole segment: quarantines damage, and builds a wrong index again. False: it was stopped, or the
-  // segment was removed meanwhile.
+  // --- corruption (log_damage.cc, docs/internals/scrubbing.md) ---
+  // Reads and verifies a whole segment, quarantines corrupt ranges and rebuilds invalid indexes. Returns false if it
+  // was canceled or the segment was concurrently removed.
   runtime::task<log_result<bool>> examine(SegmentPtr segment, const ExaminationTerms& terms);
-  // The damaged ranges, by offset.
+  // The corrupt ranges, in offset order.
   [[nodiscard]] std::vector<QuarantinedRange> quarantined() const;
-  // Whether there may be any.
+  // Whether any range may be quarantined.
   [[nodiscard]] bool has_damage() const { return has_damage_; }
 
-  // What else is wrong with this replica, and a sentence about it. It lasts through restarts. docs/internals/damage.md.
+  // Replica-level corruption state and its description. Persists across restarts. See docs/internals/damage.md.
   [[nodiscard]] const LogDamage& damage() const { return state_.damage; }
   [[nodiscard]] const std::string& damage_reason() const { return state_.damage_reason; }
   void note_damage(LogDamage damage, std::string reason) {
     state_.note_damage(damage, std::move(reason));
     if (observer_) observer_();
   }
-  // Truncates what is damaged, from the start of its segment on; a compacted log fully. The log is incomplete
-  // afterwards.
+  // Truncates to the base offset of the first corrupt segment, or fully if the log is compacted. The log is then marked
+  // incomplete.
   runtime::task<log_result<>> truncate_damage(LeaderEpoch following);
-  // The log has caught up with a leader, or leads by an unclean election.
+  // Call when the replica has caught up with a leader or won an unclean leader election.
   void note_complete() { state_.damage.is_incomplete = false; }
-  // There is no other replica: what is left is all there is.
+  // Accepts the data loss when there is no other replica to repair from.
   void accept_damage() { state_.damage = {}; }
-  // This replica has all that is committed, or is empty.
+  // Records that this replica has all committed records or is empty.
   void note_caught_up() { caught_up_ = {expiry_now_ms(), config().delete_retention_ms}; }
-  // Whether other replicas still have every tombstone and transaction marker that was written since.
+  // Whether other replicas still have every tombstone and transaction marker written since mark_caught_up().
   [[nodiscard]] bool was_recently_caught_up() const;
-  // Whether each append also writes the log end to `moldau.end`, so that a start after a kill knows it without asking
-  // another replica.
+  // Whether each append also writes the log end offset to `moldau.end`, so that it is known after a crash without
+  // querying another replica.
   void set_records_end(bool records_end);
-  // For the directory's seal.
+  // This log's entry in the log directory's seal.
   [[nodiscard]] LogSeal seal() const;
 
   // --- compaction, for compaction/log_cleaning.h ---
-  // The segments that may hold offsets in [from, to).
+  // The segments that may contain offsets in [from, to).
   [[nodiscard]] std::vector<SegmentPtr> segments_between(Offset from, Offset to) const {
     return storage::segments_between(state_.segments, from, to);
   }
@@ -180,24 +185,24 @@ class Log {
   runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_between(Offset from, Offset to);
   // An empty segment in the `.cleaned` stage, not yet part of the log.
   runtime::task<log_result<SegmentPtr>> make_cleaned_segment(Offset base_offset);
-  // Removes such a segment; errors are logged.
+  // Removes a `.cleaned` segment. Errors are logged.
   runtime::task<> discard_cleaned_segment(SegmentPtr segment);
-  // Replaces neighbouring segments by a finished one, which has the base offset of the first. Safe at every crash
-  // point; tasks that read a replaced segment go on. False: the log changed meanwhile, and the output is discarded.
+  // Replaces adjacent segments with a cleaned segment that has the base offset of the first. Crash-safe at every step;
+  // in-flight reads of replaced segments continue. Returns false, discarding `cleaned`, if the log changed
+  // concurrently.
   runtime::task<log_result<bool>> swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> replaced);
   [[nodiscard]] Offset active_base_offset() const { return active().base_offset(); }
 
   // --- durability ---
-  // Puts everything on stable storage.
+  // Flushes the whole log to stable storage.
   runtime::task<log_result<>> flush();
   [[nodiscard]] bool is_flush_due(int64_t now_ms) const;
-  // A commit: the files to sync so that all records up to `end` are on stable storage, and its end once they are
-  // synced.
+  // The files to sync to make all records below `end` durable. Pass it to end_commit() once they are synced.
   struct Commit {
     Offset end{0};
     uint64_t truncations = 0;
     std::vector<runtime::FilePtr> files;
-    bool has_new_files = false;  // then the directory is to be synced too
+    bool has_new_files = false;  // if so, the directory must be synced too
   };
   runtime::task<log_result<Commit>> begin_commit();
   void end_commit(const Commit& commit);
@@ -208,9 +213,9 @@ class Log {
   [[nodiscard]] std::vector<ActiveProducer> active_producers() const;
   [[nodiscard]] const ProducerState& producers() const { return state_.producers; }
 
-  // --- the rest ---
+  // --- miscellaneous ---
   [[nodiscard]] runtime::Environment& environment() const { return *state_.options.environment; }
-  // The time for everything that is deleted for its age.
+  // The clock used for all age-based deletion.
   [[nodiscard]] int64_t expiry_now_ms() const { return state_.options.expiry_now_ms(); }
   [[nodiscard]] const LogConfig& config() const { return state_.options.config; }
   void update_config(const LogConfig& config) { state_.options.config = config; }
@@ -222,31 +227,31 @@ class Log {
   [[nodiscard]] std::vector<SegmentInfo> segments() const;
   [[nodiscard]] size_t segment_count() const { return state_.segments.size(); }
 
-  // Writes a snapshot and the last index entries, then closes the files; flush() first. No other call may run or
-  // follow.
+  // Writes a producer snapshot and the final index entries, then closes the files. Call flush() first. No other call
+  // may be in progress or follow.
   runtime::task<log_result<>> close();
   // Closes the files without writing anything: for a log whose directory failed, or that is about to be removed.
   runtime::task<> abandon();
-  // Renames the directory within its parent, to "NAME" (deletion: see LogDirectory).
+  // Renames the partition directory to `name` within its parent. For deletion, see LogDirectory.
   runtime::task<log_result<>> rename_directory(std::string name);
-  // Syncs the parent directory so that a rename survives a power cut.
+  // Syncs the parent directory so that a rename survives a power loss.
   runtime::task<log_result<>> sync_name();
 
-  // --- giving its place to a copy in another log directory, for future_log.h ---
-  // Changes to the log wait until this is destroyed.
+  // --- replacement by a future log, for future_log.h ---
+  // Blocks mutations until the returned guard is destroyed.
   [[nodiscard]] runtime::task<runtime::Mutex::Held> hold_changes() { return mutex_.lock(); }
-  // Changes that waited fail, because another log has taken this one's place. Readers go on.
+  // Fails blocked and later writes, because another log has replaced this log. Reads continue.
   void close_to_changes() { is_closed_ = true; }
   [[nodiscard]] bool is_closed() const { return is_closed_; }
-  // Moves the log end up to `offset`, for a copy of a log whose last offsets no record has.
+  // Advances the log end offset to `offset`, to match a current log that ends with an offset gap.
   runtime::task<log_result<>> end_at(Offset offset);
-  // Takes over the producers of another log that ends where this one does. It also knows those whose records are gone.
+  // Copies the producer state of a log with the same end offset, including producers whose records have been deleted.
   runtime::task<log_result<>> take_producers_of(const Log& current);
 
  private:
   using Held = runtime::Mutex::Held;
 
-  // The log's mutex, held. When it is given back, the offsets must be in order.
+  // A guard for the log's mutex that checks the offset invariants on release.
   class Locked {
    public:
     Locked(const Log& log, Held held) : log_(log), held_(std::move(held)) {}
@@ -259,7 +264,7 @@ class Log {
     Held held_;
   };
 
-  // An offset and where it is: at a position of a segment, or not known yet (segment_base = no_offset).
+  // An offset with its segment and file position. segment_base is no_offset until they are resolved.
   struct Place {
     Offset offset{0};
     Offset segment_base = no_offset;
@@ -276,7 +281,7 @@ class Log {
   }
   [[nodiscard]] runtime::FileSystem& files() const { return state_.files(); }
   [[nodiscard]] Segment& active() const { return state_.active(); }
-  // Hands an error on, having told the directory of it.
+  // Reports an error to the directory's health and returns it.
   [[nodiscard]] Error noted(Error error) const {
     state_.options.health->note(error);
     return error;
@@ -321,7 +326,7 @@ class Log {
                                                                 const ReadInfo& info, Error error) const;
   runtime::task<log_result<Place>> resolve(Place place);
   runtime::task<log_result<>> collect_aborted(Offset from, SegmentPtr segment, ReadInfo& info);
-  // Whether a segment that a reader holds has been taken out of the log meanwhile, or is about to be.
+  // Whether a segment held by a reader has been, or is being, removed from the log.
   [[nodiscard]] bool is_gone(const SegmentPtr& segment) const;
   runtime::task<log_result<std::optional<FoundOffset>>> newest_record();
   runtime::task<log_result<std::optional<FoundOffset>>> first_record_since(int64_t timestamp_ms);
@@ -350,17 +355,17 @@ class Log {
   runtime::task<log_result<>> begin_segment(const Held& held, Offset base);
   runtime::task<log_result<>> replace_empty_segment(const Held& held);
 
-  // log_flush.cc; those without a Held take the mutex themselves where they need it
+  // log_flush.cc; functions without a Held parameter acquire the mutex as needed
   runtime::task<> flush_in_background(Offset below);
   runtime::task<log_result<>> flush_below(Offset offset);
-  // What a flush has to put on stable storage.
+  // The files that a flush must sync.
   struct Unsynced {
     std::vector<runtime::FilePtr> files;
-    bool has_new_names = false;  // so the directory as well
-    Offset active_base;          // of the segment that was active then
+    bool has_new_names = false;  // if so, the directory must be synced too
+    Offset active_base;          // base offset of the active segment at that time
   };
   runtime::task<log_result<Unsynced>> unsynced_files(Offset from, Offset offset);
-  // After an error of these the directory is offline, unless no descriptor was left to flush with.
+  // Any error in these, except file descriptor exhaustion, takes the directory offline.
   runtime::task<log_result<>> sync(const std::vector<runtime::FilePtr>& unsynced);
   runtime::task<log_result<>> sync_directory();
   runtime::task<Error> flush_failed(runtime::IoError error);
@@ -389,24 +394,24 @@ class Log {
 
   LogState state_;
   std::function<void()> observer_;
-  LeaderEpoch leader_epoch_ = no_leader_epoch;  // the newest that begin_leader_epoch() was told of
+  LeaderEpoch leader_epoch_ = no_leader_epoch;  // the highest epoch passed to begin_leader_epoch()
   Place end_;
   TailCache* tail_cache_ = nullptr;
-  TailCache::Handle tail_ = TailCache::Handle::none;  // the batch before `end_`, if it was the last change of that
+  TailCache::Handle tail_ = TailCache::Handle::none;  // the cached batch whose append last moved `end_`
   Place high_watermark_;
   std::optional<Offset> first_unstable_;
   Offset released_before_{0};
   CaughtUp caught_up_;
   bool records_end_ = false;
-  Place unstable_place_;                   // where first_unstable_ is, once a reader asked
-  uint64_t truncations_ = 0;               // counted for a flush or commit that runs meanwhile
-  uint64_t swaps_ = 0;                     // of compaction, counted for a read that runs meanwhile
-  bool is_truncation_unfinished_ = false;  // the producers' state is still that of the records that were cut
+  Place unstable_place_;                   // position of first_unstable_, resolved lazily
+  uint64_t truncations_ = 0;               // lets a flush or commit detect a concurrent truncation
+  uint64_t swaps_ = 0;                     // lets a read detect a concurrent compaction swap
+  bool is_truncation_unfinished_ = false;  // the producer state still reflects the truncated records
   bool is_closed_ = false;
   bool has_damage_ = false;
-  runtime::Mutex mutex_;     // held by whoever changes the log
+  runtime::Mutex mutex_;     // serializes mutations
   runtime::Mutex flushing_;  // one flush at a time
-  runtime::Mutex checking_;  // of what is read for the first time: who wants the same part waits, and finds it checked
+  runtime::Mutex checking_;  // serializes first-read verification, so that a range is checked only once
   runtime::Scope background_;
 };
 

@@ -1,5 +1,4 @@
-// Appending: checking what comes in, giving it its place, writing it, and moving every piece of state that depends on
-// it.
+// The append path: validates incoming batches, assigns offsets, writes them, and updates the dependent state.
 #include "base/assert.h"
 #include "base/mutant.h"
 #include "protocol/legacy_batch.h"
@@ -18,21 +17,22 @@ namespace {
 
 Error corrupt(std::string what) { return Error(ErrorCode::corrupt_message, std::move(what)); }
 
-// The one batch of a client's or coordinator's append. What is cut off behind it is not looked at, as in Kafka.
+// Extracts the single batch of a client or coordinator append. A trailing partial batch is ignored, as in Kafka.
 log_result<MutableByteView> single_batch(MutableByteView records) {
   protocol::BatchCursor cursor(records);
   const auto first = cursor.next();
   if (!first) return fail(corrupt(first.error().what));
-  if (!*first) return fail(corrupt("the records hold no whole batch"));
+  if (!*first) return fail(corrupt("the records contain no complete batch"));
   if ((*first)->magic != 2)
-    return fail(Error(ErrorCode::invalid_record, fmt::format("magic {} can be read, not written", (*first)->magic)));
+    return fail(Error(ErrorCode::invalid_record, fmt::format("magic {} is not supported for writes", (*first)->magic)));
   const size_t size_bytes = (*first)->bytes.size();
   const auto second = cursor.next();
-  if (!second || *second) return fail(Error(ErrorCode::invalid_record, "one batch is expected, there are more"));
+  if (!second || *second)
+    return fail(Error(ErrorCode::invalid_record, "expected exactly one record batch but found more"));
   return records.first(size_bytes);
 }
 
-// Splits bytes that a leader has made already into headers. A cut-off batch at the end is left out.
+// Parses and validates batches whose offsets a leader has already assigned. A trailing partial batch is dropped.
 log_result<> take_batches(ByteView records, AppendOrigin origin, LeaderEpoch epoch, PreparedAppend& into) {
   protocol::BatchCursor cursor(records);
   size_t taken_bytes = 0;
@@ -41,21 +41,24 @@ log_result<> take_batches(ByteView records, AppendOrigin origin, LeaderEpoch epo
     if (!next) return fail(corrupt(next.error().what));
     if (!*next) break;
     const ByteView bytes = (*next)->bytes;
-    // A leader whose directory is old sends what lies there; only the quorum's log never held anything older.
+    // A leader may still store and replicate v0 and v1 messages. The metadata log has only ever used magic 2.
     if ((*next)->magic != 2 && origin != AppendOrigin::replication)
-      return fail(Error(ErrorCode::invalid_record, fmt::format("magic {} can be read, not written", (*next)->magic)));
+      return fail(
+          Error(ErrorCode::invalid_record, fmt::format("magic {} is not supported for writes", (*next)->magic)));
     const RecordBatchHeader header = protocol::read_header_of_any_magic(bytes);
     if (origin == AppendOrigin::raft_leader && header.leader_epoch != epoch)
-      return fail(Error(ErrorCode::invalid_record,
-                        fmt::format("a batch has leader epoch {}, the leader {}", header.leader_epoch, epoch)));
-    // Written by a leader that this follower does not know of yet: they will be fetched again (KIP-966).
+      return fail(Error(
+          ErrorCode::invalid_record,
+          fmt::format("batch has leader epoch {}, but the current leader epoch is {}", header.leader_epoch, epoch)));
+    // Written in a leader epoch that this follower has not seen yet, so the logs may have diverged. These batches will
+    // be fetched again.
     if (origin == AppendOrigin::replication && header.leader_epoch > epoch) break;
     if (!protocol::is_crc_right_in_any_magic(bytes))
-      return fail(corrupt(fmt::format("the checksum of the batch at offset {} is wrong", header.base_offset)));
+      return fail(corrupt(fmt::format("checksum mismatch in the batch at offset {}", header.base_offset)));
     if (!into.several.empty() && header.last_offset() <= into.several.back().last_offset())
       return fail(Error(
           ErrorCode::unknown_server_error,
-          fmt::format("offset {} comes after offset {}", header.last_offset(), into.several.back().last_offset())));
+          fmt::format("out-of-order offsets: {} follows {}", header.last_offset(), into.several.back().last_offset())));
     into.several.push_back(header);
     into.max_timestamp_ms = std::max(into.max_timestamp_ms, header.max_timestamp_ms);
     taken_bytes = cursor.position();
@@ -68,16 +71,17 @@ log_result<> take_batches(ByteView records, AppendOrigin origin, LeaderEpoch epo
   return {};
 }
 
-// For a batch of a producer that the log does not know.
+// Admission checks for a batch from an unknown producer.
 log_result<> admit_producer(const LeaderAppend& append, const RecordBatchHeader& header,
                             runtime::Environment& environment) {
   if (append.needs_known_producer)
-    return fail(Error(ErrorCode::out_of_order_sequence_number,
-                      fmt::format("the batch of producer {} before sequence {} was not appended", header.producer_id,
-                                  header.base_sequence)));
-  // Every producer retries after this error.
+    return fail(
+        Error(ErrorCode::out_of_order_sequence_number,
+              fmt::format("out-of-order sequence for producer {}: the batch before sequence {} was not appended",
+                          header.producer_id, header.base_sequence)));
+  // All producers treat this error as retriable.
   if (append.origin == AppendOrigin::client && environment.memory_alarm() >= AlarmLevel::no_new_ids)
-    return fail(Error(ErrorCode::not_enough_replicas, "the broker accepts no new producers during a memory alarm"));
+    return fail(Error(ErrorCode::not_enough_replicas, "the broker rejects new producers during a memory alarm"));
   return {};
 }
 
@@ -95,8 +99,7 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
   log_result<AppendInfo> info;
   {
     const Locked held(*this, co_await mutex_.lock());
-    if (is_closed_)
-      co_return fail(closed_error());  // before the records are changed: they may be meant for another log
+    if (is_closed_) co_return fail(closed_error());  // before mutating the records, which may be retried on another log
     if (end_.offset.value() >= INT64_MAX - INT32_MAX)  // one more batch could overflow it
       co_return fail(
           Error(ErrorCode::unknown_server_error, fmt::format("{}-{} has run out of offsets", topic(), partition())));
@@ -113,8 +116,8 @@ task<log_result<AppendInfo>> Log::append_as_leader(LeaderAppend append) {
       // One request may have thousands of small batches that each take a millisecond.
       const bool is_late = check.uses_codec() && runtime::Shard::current().is_turn_long();
       auto verdict = is_late ? std::nullopt : check.check_if_small();
-      // Other partitions of this shard go on; appends to this one wait behind the mutex, so that nothing which the
-      // check was given changes meanwhile.
+      // Other partitions on this shard continue. Appends to this partition block on the mutex, so the validation inputs
+      // cannot change.
       if (!verdict) co_await state_.options.environment->run_off_shard([&] { verdict = check.check(); });
       if (!*verdict) co_return fail(Error(std::move((*verdict).error())));
       check.take(std::move(**verdict), prepared);
@@ -154,7 +157,7 @@ task<log_result<>> Log::note_epochs(const Held& held, const PreparedAppend& prep
     if (batch.leader_epoch > no_leader_epoch && state_.epochs.assign(batch.leader_epoch, batch.base_offset))
       state_.epochs_changed = true;
   }
-  if (has_fallen) {  // the log was copied from another cluster, and the history no longer names its epochs
+  if (has_fallen) {  // the log came from another cluster, and its epochs were just dropped from the history
     for (const auto& [base, segment] : state_.segments) segment->layout().is_dense = false;
     co_await state_.write_manifest(held);
   }
@@ -162,8 +165,8 @@ task<log_result<>> Log::note_epochs(const Held& held, const PreparedAppend& prep
   co_return co_await state_.write_epochs(held);
 }
 
-// A log that was compacted elsewhere has gaps. The manifest must say so before the batches are written, or they would
-// be taken for damage.
+// A log that was compacted on another replica has offset gaps. The manifest must record that before the batches are
+// written, or the gaps would be mistaken for corruption.
 task<> Log::note_gaps(const Held& held, const PreparedAppend& prepared) {
   SegmentLayout layout = active().layout();
   layout.header_crc = 0;
@@ -173,10 +176,11 @@ task<> Log::note_gaps(const Held& held, const PreparedAppend& prepared) {
   co_await state_.write_manifest(held);
 }
 
-// A change may wait, and another leader be elected meanwhile. Its records would mix with those of the new leader.
+// A new leader may be elected while a mutation is suspended. Without this check, stale records would interleave with
+// the new leader's.
 log_result<> Log::check_leader_epoch(LeaderEpoch epoch) const {
   if (epoch >= leader_epoch_) return {};
-  return fail(Error(ErrorCode::not_leader_or_follower, fmt::format("{}-{} is in leader epoch {}, not in {} any more",
+  return fail(Error(ErrorCode::not_leader_or_follower, fmt::format("{}-{} is in leader epoch {}; epoch {} is fenced",
                                                                    topic(), partition(), leader_epoch_, epoch)));
 }
 
@@ -189,7 +193,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   }
   if (prepared.first_offset < end_.offset)
     co_return fail(
-        Error(ErrorCode::unknown_server_error, fmt::format("offset {} is below the log end of {}-{}, {}",
+        Error(ErrorCode::unknown_server_error, fmt::format("offset {} is below the log end offset of {}-{} ({})",
                                                            prepared.first_offset, topic(), partition(), end_.offset)));
   if (state_.epochs_changed || !state_.epochs.latest() ||
       state_.epochs.latest()->epoch != prepared.batches.back().leader_epoch) {
@@ -199,7 +203,7 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   const auto size_bytes = static_cast<uint32_t>(prepared.bytes.size());
   if (size_bytes > config().segment_bytes)
     co_return fail(Error(ErrorCode::record_list_too_large,
-                         fmt::format("the batch has {} bytes, a segment of {}-{} at most {} (segment.bytes)",
+                         fmt::format("batch size of {} bytes exceeds the segment size of {}-{}, {} (segment.bytes)",
                                      size_bytes, topic(), partition(), config().segment_bytes)));
   const Segment::RollQuestion question{now_ms(), prepared.max_timestamp_ms, prepared.last_offset, size_bytes};
   auto should_roll = co_await active().should_roll(question, config());
@@ -235,8 +239,8 @@ task<log_result<AppendInfo>> Log::write_prepared(const Held& held, PreparedAppen
   const ByteView parts[] = {prepared.bytes};
   if (auto written = co_await segment.append(parts, prepared.batches, config()); !written) {
     const Error error = noted(std::move(written.error()));
-    // What it had written is cut. Should a power cut bring that back, it would end the log there, whatever a later
-    // segment holds.
+    // The partial write was truncated; make that durable. If a power loss resurrected it, recovery would end the log
+    // there and drop all later segments.
     if (!is_offline() && !MOLDAU_MUTANT("failed-append-cut-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
     co_return fail(error);
   }
@@ -275,6 +279,7 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
     if (!batch.has_producer_id()) continue;
     if (origin == AppendOrigin::replication && MOLDAU_MUTANT("producers-unknown-to-followers")) continue;
     const ProducerEntry* known = state_.producers.find(batch.producer_id);
+    // KIP-98: a retry of a recent batch is not appended again; the producer receives the original offsets.
     if (origin == AppendOrigin::client && known != nullptr && !MOLDAU_MUTANT("repeat-not-recognised") &&
         !MOLDAU_MUTANT("repeat-appended")) {
       const ProducedBatch* repeat = known->find(batch.producer_epoch, batch.base_sequence, batch.last_sequence());
@@ -287,11 +292,14 @@ log_result<> Log::check_producers(PreparedAppend& prepared, AppendOrigin origin,
         !state_.producers.has_ongoing_transaction(batch.producer_id, batch.producer_epoch)) {
       if (known != nullptr && batch.producer_epoch < known->epoch)
         return fail(Error(ErrorCode::invalid_producer_epoch,
-                          fmt::format("the epoch of producer {} is {}, below the last one seen, {}", batch.producer_id,
-                                      batch.producer_epoch, known->epoch)));
+                          fmt::format("producer {} has epoch {}, which is lower than the last seen epoch {}",
+                                      batch.producer_id, batch.producer_epoch, known->epoch)));
+      // KIP-890: a late batch must not open a transaction that the coordinator does not know. No marker would end it,
+      // so it would block the last stable offset.
       if (state_.producers.config().verify_transactions && !batch.is_control() &&
           !state_.producers.is_verified(batch.producer_id, guard))
-        return fail(Error(ErrorCode::invalid_txn_state, "the batch is not part of a transaction that is open here"));
+        return fail(
+            Error(ErrorCode::invalid_txn_state, "the batch is not part of an ongoing transaction on this partition"));
     }
     ProducerAppend* producer = nullptr;
     for (ProducerAppend& seen : prepared.producers)

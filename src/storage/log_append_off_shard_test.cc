@@ -1,4 +1,4 @@
-// Large batches are checked off the shard: what may pass them meanwhile, and what may not.
+// Large batches are validated off the shard. Tests which appends may overtake them and which must wait.
 #include <gtest/gtest.h>
 
 #include "runtime/scope.h"
@@ -7,7 +7,7 @@
 namespace moldau::storage::test {
 namespace {
 
-// One that makes the shard hand its check away, and one of a few bytes more uncompressed than it may decompress itself.
+// A batch whose uncompressed size exceeds the on-shard limit, so that its validation is offloaded.
 Bytes large_batch(protocol::BatchOptions options) {
   protocol::BatchBuilder builder(options);
   builder.append(1'750'000'000'000, std::nullopt, Bytes(300 * 1024, std::byte{'v'}));
@@ -48,7 +48,7 @@ class OffShard : public testing::Test {
   runtime::Scope scope_;
 };
 
-TEST_F(OffShard, another_partition_goes_on_and_the_same_one_waits) {
+TEST_F(OffShard, validation_blocks_only_its_own_partition) {
   LogOptions other_options = world_.options();
   other_options.directory = "/data/t-1";
   other_options.partition = 1;
@@ -65,8 +65,8 @@ TEST_F(OffShard, another_partition_goes_on_and_the_same_one_waits) {
     start(*world_.log, large);
     start(*world_.log, behind);
     start(**other, elsewhere);
-    EXPECT_TRUE(elsewhere.answer) << "another partition waited for the check";
-    EXPECT_FALSE(large.answer) << "the large batch was checked on the shard";
+    EXPECT_TRUE(elsewhere.answer) << "another partition was blocked by the validation";
+    EXPECT_FALSE(large.answer) << "the large batch was validated on the shard";
     EXPECT_FALSE(behind.answer);
     EXPECT_EQ(world_.log->log_end_offset(), end);
 
@@ -80,7 +80,7 @@ TEST_F(OffShard, another_partition_goes_on_and_the_same_one_waits) {
   now((*other)->abandon());
 }
 
-TEST_F(OffShard, sequences_of_a_producer_stay_in_order) {
+TEST_F(OffShard, producer_sequences_stay_in_order) {
   const auto options = [](int32_t sequence, protocol::Codec codec) {
     return protocol::BatchOptions{
         .codec = codec, .producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = sequence};
@@ -102,7 +102,7 @@ TEST_F(OffShard, sequences_of_a_producer_stay_in_order) {
   EXPECT_EQ(world_.log->log_end_offset(), Offset(3));
 }
 
-TEST_F(OffShard, small_batches_and_large_plain_ones_stay) {
+TEST_F(OffShard, small_or_uncompressed_batches_are_validated_on_the_shard) {
   StartedAppend small{.batch = batch_of(10, 1'750'000'000'000, {.codec = protocol::Codec::gzip}),
                       .answer = std::nullopt};
   StartedAppend plain{.batch = large_batch({}), .answer = std::nullopt};
@@ -112,14 +112,14 @@ TEST_F(OffShard, small_batches_and_large_plain_ones_stay) {
   EXPECT_EQ(world_.environment.off_shard_works, 0);
 }
 
-TEST_F(OffShard, a_large_batch_for_another_codec_is_written_again_elsewhere) {
+TEST_F(OffShard, large_batch_is_recompressed_off_the_shard) {
   LogConfig config = world_.config;
   config.codec = protocol::Codec::zstd;
   world_.log->update_config(config);
   StartedAppend plain{.batch = large_batch({}), .answer = std::nullopt};
   start(*world_.log, plain);
   EXPECT_FALSE(plain.answer);
-  // What the topic's settings become meanwhile is for the next batch.
+  // A concurrent topic config change applies only to the next batch.
   config.codec = std::nullopt;
   config.timestamp_type = TimestampType::log_append_time;
   world_.log->update_config(config);
@@ -134,7 +134,7 @@ TEST_F(OffShard, a_large_batch_for_another_codec_is_written_again_elsewhere) {
   EXPECT_EQ(header.count, 2);
 }
 
-TEST_F(OffShard, a_refused_large_batch_leaves_the_log_as_it_was) {
+TEST_F(OffShard, rejected_large_batch_leaves_the_log_unchanged) {
   Bytes broken = large_batch({.codec = protocol::Codec::gzip});
   broken.back() ^= std::byte{1};
   const uint32_t crc = protocol::batch_crc(broken);

@@ -11,8 +11,9 @@ runtime::task<storage::log_result<>> read_log_bytes(storage::Log& log, Offset fr
   const auto got = co_await read.file->read_at(read.position, into);
   if (!got) co_return fail(storage::Error(got.error()));
   if (*got < into.size())
-    co_return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("{} ends at position {}, within its records",
-                                                                           read.file->path(), read.position + *got)));
+    co_return fail(Error(
+        protocol::ErrorCode::corrupt_message,
+        fmt::format("{} ends at position {}, in the middle of its records", read.file->path(), read.position + *got)));
   co_return storage::log_result<>{};
 }
 

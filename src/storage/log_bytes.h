@@ -1,4 +1,4 @@
-// Reading a log's bytes into memory, for those who look into the records: coordinators and the controller on load.
+// Reads log bytes into memory for callers that parse the records: the coordinators and the controller, when loading.
 #pragma once
 
 #include "base/bytes.h"
@@ -6,8 +6,9 @@
 
 namespace moldau::storage {
 
-// Replaces `into` by bytes of the log from the batch that holds `from` on: at least that batch, at most `max_bytes`
-// more or less; the last batch may be cut off. Empty at the log's end. corrupt_message if the file is too short.
+// Overwrites `into` with log bytes, starting with the batch that contains `from`. Reads at least that batch and
+// otherwise up to about `max_bytes`; the last batch may be partial. Empty at the log end offset. Fails with
+// corrupt_message if the file is too short.
 runtime::task<storage::log_result<>> read_log_bytes(storage::Log& log, Offset from, uint32_t max_bytes, Bytes& into);
 
 }  // namespace moldau::storage

@@ -1,7 +1,7 @@
-// Compaction's side of a log: writes an output beside the live segments, then swaps it in.
+// Log support for compaction: creates a cleaned segment next to the live segments, then swaps it in.
 //
-// The order of the renames is Kafka's, and the loader of either relies on it: an output is whole before it is `.swap`,
-// and nothing that it replaces goes before that. See docs/internals/compaction.md.
+// The rename order matches Kafka's, and both log loaders rely on it: a cleaned segment is complete before it becomes
+// `.swap`, and no replaced segment is deleted before then. See docs/internals/compaction.md.
 #include <algorithm>
 
 #include "base/assert.h"
@@ -40,13 +40,13 @@ task<> Log::discard_cleaned_segment(SegmentPtr segment) {
     segment->close_files();
     co_return;
   }
-  // What stays is removed when the log is opened next, or when the next output takes its name.
+  // Leftover files are removed when the log is next opened or another cleaned segment reuses the name.
   if (const auto removed = co_await segment->remove_files(); !removed)
-    log_warning("{}: an unfinished output of compaction stays for now: {}", directory(), removed.error().message);
+    log_warning("{}: cannot remove an incomplete .cleaned segment yet: {}", directory(), removed.error().message);
 }
 
-// Flushes the output before it gets a name that counts, and gives it the age of the newest segment it replaces, for
-// retention.
+// Flushes the cleaned segment before it is renamed to `.swap`. It inherits the modification time of the newest replaced
+// segment, so that compaction does not extend retention.
 task<log_result<>> Log::finish_cleaned(SegmentPtr cleaned, SegmentPtr last_replaced) {
   MOLDAU_CO_CHECK(co_await cleaned->finish());
   MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await cleaned->settle(config()));
@@ -78,7 +78,7 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
       co_return fail(noted(std::move(kept.error())));
     }
   if (auto swapped = co_await swap_in(held, std::move(cleaned), std::move(replaced)); !swapped) {
-    // Files and segments may differ now, whatever the error; the next start finishes the swap.
+    // After any error, the files may no longer match the in-memory segments. The next startup completes the swap.
     state_.options.health->set_offline(swapped.error().message);
     co_return fail(std::move(swapped.error()));
   }
@@ -87,7 +87,7 @@ task<log_result<bool>> Log::swap_in(SegmentPtr cleaned, std::vector<SegmentPtr> 
 
 task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vector<SegmentPtr> replaced) {
   MOLDAU_CO_CHECK(co_await unlist_segments(state_, held, replaced));
-  // A repair may bring batches that this replica never had, and whose epochs it does not know.
+  // A repair may add batches that this replica never had and whose leader epochs it does not know.
   if (config().is_compacted) cleaned->layout().is_dense = false;
   cleaned->trust().judge(cleaned->size_bytes(), {});
   cleaned->note_own_write(now_ms());
@@ -95,7 +95,7 @@ task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vecto
     for (const SegmentPtr& segment : replaced) MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
   MOLDAU_CO_CHECK(co_await cleaned->change_stage(FileStage::swap));
   MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
-  // From here on a crash ends with the output in place.
+  // Commit point: after a crash, recovery completes the swap.
   for (const SegmentPtr& segment : replaced) {
     MOLDAU_CO_CHECK(co_await segment->change_stage(FileStage::deleted));
     state_.note_deleted(*segment);
@@ -108,11 +108,11 @@ task<log_result<>> Log::swap_in(const Held& held, SegmentPtr cleaned, std::vecto
   ++swaps_;
   MOLDAU_CO_CHECK(co_await files().sync_directory(directory()));
   co_await state_.write_manifest(held);
-  replaced.erase(replaced.begin());  // the snapshot at its base is the output's
+  replaced.erase(replaced.begin());  // the cleaned segment inherits the first producer snapshot
   co_return co_await state_.delete_snapshots_of(held, replaced);
 }
 
-// Positions in these segments are no longer valid; resolve() finds them again.
+// File positions in these segments are no longer valid; resolve() recomputes them.
 void Log::forget_places_in(const std::vector<SegmentPtr>& segments) {
   for (Place* place : {&high_watermark_, &unstable_place_})
     for (const SegmentPtr& segment : segments)

@@ -1,6 +1,6 @@
-// LogConfig: the settings of a topic that its logs obey, as plain data with Kafka's defaults.
+// LogConfig: the topic configs that apply to a log, as plain data with Kafka's defaults.
 //
-// The broker fills it from the topic's configuration; a Log takes a new one at any time (Log::update_config).
+// The broker fills it from the topic config. It can be replaced at any time (Log::update_config).
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,8 @@ namespace moldau::storage {
 using protocol::TimestampType;
 
 struct LogConfig {
-  bool is_compacted = false;                                  // cleanup.policy holds "compact"
-  bool is_deleted = true;                                     // cleanup.policy holds "delete"
+  bool is_compacted = false;                                  // cleanup.policy includes "compact"
+  bool is_deleted = true;                                     // cleanup.policy includes "delete"
   uint32_t segment_bytes = 1U << 30;                          // segment.bytes (or internal.segment.bytes)
   int64_t segment_ms = 604'800'000;                           // segment.ms
   int64_t segment_jitter_ms = 0;                              // segment.jitter.ms
@@ -23,15 +23,15 @@ struct LogConfig {
   uint32_t index_interval_bytes = 4096;                       // index.interval.bytes
   int64_t retention_bytes = -1;                               // retention.bytes; -1: no limit
   int64_t retention_ms = 604'800'000;                         // retention.ms; -1: no limit
-  int32_t max_message_bytes = 1'048'588;                      // max.message.bytes, of one batch
-  int32_t max_decompressed_message_bytes = 2147483639;        // max.decompressed.message.bytes, of one record
+  int32_t max_message_bytes = 1'048'588;                      // max.message.bytes, per batch
+  int32_t max_decompressed_message_bytes = 2147483639;        // max.decompressed.message.bytes, per record
   int64_t flush_messages = INT64_MAX;                         // flush.messages
   int64_t flush_ms = INT64_MAX;                               // flush.ms
   int64_t file_delete_delay_ms = 60'000;                      // file.delete.delay.ms
   TimestampType timestamp_type = TimestampType::create_time;  // message.timestamp.type
   int64_t timestamp_before_max_ms = INT64_MAX;                // message.timestamp.before.max.ms
   int64_t timestamp_after_max_ms = 3'600'000;                 // message.timestamp.after.max.ms
-  std::optional<protocol::Codec> codec;       // compression.type; null for `producer`: as the client chose
+  std::optional<protocol::Codec> codec;       // compression.type; null for `producer` (keep the client's codec)
   int32_t gzip_level = -1;                    // compression.gzip.level
   int32_t lz4_level = 9;                      // compression.lz4.level
   int32_t zstd_level = 3;                     // compression.zstd.level
@@ -39,9 +39,9 @@ struct LogConfig {
   int64_t max_compaction_lag_ms = INT64_MAX;  // max.compaction.lag.ms
   double min_cleanable_dirty_ratio = 0.5;     // min.cleanable.dirty.ratio
   int64_t delete_retention_ms = 86'400'000;   // delete.retention.ms
-  bool is_schedule = false;                   // of a schedule topic: see Log::release_before
+  bool is_schedule = false;                   // true for a schedule topic; see Log::release_before
 
-  // The level to compress with; null for a codec that has none.
+  // The compression level; null for a codec without levels.
   [[nodiscard]] std::optional<int> level_of(protocol::Codec of) const {
     switch (of) {
       case protocol::Codec::gzip:
@@ -64,7 +64,7 @@ struct LogConfig {
   }
 };
 
-// What is the same for all partitions of a node.
+// Producer state configs, shared by all partitions of a node.
 struct ProducerStateConfig {
   int64_t producer_id_expiration_ms = 86'400'000;  // producer.id.expiration.ms
   bool verify_transactions = true;                 // transaction.partition.verification.enable

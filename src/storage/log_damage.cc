@@ -1,5 +1,5 @@
-// Bytes that are read for the first time since the log was opened are checked first. Damage is quarantined: no reader
-// gets it. Only indexes are ever written here. See docs/internals/scrubbing.md.
+// Verifies bytes on their first read after the log is opened, and quarantines corrupt ranges so that they are never
+// served. This code writes only indexes. See docs/internals/scrubbing.md.
 #include <algorithm>
 #include <cerrno>
 
@@ -18,13 +18,13 @@ using runtime::task;
 namespace {
 
 constexpr uint32_t check_block_bytes = 512 * 1024;
-constexpr uint32_t checked_inline_bytes = 64 * 1024;  // a few microseconds: less than another thread's attention costs
+constexpr uint32_t checked_inline_bytes = 64 * 1024;  // takes a few microseconds, less than a thread handoff
 
 }  // namespace
 
 Offset Log::limit_of(const Segment& segment) const {
   const SegmentPtr next = higher_segment(state_.segments, segment.base_offset());
-  // An append may have written records already, while the log end does not count them yet.
+  // An append in progress may have written records that the log end offset does not include yet.
   return next == nullptr ? std::max(end_.offset, segment.appended_end()) : next->base_offset();
 }
 
@@ -32,9 +32,9 @@ void Log::review_trust(const SegmentPtr& segment) {
   if (!segment->review_trust(now_ms())) background_.spawn(check_in_background(segment));
 }
 
-// Nothing shows what another process writes between two appends. Verifying each read would double its cost, so reads of
-// all but the newest records are verified as far as the budget goes. True: the bytes of this read are no longer
-// trusted.
+// A write by another process between two appends leaves no trace in the file's metadata. Verifying every read would
+// double its cost, so reads of all but the newest records are reverified within a budget. Returns true if this read's
+// bytes must be verified again.
 bool Log::distrust_for_read(Segment& segment, const BatchPlace& first, uint32_t max_bytes) {
   if (!segment.was_appended_to() || MOLDAU_MUTANT("appends-hide-a-foreign-write")) return false;
   const int64_t now = now_ms();
@@ -51,7 +51,8 @@ task<> Log::check_in_background(SegmentPtr segment) {
     log_error("cannot verify {}: {}", segment->path(FileKind::log), checked.error().message);
 }
 
-// With large batches this would take long. They are checked when they are read, like all others.
+// Verifies the batches of which recovery read only the headers. If there are too many bytes, they are verified on first
+// read instead, like all other batches.
 task<log_result<>> Log::check_skimmed_batches() {
   constexpr uint32_t most_bytes = 8 << 20;
   if (state_.skimmed_from >= state_.skimmed_end) co_return log_result<>{};
@@ -60,7 +61,7 @@ task<log_result<>> Log::check_skimmed_batches() {
   if (last->size_bytes() - begin > most_bytes) co_return log_result<>{};
   review_trust(last);
   MOLDAU_CO_CHECK(co_await make_known(last, begin, last->size_bytes()));
-  // What is damaged from now on has not misled the start, and is repaired in place.
+  // Any later corruption cannot have affected recovery, so it is repaired in place.
   state_.skimmed_end = std::min(state_.skimmed_end, last->base_offset());
   co_return log_result<>{};
 }
@@ -73,19 +74,19 @@ task<log_result<bool>> Log::collect_aborted_of(SegmentPtr segment, Offset from, 
   co_return collected;
 }
 
-// Checks a part of a segment, so that every byte of it is known to be sound or damaged.
+// Verifies a byte range of a segment, so that each byte in it is known to be either valid or corrupt.
 task<log_result<>> Log::make_known(SegmentPtr segment, uint32_t begin, uint32_t end) {
   const auto held = co_await checking_.lock();
   if (segment->trust().is_known(begin, end)) co_return log_result<>{};
   const uint32_t unknown = std::max(segment->trust().reach_of(begin), begin);
-  // Only the checksum of all headers shows whether an offset between gaps is right, or a file was replaced.
+  // Only the checksum over all batch headers can detect a wrong offset between gaps, or a replaced file.
   const SegmentLayout& layout = segment->layout();
   bool is_sound =
       (layout.is_dense && !segment->was_replaced()) || layout.header_crc == 0 || segment->trust().is_judged();
   if (is_sound) {
     MOLDAU_CO_TRY(is_sound, co_await check_part(segment, unknown, end));
   }
-  // Damage is delimited by what lies around it, so the whole segment is examined.
+  // A corrupt range is delimited by the valid batches around it, so verify the whole segment.
   if (!is_sound) MOLDAU_CO_CHECK(co_await examine(segment, ExaminationTerms{}));
   co_return log_result<>{};
 }
@@ -95,7 +96,7 @@ task<log_result<bool>> Log::check_part(SegmentPtr segment, uint32_t begin, uint3
   MOLDAU_CO_TRY(FilePtr file, co_await segment->log_file());
   const uint32_t size = segment->size_bytes();
   const LeaderEpochs epochs = state_.epochs;  // the check may run off the shard
-  // If a segment of unknown layout is not dense, its examination decides.
+  // Assume that a segment of unknown layout is dense. If it is not, the full verification decides.
   const SegmentLayout& layout = segment->layout();
   const bool is_strict = layout.is_dense || (layout.header_crc == 0 && !segment->trust().is_judged());
   BatchCheck check({.begin = begin,
@@ -110,7 +111,7 @@ task<log_result<bool>> Log::check_part(SegmentPtr segment, uint32_t begin, uint3
   bool wants_more = true;
   while (wants_more) {
     const uint64_t at = check.taken_end();
-    // The front of the batch behind the part is looked at too: only it shows whether the last one's offsets are right.
+    // Also read the next batch header after the range, which is the only way to validate the last batch's offsets.
     const uint64_t enough = std::max<uint64_t>(end, check.batch_end()) + protocol::record_batch_header_bytes;
     const uint64_t wanted = std::min<uint64_t>({check_block_bytes, size - at, enough - at});
     if (wanted == 0) break;
@@ -135,8 +136,8 @@ task<log_result<bool>> Log::check_part(SegmentPtr segment, uint32_t begin, uint3
 task<log_result<std::optional<BatchPlace>>> Log::find_for_reader(SegmentPtr segment, Offset offset) {
   auto found = co_await segment->find_strictly(offset);
   if (MOLDAU_MUTANT("served-without-check")) co_return found;
-  if (found && *found) MOLDAU_CO_CHECK(co_await segment->log_file());            // only an open file is reviewed
-  if (!mutex_.is_locked() || segment.get() != &active()) review_trust(segment);  // else the log itself is writing
+  if (found && *found) MOLDAU_CO_CHECK(co_await segment->log_file());            // review_trust() needs an open file
+  if (!mutex_.is_locked() || segment.get() != &active()) review_trust(segment);  // otherwise the log itself is writing
   if (found && *found) {
     const uint32_t begin = (*found)->sought_from;
     const uint32_t end = (*found)->position + (*found)->size_bytes;
@@ -144,8 +145,8 @@ task<log_result<std::optional<BatchPlace>>> Log::find_for_reader(SegmentPtr segm
     MOLDAU_CO_CHECK(co_await make_known(segment, begin, end));
     co_return co_await segment->find_strictly(offset);
   }
-  // Either the index or the disk misled the search, or the offset is missing though the segment should hold it.
-  // Compaction may have removed it, or the file has lost its end.
+  // Either a bad index or a disk error derailed the lookup, or the offset is missing from the segment that should
+  // contain it: it was compacted away, or the file lost its tail.
   const bool is_unreadable = !found && found.error().io_error_number == EIO;
   const bool is_misled = is_unreadable || (!found && found.error().code == ErrorCode::corrupt_message &&
                                            segment->trust().damage_at_offset(offset) == nullptr);
@@ -157,12 +158,12 @@ task<log_result<std::optional<BatchPlace>>> Log::find_for_reader(SegmentPtr segm
   if (is_misled || !segment->trust().is_judged()) MOLDAU_CO_CHECK(co_await examine(segment, ExaminationTerms{}));
   found = co_await segment->find_strictly(offset);
   if (found || segment.get() != &active() || segment->trust().damage_at_offset(offset) != nullptr) co_return found;
-  // The records are sound. An examination does not compare the indexes of the active segment.
+  // The records are valid, so an index must be corrupt. Verification skips the active segment's indexes.
   MOLDAU_CO_CHECK(co_await rebuild_indexes(segment));
   co_return co_await segment->find_strictly(offset);
 }
 
-// --- examinations ---
+// --- full segment verification ---
 
 task<log_result<bool>> Log::examine(SegmentPtr segment, const ExaminationTerms& terms) {
   const uint64_t truncations = truncations_;
@@ -184,39 +185,38 @@ void Log::take_verdict(SegmentPtr segment, const Examination& found) {
   trust.judge(found.size_bytes, found.damage);
   has_damage_ = !found.damage.empty() || (has_damage_ && !quarantined().empty());
   const std::string file = segment->path(FileKind::log);
-  // From now on a segment that Apache Kafka wrote is checked like our own.
+  // Adopt the layout of a segment written by Apache Kafka, so that it is checked like Moldau's own from now on.
   if (found.damage.empty() && found.size_bytes == segment->size_bytes() && segment->layout().header_crc == 0)
     segment->layout() = found.layout;
-  // The index that has shown a lost end may be rebuilt.
+  // Remember the lost tail, because the index that revealed it may be rebuilt.
   if (!found.damage.empty() && found.damage.back().begin == found.size_bytes)
     segment->layout().end_offset = std::max(segment->layout().end_offset, found.damage.back().end_offset);
   for (const DamagedRange& range : found.damage)
     if (range.first_offset < state_.skimmed_end && range.end_offset > state_.skimmed_from)
-      note_damage({.from = range.first_offset}, "the state of its producers was read from damaged batches");
+      note_damage({.from = range.first_offset}, "its producer state was loaded from corrupt batches");
   for (const DamagedRange& range : found.damage)
     if (std::ranges::find(before, range) == before.end())
-      log_error("{}-{}: offsets {} to {} are quarantined: {} bytes at position {} of {} are damaged ({})", topic(),
+      log_error("{}-{}: offsets {} to {} are quarantined: {} bytes at position {} of {} are corrupt ({})", topic(),
                 partition(), range.first_offset, range.end_offset - 1, range.end - range.begin, range.begin, file,
                 range.reason);
   for (const DamagedRange& range : before)
     if (std::ranges::find(found.damage, range) == found.damage.end())
       log_warning("{}-{}: offsets {} to {} at position {} of {} are no longer quarantined: the bytes changed", topic(),
                   partition(), range.first_offset, range.end_offset - 1, range.begin, file);
-  // The places of the high watermark and of the first open transaction may have been read from the damaged bytes.
+  // The file positions of the high watermark and first unstable offset may have been derived from corrupt bytes.
   if (before != found.damage) forget_places_in({segment});
 }
 
 task<log_result<>> Log::mend_indexes(SegmentPtr segment, const Examination& found) {
   if (!found.transaction_index_fault.empty())
     log_error(
-        "{} is damaged ({}): readers of committed records may be given aborted ones; stop the node and build it again "
-        "with "
-        "`moldau log repair-index`",
+        "{} is corrupt ({}): read_committed consumers may receive aborted records; stop the node and rebuild the "
+        "transaction index with `moldau log repair-index`",
         segment->path(FileKind::transaction_index), found.transaction_index_fault);
   if (found.offset_index_fault.empty() && found.time_index_fault.empty()) co_return log_result<>{};
   for (const auto& [kind, fault] : {std::pair(FileKind::offset_index, &found.offset_index_fault),
                                     std::pair(FileKind::time_index, &found.time_index_fault)})
-    if (!fault->empty()) log_error("{} is wrong: {}", segment->path(kind), *fault);
+    if (!fault->empty()) log_error("{} is corrupt: {}", segment->path(kind), *fault);
   co_return co_await rebuild_indexes(std::move(segment));
 }
 

@@ -1,5 +1,5 @@
-// Damage on disk: whatever bit of an old segment turns over, readers are given what was written or an error, and the
-// error for no more than the batch that was hit.
+// On-disk corruption: whichever bit of an old segment flips, readers get either the original data or an error, and the
+// error covers only the affected batch.
 #include <gtest/gtest.h>
 
 #include <random>
@@ -31,8 +31,7 @@ Bytes varied_batch(std::mt19937_64& random, int64_t timestamp_ms) {
   return builder.finish();
 }
 
-// Three segments, closed cleanly and opened again, so that nothing is known of the bytes; between the two, `harm` is
-// done.
+// A cleanly closed log of three segments. Tests corrupt its files and then reopen it, so that all bytes are unverified.
 struct OldLog {
   LogWorld world;
   std::map<Offset, Bytes> written;  // batches by base offset
@@ -66,8 +65,8 @@ struct OldLog {
   void reopen() { world.reopen(true, end, Offset(0), end); }
   [[nodiscard]] Log& log() { return *world.log; }
 
-  // What a consumer is given that reads on behind whatever it is told to be damaged. Every batch must be one that was
-  // written.
+  // Consumes the log, skipping quarantined ranges, and returns the base offsets received. Every batch must match what
+  // was written.
   std::set<Offset> consume(Offset from, uint32_t max_bytes) {
     std::set<Offset> given;
     for (Offset next = from; next < end;) {
@@ -91,7 +90,7 @@ struct OldLog {
         EXPECT_NE(original, written.end()) << "offset " << (*batch)->base_offset.value();
         if (original == written.end()) return given;
         EXPECT_TRUE(equal((*batch)->bytes, original->second)) << "offset " << (*batch)->base_offset.value();
-        // The first batch of a read may begin before what was asked for; behind it nothing may be left out.
+        // The first batch of a read may start before the fetch offset, but no offset may be skipped.
         EXPECT_LE((*batch)->base_offset, next);
         given.insert(original->first);
         next = protocol::read_batch_header((*batch)->bytes).next_offset();
@@ -112,7 +111,7 @@ bool is_in_leader_epoch(OldLog& old, Offset base, size_t byte) {
   return false;
 }
 
-TEST(Damage, indexes_are_built_up_to_offsets_that_fall) {
+TEST(LogCorruption, index_rebuild_stops_at_decreasing_offsets) {
   LogWorld world;
   world.config.index_interval_bytes = 1;
   Bytes file;
@@ -126,7 +125,7 @@ TEST(Damage, indexes_are_built_up_to_offsets_that_fall) {
   EXPECT_EQ((*found)->offset, Offset(0));
 }
 
-TEST(LogDamage, no_flipped_bit_of_a_log_reaches_a_reader_nor_hides_more_than_its_batch) {
+TEST(LogCorruption, bit_flip_is_never_served_and_quarantines_only_its_batch) {
   const Quiet quiet;
   for (uint64_t seed = 0; seed < rounds_for_test(700) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
@@ -134,7 +133,7 @@ TEST(LogDamage, no_flipped_bit_of_a_log_reaches_a_reader_nor_hides_more_than_its
     const Offset base = old.bases[seed % 2];
     Bytes& bytes = old.file(base, FileKind::log);
     size_t byte = random() % bytes.size();
-    if (seed % 3 == 0) {  // the front of a batch
+    if (seed % 3 == 0) {  // in a batch header
       auto batch = std::next(old.written.lower_bound(base), static_cast<ptrdiff_t>(random() % 12));
       byte = 0;
       for (auto at = old.written.lower_bound(base); at != batch; ++at) byte += at->second.size();
@@ -143,10 +142,10 @@ TEST(LogDamage, no_flipped_bit_of_a_log_reaches_a_reader_nor_hides_more_than_its
     if (is_in_leader_epoch(old, base, byte)) continue;  // no checksum covers it
     const int bit = static_cast<int>(random() % 8);
     bytes[byte] ^= std::byte{1} << bit;
-    SCOPED_TRACE(fmt::format("seed {}: bit {} of byte {} of the segment of {}", seed, bit, byte, base));
+    SCOPED_TRACE(fmt::format("seed {}: bit {} of byte {} of segment {}", seed, bit, byte, base));
     old.reopen();
     const auto max_bytes = static_cast<uint32_t>(50 + random() % 3000);
-    // Some begin somewhere.
+    // A few consumers start at random offsets.
     for (int i = 0; i < 3; ++i)
       old.consume(Offset(static_cast<int64_t>(random() % static_cast<uint64_t>(old.end.value()))), max_bytes);
     const std::set<Offset> given = old.consume(Offset(0), max_bytes);
@@ -159,7 +158,7 @@ TEST(LogDamage, no_flipped_bit_of_a_log_reaches_a_reader_nor_hides_more_than_its
   }
 }
 
-TEST(LogDamage, no_flipped_bit_of_an_index_hides_a_record) {
+TEST(LogCorruption, index_bit_flip_never_hides_a_record) {
   const Quiet quiet;
   for (uint64_t seed = 0; seed < rounds_for_test(400) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
@@ -180,7 +179,7 @@ TEST(LogDamage, no_flipped_bit_of_an_index_hides_a_record) {
   }
 }
 
-TEST(LogDamage, an_examination_builds_a_wrong_index_again) {
+TEST(LogCorruption, verification_rebuilds_a_corrupt_index) {
   const Quiet quiet;
   for (const char* name : {"index", "timeindex"}) {
     OldLog old(1);
@@ -199,7 +198,7 @@ TEST(LogDamage, an_examination_builds_a_wrong_index_again) {
   }
 }
 
-TEST(LogDamage, an_examination_finds_what_nobody_reads) {
+TEST(LogCorruption, verification_finds_corruption_in_unread_batches) {
   const Quiet quiet;
   for (int n = 0; n < 12; ++n) {
     OldLog old(2);
@@ -218,20 +217,20 @@ TEST(LogDamage, an_examination_finds_what_nobody_reads) {
   }
 }
 
-TEST(LogDamage, a_file_that_lost_its_end_is_missed_from_there_on) {
+TEST(LogCorruption, truncated_file_loses_only_its_tail) {
   const Quiet quiet;
   for (uint64_t seed = 0; seed < rounds_for_test(150) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
     OldLog old(seed % 5);
     Bytes& bytes = old.file(old.bases[1], FileKind::log);
     size_t size = 1 + random() % (bytes.size() - 1);
-    if (seed % 2 == 0) {  // right behind a batch
+    if (seed % 2 == 0) {  // at a batch boundary
       size = 0;
       auto batch = old.written.find(old.bases[1]);
       for (uint64_t i = 0; i < 1 + random() % 11; ++i, ++batch) size += batch->second.size();
     }
     bytes.resize(size);
-    SCOPED_TRACE(fmt::format("seed {}, cut to {}", seed, size));
+    SCOPED_TRACE(fmt::format("seed {}, truncated to {}", seed, size));
     old.reopen();
     const std::set<Offset> given = old.consume(Offset(0), 400);
     std::set<Offset> expected;
@@ -244,7 +243,7 @@ TEST(LogDamage, a_file_that_lost_its_end_is_missed_from_there_on) {
   }
 }
 
-TEST(LogDamage, several_damaged_batches_are_several_ranges) {
+TEST(LogCorruption, separate_corrupt_batches_yield_separate_ranges) {
   const Quiet quiet;
   OldLog old(3);
   Bytes& bytes = old.file(Offset(0), FileKind::log);
@@ -253,7 +252,7 @@ TEST(LogDamage, several_damaged_batches_are_several_ranges) {
   int n = 0;
   for (const auto& [base, batch] : old.written) {
     if (base >= old.bases[1]) break;
-    if (n % 4 == 1) bytes[position + 30] ^= std::byte{1};                   // its contents
+    if (n % 4 == 1) bytes[position + 30] ^= std::byte{1};                   // a bit flip
     if (n % 4 == 3) std::memset(bytes.data() + position, 0, batch.size());  // a lost sector
     if (n % 2 == 1) hit.insert(base);
     position += batch.size();
@@ -265,7 +264,7 @@ TEST(LogDamage, several_damaged_batches_are_several_ranges) {
   EXPECT_EQ(old.log().quarantined().size(), hit.size());
 }
 
-TEST(LogDamage, what_the_disk_cannot_read_is_damaged_and_the_directory_stays_online) {
+TEST(LogCorruption, unreadable_sectors_are_quarantined_and_the_directory_stays_online) {
   const Quiet quiet;
   OldLog old(8, 120);
   const size_t size = old.file(old.bases[1], FileKind::log).size();
@@ -284,7 +283,7 @@ TEST(LogDamage, what_the_disk_cannot_read_is_damaged_and_the_directory_stays_onl
   EXPECT_EQ(old.log().quarantined().size(), 1U);
 }
 
-TEST(LogDamage, messages_of_old_kafkas_are_checked_too) {
+TEST(LogCorruption, legacy_messages_are_verified) {
   const Quiet quiet;
   for (const int8_t magic : {int8_t{0}, int8_t{1}}) {
     LogWorld world;
@@ -297,7 +296,7 @@ TEST(LogDamage, messages_of_old_kafkas_are_checked_too) {
       }
       const LegacyMessage inner[] = {{.offset = 4, .timestamp_ms = 1004}, {.offset = 5, .timestamp_ms = 1005}};
       add(log, encode_compressed(protocol::Codec::gzip, magic, inner));
-      log[ends[1] + 30] ^= std::byte{1};  // in the third
+      log[ends[1] + 30] ^= std::byte{1};  // in the third message
       return log;
     }());
     world.reopen(true, Offset(6), Offset(0), Offset(6));
@@ -312,7 +311,7 @@ TEST(LogDamage, messages_of_old_kafkas_are_checked_too) {
   }
 }
 
-TEST(LogDamage, a_reader_of_what_this_process_wrote_causes_no_check) {
+TEST(LogCorruption, own_appends_need_no_verification) {
   OldLog old(4);
   old.reopen();
   ASSERT_TRUE(append(old.world, batch_of(3)));
@@ -322,20 +321,20 @@ TEST(LogDamage, a_reader_of_what_this_process_wrote_causes_no_check) {
   EXPECT_TRUE(active->trust().is_verified(active->size_bytes() - 1, active->size_bytes()));
 }
 
-TEST(LogDamage, a_time_is_found_behind_a_damaged_batch) {
+TEST(LogCorruption, timestamp_lookup_skips_a_corrupt_batch) {
   const Quiet quiet;
   OldLog old(5);
   const auto third = std::next(old.written.begin(), 2);
   size_t position = old.written.begin()->second.size() + std::next(old.written.begin())->second.size();
   old.file(Offset(0), FileKind::log)[position + 40] ^= std::byte{4};
   old.reopen();
-  const auto found = now(old.log().offset_for_timestamp(1'750'000'000'002));  // the third batch's
+  const auto found = now(old.log().offset_for_timestamp(1'750'000'000'002));  // the third batch's timestamp
   ASSERT_TRUE(found && *found);
   EXPECT_EQ((*found)->offset, std::next(third)->first);
   EXPECT_EQ(old.log().quarantined().size(), 1U);
 }
 
-TEST(LogDamage, what_is_damaged_is_found_again_by_the_next_process_and_retention_may_take_it) {
+TEST(LogCorruption, corruption_is_rediscovered_after_restart_and_removed_by_retention) {
   const Quiet quiet;
   OldLog old(6);
   old.file(Offset(0), FileKind::log)[70] ^= std::byte{1};

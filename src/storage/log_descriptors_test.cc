@@ -1,4 +1,4 @@
-// A process that runs out of descriptors: the disk is sound, so nothing goes offline and nothing is lost.
+// File descriptor exhaustion: the disk is healthy, so nothing goes offline and no data is lost.
 #include <gtest/gtest.h>
 
 #include "storage/log_for_test.h"
@@ -23,31 +23,31 @@ int readable_records(LogWorld& world) {
   return records;
 }
 
-TEST(Descriptors, a_segment_at_rest_holds_one) {
+TEST(Descriptors, inactive_segment_holds_one_descriptor) {
   LogWorld world;
   world.open();
   write_segments(world, 30);
   EXPECT_LE(world.open_files.open_count(FileUse::records), 31u);
-  EXPECT_LE(world.open_files.open_count(FileUse::index), 8u);  // an eighth of the cache's 64
+  EXPECT_LE(world.open_files.open_count(FileUse::index), 8u);  // an eighth of the cache capacity of 64
 }
 
-TEST(Descriptors, idle_files_are_closed_when_none_is_left) {
+TEST(Descriptors, idle_files_are_closed_on_descriptor_exhaustion) {
   LogWorld world;
-  world.environment.disk.descriptors = 8;  // of which the cache knows nothing
+  world.environment.disk.descriptors = 8;  // a limit that the cache is unaware of
   world.open();
   write_segments(world, 30);
   EXPECT_EQ(readable_records(world), 30);
   EXPECT_FALSE(world.health->is_offline());
 }
 
-TEST(Descriptors, an_append_that_finds_none_fails_alone) {
+TEST(Descriptors, exhaustion_fails_the_append_but_not_the_directory) {
   LogWorld world;
   world.open();
   write_segments(world, 3);
   world.crash();
   world.reopen(true, Offset(3));
   world.environment.disk.descriptors = 0;
-  const auto refused = append(world, batch_of(1), 7);  // its epoch is written first
+  const auto refused = append(world, batch_of(1), 7);  // the leader epoch checkpoint is written first
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, protocol::ErrorCode::kafka_storage_error);
   EXPECT_TRUE(refused.error().may_pass());
@@ -62,8 +62,8 @@ TEST(Descriptors, an_append_that_finds_none_fails_alone) {
   EXPECT_EQ(readable_records(world), 4);
 }
 
-// The empty active segment is replaced by another one of the same name, which cannot be made.
-TEST(Descriptors, a_roll_of_an_empty_segment_that_finds_none_changes_nothing) {
+// Rolling replaces the empty active segment with a new segment of the same name, which cannot be created.
+TEST(Descriptors, failed_roll_of_an_empty_segment_changes_nothing) {
   LogWorld world;
   world.open();
   write_segments(world, 1);

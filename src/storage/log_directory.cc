@@ -50,7 +50,7 @@ task<log_result<>> LogDirectory::load() {
   if (!locked && locked.error().error_number == EWOULDBLOCK)
     co_return fail(Error(
         ErrorCode::kafka_storage_error,
-        fmt::format("{} is in use by another process, which holds {}/{}: stop that one, or name another directory",
+        fmt::format("{} is in use by another process, which holds {}/{}: stop that process or use another directory",
                     path(), path(), lock_file)));
   if (!locked) co_return fail(Error(locked.error()));
   lock_ = std::move(*locked);
@@ -62,8 +62,8 @@ task<log_result<>> LogDirectory::load() {
     if (!entry.is_directory || entry.name == remote_index_cache) continue;
     auto partition = parse_partition_directory(entry.name);
     if (!partition) {
-      log_warning("ignoring {}/{}, which is not a partition's directory (Apache Kafka would not start with it)", path(),
-                  entry.name);
+      log_warning("ignoring {}/{}, which is not a partition directory (Apache Kafka would fail to start with it)",
+                  path(), entry.name);
       continue;
     }
     if (partition->topic != metadata_topic) found_.push_back({entry.name, std::move(*partition)});
@@ -87,8 +87,9 @@ task<log_result<>> LogDirectory::read_seal() {
   if (seal)
     seal_ = std::move(*seal);
   else
-    log_error("{} is damaged: using the checkpoints instead", name);
-  // A clean shutdown seals before it leaves its marker, and Apache Kafka would have a newer epoch: this is an old one.
+    log_error("{} is corrupt: using the checkpoints instead", name);
+  // The marker is stale: a clean shutdown finalizes the seal before writing it, and a marker from Apache Kafka would
+  // have a newer broker epoch.
   if (seal && !seal_.is_final && previous_broker_epoch_.value_or(-1) <= seal_.broker_epoch) {
     had_clean_shutdown_ = false;
     previous_broker_epoch_.reset();
@@ -96,12 +97,12 @@ task<log_result<>> LogDirectory::read_seal() {
   co_return log_result<>{};
 }
 
-// The seal counts only if no other run, such as one of Apache Kafka, has followed the one that wrote it.
+// The seal is valid only if no other run, for example of Apache Kafka, has followed the run that wrote it.
 task<log_result<>> LogDirectory::renew_seal(int64_t found) {
   if (seal_state_ != SealState::current) co_return log_result<>{};
   if (seal_.broker_epoch != found || MOLDAU_MUTANT("seal-ignored")) {
     seal_state_ = SealState::none;
-    // That may have been a start that was killed before it got here, and has repaired nothing.
+    // Keep the corruption flags: the other run may have crashed before this point, without repairing anything.
     std::erase_if(seal_.entries, [](const SealEntry& entry) { return !entry.log.damage.is_any(); });
     for (SealEntry& entry : seal_.entries) entry.log = {.log_start = entry.log.log_start, .damage = entry.log.damage};
     seal_.broker_epoch = -1;
@@ -142,34 +143,35 @@ task<log_result<>> LogDirectory::begin_run(int64_t found, int64_t own, bool mani
   MOLDAU_CO_CHECK(co_await renew_seal(found));
   if (manifests_count && seal_state_ == SealState::none) seal_state_ = SealState::damaged;
   if (has_marker_) {
-    // The marker speaks of the stop before this start; it must be gone before a log is written to.
+    // The marker describes the previous shutdown. Remove it before writing to any log, or a crash would be mistaken for
+    // a clean shutdown.
     if (MOLDAU_MUTANT("clean-shutdown-marker-kept")) co_return log_result<>{};
     MOLDAU_CO_CHECK(co_await environment_.files().remove(fmt::format("{}/{}", path(), clean_shutdown_file)));
   }
-  // Makes the renames of a killed process last: a later power cut must not bring back a log beside the one that
-  // replaced it.
+  // Make a crashed process's renames durable, so that a later power loss cannot resurrect a log next to its
+  // replacement.
   MOLDAU_CO_CHECK(co_await environment_.files().sync_directory(path()));
   if (had_clean_shutdown_) co_return log_result<>{};
   if (last_run_.had_failed_flush)
-    log_warning("{}: a flush failed in the last run; what was not flushed is read, checked and written again", path());
+    log_warning("{}: a flush failed in the last run; verifying and rewriting unflushed data", path());
   else if (was_only_killed_)
-    log_info("{}: the last run was killed and the machine ran on; only the ends of the logs are checked", path());
-  else if (!was_empty_ && found >= 0)  // it has run before
-    log_info("{}: the last run did not stop in order; what was not flushed is read and checked", path());
-  // A start that is killed as well leaves the page cache as it found it.
+    log_info("{}: unclean shutdown without a reboot; checking only the log tails", path());
+  else if (!was_empty_ && found >= 0)  // not the first startup
+    log_info("{}: unclean shutdown; recovering unflushed log segments", path());
+  // If this startup crashes too, the page cache is still intact.
   if (was_only_killed_) MOLDAU_CO_CHECK(co_await write_run_file(environment_, path(), own));
   co_return log_result<>{};
 }
 
 task<void> LogDirectory::be_ready_to_fail() {
   if (const auto kept = co_await keep_run_file_open(environment_.files(), health_); !kept)
-    log_warning("{}: cannot prepare the note of a failure of this directory: {}", path(), kept.error().message());
+    log_warning("{}: cannot open the run file that records log directory failures: {}", path(), kept.error().message());
 }
 
 task<log_result<>> LogDirectory::note_running() {
   if (is_offline() || health_->needs_recovery()) co_return log_result<>{};
   auto written = co_await write_run_file(environment_, path(), broker_epoch_);
-  if (written && is_offline())  // meanwhile
+  if (written && is_offline())  // went offline during the write
     written = co_await write_failed_flush(environment_.files(), path(), "while the logs were opened");
   if (!written) co_return fail(Error(written.error()));
   co_return log_result<>{};
@@ -204,7 +206,7 @@ task<log_result<LogDirectory::Offsets>> LogDirectory::read(std::string_view file
   }
   const auto entries = decode_partition_offsets(*text);
   if (!entries) {
-    log_error("{} is not used: {}", name, entries.error());
+    log_error("ignoring malformed checkpoint file {}: {}", name, entries.error());
     co_return offsets;
   }
   for (const PartitionOffset& entry : *entries) offsets[{entry.topic, entry.partition}] = entry.offset;
@@ -228,11 +230,12 @@ void LogDirectory::fill(LogOptions& options) const {
   options.high_watermark = find(high_watermarks_, options.topic, options.partition);
   if (seal_state_ == SealState::damaged) options.seal.emplace();
   const SealEntry* entry = seal_.find(options.topic, options.partition);
-  // One that could never be opened has no topic id.
+  // A log that has never been opened successfully has no topic id.
   const bool is_sealed = entry != nullptr && (entry->topic_id == options.topic_id || entry->topic_id.is_zero());
   if (is_sealed && !MOLDAU_MUTANT("void-seal-forgets-damage")) options.seal = entry->log;
   if (seal_state_ != SealState::current) return;
-  // The checkpoints have no checksums, and are never newer than the seal. A log without an entry was created since.
+  // Prefer the seal: checkpoints have no checksums and are never newer. A log without an entry was created after the
+  // seal.
   options.seal = is_sealed ? entry->log : LogSeal{.active = {.base_offset = no_offset}};
   options.recovery_point = options.seal->recovery_point;
   options.log_start_offset = options.seal->log_start;
@@ -250,7 +253,7 @@ std::optional<Offset> LogDirectory::cleaner_offset(const std::string& topic, int
   const auto found = cleaner_offsets_.find({topic, partition});
   if (found == cleaner_offsets_.end()) return std::nullopt;
   if (seal_state_ != SealState::current) return found->second;
-  // Records that were wrongly taken for clean would outlive their tombstones.
+  // Dirty records mistaken for clean could leave old values that outlive their tombstones.
   const SealEntry* entry = seal_.find(topic, partition);
   return entry == nullptr ? std::nullopt : std::optional(std::min(found->second, entry->cleaner_offset));
 }
@@ -284,10 +287,11 @@ task<void> LogDirectory::measure_room() {
   health_->set_room(static_cast<int64_t>(std::min<uint64_t>(space->free_bytes, INT64_MAX)) - kept_bytes);
   if (had_room && !health_->has_room())
     log_error(
-        "log directory {} is full: {} bytes are free, of which {} are reserved for the node; producers are refused",
+        "log directory {} is full: {} bytes are free, of which {} are reserved for the node; rejecting produce "
+        "requests",
         path(), space->free_bytes, kept_bytes);
   else if (!had_room && health_->has_room())
-    log_info("log directory {} has room again: {} bytes are free", path(), space->free_bytes);
+    log_info("log directory {} is no longer full: {} bytes are free", path(), space->free_bytes);
 }
 
 task<log_result<>> LogDirectory::write_recovery_points(std::vector<PartitionOffset> offsets) {
@@ -313,13 +317,13 @@ task<log_result<>> LogDirectory::sync_all() {
 
 task<log_result<>> LogDirectory::mark_clean_shutdown(int64_t broker_epoch) {
   if (health_->needs_recovery())
-    co_return fail(Error(ErrorCode::kafka_storage_error, path() + " could not be written to in full"));
-  // The marker also covers what closing the logs has written to indexes and snapshots.
+    co_return fail(Error(ErrorCode::kafka_storage_error, path() + " needs log recovery because a write failed"));
+  // The marker also guarantees the index and snapshot writes made while closing the logs.
   if (auto synced = co_await sync_all(); !synced) {
     health_->note(synced.error());
     co_return fail(std::move(synced.error()));
   }
-  // Before the marker: after a clean stop another program may write here, which the file knows nothing about.
+  // Remove the run file first: after a clean shutdown another program may write here, which would make it stale.
   MOLDAU_CO_CHECK(co_await remove_run_file(environment_.files(), path()));
   co_return co_await write(clean_shutdown_file,
                            to_bytes(fmt::format("{{\"version\":0,\"brokerEpoch\":{}}}", broker_epoch)));

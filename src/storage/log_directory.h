@@ -1,8 +1,8 @@
-// LogDirectory: one entry of log.dirs: its lock, the partitions found in it, and its checkpoints.
+// LogDirectory: one entry of log.dirs, with its lock, its partition directories and its checkpoints.
 //
-// Opened once when the node starts, on one shard, and used there; the logs may live on other shards and share only its
-// health. It does not hold the logs: their owner collects the offsets and writes them here every so often and at the
-// end. Files are Kafka's. meta.properties is not read here.
+// Opened once at startup and used on a single shard. The logs may live on other shards and share only its
+// DirectoryHealth. It does not own the logs: their owner collects the offsets and checkpoints them periodically and at
+// shutdown. The checkpoints use Kafka's formats. meta.properties is not read here.
 #pragma once
 
 #include <map>
@@ -21,17 +21,18 @@
 namespace moldau::storage {
 
 struct FoundPartition {
-  std::string name;  // of the directory
+  std::string name;  // directory name
   PartitionDirectory partition;
 };
 
 class LogDirectory {
  public:
-  // Makes the directory if it is missing, locks it (`.lock`), lists it, reads the checkpoints and the marker of a clean
-  // stop; but for the lock nothing is changed. kafka_storage_error if another process has it, or the disk fails.
+  // Creates the directory if missing, locks it (`.lock`), lists it, and reads the checkpoints and the clean shutdown
+  // marker. Writes nothing except the lock file. Fails with kafka_storage_error if another process holds the lock or
+  // the disk fails.
   static runtime::task<log_result<std::unique_ptr<LogDirectory>>> open(runtime::Environment& environment,
                                                                        std::string path);
-  // One that could not be opened, for this reason: it is offline from the start.
+  // An offline placeholder for a directory that could not be opened.
   static std::unique_ptr<LogDirectory> offline(runtime::Environment& environment, std::string path,
                                                const std::string& why);
 
@@ -39,38 +40,41 @@ class LogDirectory {
   [[nodiscard]] const DirectoryHealthPtr& health() const { return health_; }
   [[nodiscard]] bool is_offline() const { return health_->is_offline(); }
   [[nodiscard]] bool had_clean_shutdown() const { return had_clean_shutdown_; }
-  // From the marker of the last clean stop; null if there is none or it does not say.
+  // The broker epoch in the clean shutdown marker (KIP-966); null if the marker is missing or has no epoch.
   [[nodiscard]] std::optional<int64_t> previous_broker_epoch() const { return previous_broker_epoch_; }
-  // How the last run ended: "clean", "killed" (and the machine ran on), "failed_flush" or "unknown".
+  // How the last run ended: "clean", "killed" (a process crash without a reboot), "failed_flush" or "unknown".
   [[nodiscard]] std::string_view last_stop() const;
-  // Whether the last run was killed while the machine ran on, so that it has lost nothing. `found`: as for begin_run().
+  // Whether the last run crashed without a reboot, so that the page cache survived and no data was lost. See
+  // begin_run() for `previous_epoch`.
   [[nodiscard]] bool was_only_killed(int64_t found) const;
-  // Whether the last run stopped in order and sealed where each log ends. Valid after begin_run().
+  // Whether the last run shut down cleanly and sealed each log's end offset. Valid after begin_run().
   [[nodiscard]] bool was_sealed() const { return seal_state_ == SealState::current && had_clean_shutdown_; }
-  // Of the last run, if that did not stop in order.
+  // Whether a flush failed in the last run, which then shut down uncleanly.
   [[nodiscard]] bool had_failed_flush() const { return last_run_.had_failed_flush; }
-  // Removes the run file of an older start of the machine. A flush that failed early in this run would be noted in it,
-  // and the next start would not believe the note.
+  // Removes a run file from an earlier boot. Otherwise an early flush failure in this run would be recorded in it, and
+  // the next startup would ignore that record.
   runtime::task<log_result<>> forget_older_boot();
-  // Opens the run file, so that a failure of the directory is noted at once. begin_run() does this.
+  // Opens the run file, so that a directory failure can be recorded immediately. Called by begin_run().
   runtime::task<void> be_ready_to_fail();
-  // The metadata had this broker's epoch as `found` (-1: none), and this run has `own`: that tells who wrote here last.
-  // Call it before any log is opened. Removes the marker of a clean stop. `manifests_count`: no other program has
-  // written here, so a seal that is missing or of another run is taken for a damaged one.
+  // Call before opening any log. Removes the clean shutdown marker. `previous_epoch` is this broker's epoch in the
+  // cluster metadata before startup (-1 if none), which identifies the directory's last writer; `current_epoch` is this
+  // run's. `trust_manifests` means that no other program has written here, so a missing or stale seal is treated as
+  // corrupt.
   runtime::task<log_result<>> begin_run(int64_t found, int64_t own, bool manifests_count = false);
-  // Every log was opened, and what had to be recovered was: what this run leaves behind can be told from now on.
+  // Call once all logs are opened and recovered. Writes the run file, from which the next startup determines how this
+  // run ended.
   runtime::task<log_result<>> note_running();
 
-  // What lay here at the start, but for __cluster_metadata. In order of name.
+  // The partition directories found at startup, except __cluster_metadata, sorted by name.
   [[nodiscard]] const std::vector<FoundPartition>& found() const { return found_; }
   [[nodiscard]] bool is_empty() const { return was_empty_; }
 
-  // Fills in directory, health, whether the last stop was clean, and the checkpointed offsets of the partition.
+  // Fills in the directory, its health, the last shutdown's state, and the partition's checkpointed offsets.
   void fill(LogOptions& options) const;
-  // The cleaner's checkpoint, for compaction to begin with; null: it names no such partition.
+  // The partition's cleaner checkpoint, where compaction resumes; null if there is no entry.
   [[nodiscard]] std::optional<Offset> cleaner_offset(const std::string& topic, int32_t partition) const;
 
-  // What the checkpoints said of a partition at the start; null: no such entry.
+  // A partition's checkpointed offsets at startup; null where there is no entry.
   struct Checkpointed {
     std::optional<Offset> recovery_point;
     std::optional<Offset> log_start;
@@ -78,35 +82,36 @@ class LogDirectory {
   };
   [[nodiscard]] Checkpointed checkpointed(const std::string& topic, int32_t partition) const;
 
-  // The checkpoints as they were read at the start, by topic and partition.
+  // The checkpoints as read at startup, sorted by topic and partition.
   [[nodiscard]] std::vector<PartitionOffset> recovery_points() const { return list(recovery_points_); }
   [[nodiscard]] std::vector<PartitionOffset> log_starts() const { return list(log_starts_); }
   [[nodiscard]] std::vector<PartitionOffset> high_watermarks() const { return list(high_watermarks_); }
   [[nodiscard]] std::vector<PartitionOffset> cleaner_offsets() const { return list(cleaner_offsets_); }
 
-  // The seal as it was found; after begin_run(), one that the last run did not write has only unrepaired damage.
+  // The seal as read at startup. After begin_run(), a stale seal retains only the entries with unrepaired corruption.
   [[nodiscard]] const DirectorySeal& seal() const { return seal_; }
   runtime::task<log_result<>> write_seal(const DirectorySeal& seal);
 
-  // Replace a checkpoint. `offsets` are all partitions of this directory (log starts: only where the start lies above
-  // the base of the first segment).
+  // Each replaces a checkpoint file. `offsets` covers all partitions in this directory; log start offsets are listed
+  // only if above the first segment's base offset.
   runtime::task<log_result<>> write_recovery_points(std::vector<PartitionOffset> offsets);
   runtime::task<log_result<>> write_log_starts(std::vector<PartitionOffset> offsets);
   runtime::task<log_result<>> write_high_watermarks(std::vector<PartitionOffset> offsets);
   runtime::task<log_result<>> write_cleaner_offsets(std::vector<PartitionOffset> offsets);
-  // The last thing in a clean stop, when every log is flushed and closed and the checkpoints are written.
+  // The final step of a clean shutdown, after all logs are flushed and closed and the checkpoints are written.
   runtime::task<log_result<>> mark_clean_shutdown(int64_t broker_epoch);
 
-  // The same after a start that opened no log, if the shutdown before it was clean.
+  // Like mark_clean_shutdown(), for a run that opened no log. Does nothing unless the previous shutdown was clean.
   runtime::task<log_result<>> renew_clean_shutdown(int64_t broker_epoch);
 
-  // A name for Log::rename_directory when its topic was deleted, or the partition is not this node's any more.
+  // The name to pass to Log::rename_directory when the topic was deleted or this node no longer hosts the partition.
   [[nodiscard]] std::string deletion_name(const std::string& topic, int32_t partition,
                                           PartitionDirectoryKind kind) const;
-  // Removes a directory of this one, with all that is in it.
+  // Recursively removes a subdirectory.
   runtime::task<log_result<>> remove(std::string name);
 
-  // Looks how much room clients' records have: what is free, less a hundredth of the disk or 64 MiB.
+  // Measures the space available for client records: the free space minus a reserve of 1% of the disk, capped at 64
+  // MiB.
   runtime::task<void> measure_room();
 
  private:

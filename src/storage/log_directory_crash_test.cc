@@ -1,4 +1,4 @@
-// A log directory behind a power cut: what its start has promised to everything that follows.
+// Tests that the state established by log directory startup survives a power loss.
 #include <cerrno>
 
 #include "base/rounds_for_test.h"
@@ -11,9 +11,9 @@ namespace {
 using runtime::Environment;
 using runtime::task;
 
-// Whatever the start goes by (a log has its name, so the one that it replaces may go) is to hold behind a power cut as
-// well.
-TEST(LogDirectoryCrash, a_name_that_a_killed_process_gave_outlasts_a_power_cut_once_the_next_run_has_begun) {
+// Startup acts on renames (once a log has its final name, the replaced log may be deleted), so they must survive a
+// power loss.
+TEST(LogDirectoryCrash, begin_run_makes_renames_of_a_crashed_process_durable) {
   const std::string copied = "/data/t-0.0123456789abcdef0123456789abcdef-future";
   const std::string moved = "/data/t-0";
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
@@ -36,7 +36,7 @@ TEST(LogDirectoryCrash, a_name_that_a_killed_process_gave_outlasts_a_power_cut_o
   }
 }
 
-TEST(LogDirectoryCrash, it_and_its_checkpoints_outlast_a_power_cut_right_after_they_were_made) {
+TEST(LogDirectoryCrash, new_directory_and_checkpoints_survive_a_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SimulatedLogWorld world(seed);
     world.tell([](Environment& environment) -> task<void> {

@@ -7,7 +7,7 @@
 namespace moldau::storage::test {
 namespace {
 
-TEST(PartitionDirectory, is_split_at_its_last_dash) {
+TEST(PartitionDirectory, name_is_split_at_the_last_dash) {
   EXPECT_EQ(parse_partition_directory("a-b-12"), (PartitionDirectory{"a-b", 12, PartitionDirectoryKind::live}));
   EXPECT_EQ(parse_partition_directory("a.b-0.0eeba455d592462a8f6c375799be8405-delete"),
             (PartitionDirectory{"a.b", 0, PartitionDirectoryKind::deleted}));
@@ -16,7 +16,7 @@ TEST(PartitionDirectory, is_split_at_its_last_dash) {
     EXPECT_EQ(parse_partition_directory(wrong), std::nullopt) << wrong;
 }
 
-TEST(PartitionDirectory, cuts_a_long_topic_for_deletion) {
+TEST(PartitionDirectory, deletion_name_truncates_a_long_topic_name) {
   const std::string topic(249, 'x');
   const std::string unique(32, 'a');
   const std::string name = partition_directory_name(topic, 10, PartitionDirectoryKind::deleted, unique);
@@ -24,7 +24,7 @@ TEST(PartitionDirectory, cuts_a_long_topic_for_deletion) {
   EXPECT_EQ(parse_partition_directory(name)->partition, 10);
 }
 
-TEST(LogDirectory, remembers_what_was_checkpointed_and_how_it_was_left) {
+TEST(LogDirectory, persists_checkpoints_and_the_clean_shutdown_marker) {
   MemoryEnvironment environment;
   {
     auto directory = now(LogDirectory::open(environment, "/data/"));
@@ -43,7 +43,7 @@ TEST(LogDirectory, remembers_what_was_checkpointed_and_how_it_was_left) {
   ASSERT_TRUE(directory);
   EXPECT_TRUE((*directory)->had_clean_shutdown());
   EXPECT_EQ((*directory)->previous_broker_epoch(), 19);
-  EXPECT_TRUE(environment.disk.files.contains("/data/.kafka_cleanshutdown")) << "a start that fails leaves it";
+  EXPECT_TRUE(environment.disk.files.contains("/data/.kafka_cleanshutdown")) << "a failed startup must keep the marker";
   ASSERT_TRUE(now((*directory)->begin_run(1, 2)));
   EXPECT_FALSE(environment.disk.files.contains("/data/.kafka_cleanshutdown"));
   ASSERT_EQ((*directory)->found().size(), 1U);
@@ -57,7 +57,7 @@ TEST(LogDirectory, remembers_what_was_checkpointed_and_how_it_was_left) {
   EXPECT_EQ(options.log_start_offset, Offset(0));
 }
 
-TEST(LogDirectory, belongs_to_one_process) {
+TEST(LogDirectory, is_locked_by_one_process) {
   MemoryEnvironment environment;
   const auto first = now(LogDirectory::open(environment, "/data"));
   ASSERT_TRUE(first);
@@ -66,7 +66,7 @@ TEST(LogDirectory, belongs_to_one_process) {
   EXPECT_NE(second.error().message.find(".lock"), std::string::npos);
 }
 
-TEST(LogDirectory, keeps_the_last_bit_of_a_disk_from_clients) {
+TEST(LogDirectory, reserves_disk_space_for_internal_use) {
   MemoryEnvironment environment;
   const auto directory = now(LogDirectory::open(environment, "/data"));
   ASSERT_TRUE(directory);
@@ -76,8 +76,8 @@ TEST(LogDirectory, keeps_the_last_bit_of_a_disk_from_clients) {
   environment.disk.free_space_bytes = 10'100;
   now((*directory)->measure_room());
   EXPECT_TRUE(health->take_room(60));
-  EXPECT_FALSE(health->take_room(60)) << "what was taken since the measurement counts";
-  EXPECT_FALSE(health->take_room(1)) << "it overtook a larger one";
+  EXPECT_FALSE(health->take_room(60)) << "appends since the measurement must count";
+  EXPECT_FALSE(health->take_room(1)) << "a small append overtook a larger append";
   EXPECT_FALSE(health->has_room());
   now((*directory)->measure_room());
   EXPECT_TRUE(health->take_room(100));
@@ -87,7 +87,7 @@ TEST(LogDirectory, keeps_the_last_bit_of_a_disk_from_clients) {
   EXPECT_FALSE(health->take_room(1));
 }
 
-TEST(LogDirectory, is_not_left_clean_when_something_could_not_be_written) {
+TEST(LogDirectory, failed_write_prevents_the_clean_shutdown_marker) {
   MemoryEnvironment environment;
   const auto directory = now(LogDirectory::open(environment, "/data"));
   ASSERT_TRUE(directory);

@@ -1,5 +1,5 @@
-// Putting on stable storage what was written: flushes, which move the recovery point, and commits, which move only the
-// durable end (group_commit.h).
+// Makes writes durable. Flushes advance the recovery point; commits (group_commit.h) advance only the durable end
+// offset.
 #include <algorithm>
 #include <cerrno>
 
@@ -15,7 +15,7 @@ using runtime::task;
 
 task<> Log::flush_in_background(Offset below) {
   if (const auto flushed = co_await flush_below(below); !flushed)
-    log_error("{} was not flushed: {}", directory(), flushed.error().message);
+    log_error("cannot flush {}: {}", directory(), flushed.error().message);
 }
 
 task<log_result<>> Log::flush() {
@@ -28,7 +28,8 @@ bool Log::is_flush_due(int64_t now_ms) const {
 }
 
 task<Error> Log::flush_failed(runtime::IoError error) {
-  if (error.is_shortage()) co_return Error(error);  // there was no descriptor to flush with, so nothing was lost
+  // Out of file descriptors: no sync was attempted, so nothing was lost.
+  if (error.is_shortage()) co_return Error(error);
   co_await record_failed_flush(files(), state_.options.health, error.message());
   co_return Error(error);
 }
@@ -53,7 +54,8 @@ task<log_result<>> Log::sync_directory() {
 task<log_result<Log::Unsynced>> Log::unsynced_files(Offset from, Offset offset) {
   const Locked held(*this, co_await mutex_.lock());
   if (is_closed_) co_return Unsynced{};
-  // A commit need not look at removals: what it commits behind them lies in a new file.
+  // Unlike a flush, a commit can ignore removals: the records after them are in a new file, which forces a directory
+  // sync.
   Unsynced unsynced{.has_new_names = state_.durability.has_removals_behind(from),
                     .active_base = active().base_offset()};
   for (const SegmentPtr& segment : segments_between(from, offset)) {
@@ -75,12 +77,13 @@ task<log_result<Log::Unsynced>> Log::unsynced_files(Offset from, Offset offset) 
 task<log_result<>> Log::flush_below(Offset offset) {
   if (is_offline()) co_return fail(state_.options.health->offline_error());
   const auto turn = co_await flushing_.lock();
-  // The flush before this one may have failed. Since then the system takes its pages for clean: to sync them again
-  // would succeed and prove nothing.
+  // The previous flush may have failed. The kernel then marks its pages clean, so another fsync would succeed without
+  // writing them.
   bool has_failed = is_offline();
   if (MOLDAU_MUTANT("fsync-again-after-failure")) has_failed = false;
   if (has_failed) co_return fail(state_.options.health->offline_error());
-  // The log may have been truncated while this waited. What was written in place of the lost records is not part of it.
+  // The log may have been truncated during the wait. This flush does not cover records that replace the truncated
+  // records.
   offset = std::min(offset, end_.offset);
   const uint64_t truncations = truncations_;
   const Offset from = recovery_point();
@@ -92,8 +95,8 @@ task<log_result<>> Log::flush_below(Offset offset) {
     if (needs_directory) MOLDAU_CO_CHECK(co_await sync_directory());
     const Locked held(*this, co_await mutex_.lock());
     if (is_closed_ || truncations != truncations_) break;
-    // If the active segment was rolled meanwhile, what that wrote to its indexes, and the new snapshot, lie below the
-    // recovery point too, where no later flush would look.
+    // If the active segment was rolled concurrently, flush again: its final index entries and the new snapshot would
+    // fall below the recovery point, where no later flush covers them.
     bool was_rolled = unsynced.active_base < offset && active().base_offset() != unsynced.active_base;
     if (MOLDAU_MUTANT("roll-during-flush-unsynced")) was_rolled = false;
     if (was_rolled) continue;

@@ -1,4 +1,4 @@
-// Several batches in one append, as followers and moves to another directory have them.
+// Multi-batch appends, as performed by followers and by log directory moves.
 #include <gtest/gtest.h>
 
 #include "storage/log_for_test.h"
@@ -27,9 +27,9 @@ Bytes abort_of(int64_t offset, int64_t producer) {
   return builder.finish();
 }
 
-// An entry of the transaction index says how far readers need not look behind it. It must not be further than its
-// marker.
-TEST(LogFollower, an_aborted_transaction_is_hidden_though_an_earlier_one_came_in_the_same_append) {
+// Readers use the last stable offset in a transaction index entry to stop scanning, so it must not exceed the offset
+// after the entry's marker.
+TEST(LogFollower, indexes_multiple_aborted_transactions_in_one_append) {
   LogWorld world;
   world.config.index_interval_bytes = 1;
   world.open();
@@ -47,12 +47,12 @@ TEST(LogFollower, an_aborted_transaction_is_hidden_though_an_earlier_one_came_in
   EXPECT_EQ(aborted->back().last_stable_offset, Offset(4));
   const auto overlapping = now(world.log->aborted_between(Offset(2), Offset(3)));
   ASSERT_TRUE(overlapping);
-  ASSERT_EQ(overlapping->size(), 1U) << "readers of committed data would be given what was aborted";
+  ASSERT_EQ(overlapping->size(), 1U) << "read_committed consumers would receive aborted records";
   EXPECT_EQ(overlapping->front().first_offset, Offset(2));
 }
 
-// A producer that got no answer from the last leader sends its batch again to the next one.
-TEST(LogFollower, a_new_leader_recognizes_a_batch_that_it_copied) {
+// A producer that got no response from the old leader retries its batch on the new leader.
+TEST(LogFollower, new_leader_deduplicates_a_replicated_batch) {
   LogWorld world;
   world.open();
   protocol::BatchOptions sent{.leader_epoch = LeaderEpoch(0),

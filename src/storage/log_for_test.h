@@ -1,4 +1,4 @@
-// For tests: a log in a memory world, and batches to put into it.
+// Test fixture: a log on an in-memory file system, and batch builders.
 #pragma once
 
 #include "base/crc32c.h"
@@ -45,13 +45,13 @@ struct LogWorld {
     MOLDAU_ASSERT_MSG(opened.has_value(), opened ? "" : opened.error().message.c_str());
     log = std::move(*opened);
   }
-  // What a process that dies leaves: the files as they are.
+  // Simulates a process crash, leaving the files as they are.
   void crash() {
     if (log == nullptr) return;
     now(log->abandon());
     log.reset();
   }
-  // Opens again after a stop; offsets are what the directory's checkpoints would say.
+  // Reopens the log after a shutdown. The offsets stand in for the log directory's checkpoints.
   void reopen(bool clean, Offset recovery_point, Offset log_start = Offset(0), Offset high_watermark = Offset(0)) {
     LogOptions again = options();
     again.had_clean_shutdown = clean;
@@ -63,14 +63,14 @@ struct LogWorld {
   [[nodiscard]] std::string path(const char* name) const { return std::string("/data/t-0/") + name; }
 };
 
-// `count` small records of one time, as a client would send them.
+// A client batch of `count` small records with the same timestamp.
 inline Bytes batch_of(int count, int64_t timestamp_ms = 1'750'000'000'000, protocol::BatchOptions options = {}) {
   protocol::BatchBuilder builder(options);
   for (int i = 0; i < count; ++i) builder.append(timestamp_ms, as_bytes("key"), as_bytes("value"));
   return builder.finish();
 }
 
-// Puts a file with these bytes into the log's directory, before it is opened.
+// Creates a file in the partition directory. Call before opening the log.
 inline void put_file(LogWorld& world, const char* name, Bytes bytes) {
   world.environment.disk.directories.insert("/data/t-0");
   auto node = std::make_shared<MemoryFileSystem::Node>();
@@ -88,7 +88,7 @@ inline log_result<AppendInfo> append(LogWorld& world, Bytes batch, int32_t leade
   return info;
 }
 
-// The bytes that a read names.
+// The bytes that a read result refers to.
 inline Bytes bytes_of(const ReadInfo& info) {
   Bytes bytes(info.size_bytes);
   if (info.file == nullptr) return bytes;

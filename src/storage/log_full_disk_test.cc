@@ -1,4 +1,4 @@
-// Retention on a disk that is full to its last byte: what must go makes the room, and nothing is forgotten for it.
+// Retention on a completely full disk: deleting old segments frees space without losing producer state.
 #include "protocol/batch_builder.h"
 #include "storage/simulated_world_for_test.h"
 
@@ -15,10 +15,10 @@ Bytes first_batch_of(int64_t producer_id) {
   return builder.finish();
 }
 
-constexpr int producers = 300;  // whose snapshot is larger than the room that a roll's trimmed indexes leave
+constexpr int producers = 300;  // their snapshot exceeds the space freed by trimming indexes on roll
 
-// A segment of many producers' batches; the disk is full when it rolls, and so there is no snapshot of them when it
-// must go.
+// Writes a segment with many producers. The disk is full when it rolls, so there is no producer snapshot when retention
+// deletes it.
 task<void> fill_and_delete(Disk& disk, Log& log) {
   for (int i = 0; i < producers; ++i) {
     Bytes batch = first_batch_of(i);
@@ -40,11 +40,12 @@ task<void> repeat_all(Log& log) {
   for (int i = 0; i <= producers; ++i) {
     Bytes batch = first_batch_of(i);
     const auto repeat = co_await log.append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)});
-    EXPECT_TRUE(repeat && repeat->is_duplicate) << "producer " << i << (repeat ? " is new" : repeat.error().message);
+    EXPECT_TRUE(repeat && repeat->is_duplicate)
+        << "producer " << i << (repeat ? " was not deduplicated" : repeat.error().message);
   }
 }
 
-TEST(LogFullDisk, retention_makes_room_and_forgets_no_producer) {
+TEST(LogFullDisk, retention_frees_space_without_losing_producer_state) {
   for (const bool was_only_killed : {true, false}) {
     SCOPED_TRACE(was_only_killed);
     SimulatedLogWorld world(1);
@@ -60,13 +61,13 @@ TEST(LogFullDisk, retention_makes_room_and_forgets_no_producer) {
   }
 }
 
-TEST(LogFullDisk, a_log_is_truncated_fully_without_room_for_a_new_file) {
+TEST(LogFullDisk, full_truncation_works_without_space_for_a_new_file) {
   SimulatedLogWorld world(1);
   world.run([&disk = world.node.disk](Log& log) -> task<void> {
     Bytes batch = first_batch_of(1);
     EXPECT_TRUE(co_await log.append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(0)}));
     disk.capacity_bytes = 0;
-    (void)co_await log.truncate_fully_and_start_at(Offset(100));  // its leader epochs are written later
+    (void)co_await log.truncate_fully_and_start_at(Offset(100));  // the leader epoch checkpoint is written later
     EXPECT_FALSE(log.is_offline());
     disk.capacity_bytes = UINT64_MAX;
     batch = first_batch_of(2);

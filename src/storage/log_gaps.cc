@@ -1,5 +1,5 @@
-// Offsets that are missing between two segments, after recovery. Compaction leaves such gaps, and the manifest then
-// lists the segment as it is. Any other gap is a torn tail that a power cut has left, or damage.
+// Checks for offset gaps between segments after recovery. Compaction leaves legitimate gaps, in which case the segment
+// matches its manifest entry. Any other gap is either a torn tail from a power loss or corruption. See
 // docs/internals/damage.md.
 #include <algorithm>
 #include <utility>
@@ -21,15 +21,16 @@ task<log_result<>> LogLoader::check_gaps() {
     if (next == nullptr) break;
     const SegmentFacts* facts = listed(segment->base_offset());
     bool is_as_listed = facts != nullptr && facts != &manifest_->back() && facts->size_bytes == segment->size_bytes();
-    // The last listed segment may have grown since. So if it is missing, only the gap shows whether records are.
+    // The last listed segment may have grown since the manifest was written. If it is missing, only the gap shows
+    // whether records were lost.
     if (is_as_listed && facts + 1 == &manifest_->back() && !MOLDAU_MUTANT("last-listed-segment-taken-for-empty"))
       is_as_listed = facts[1].size_bytes > 0 || log_.segments.contains(facts[1].base_offset);
     const bool was_recovered = !has_kept_writes() && next->base_offset() >= options.recovery_point;
     if (is_as_listed || next->base_offset() <= options.log_start_offset || !(options.keeps_manifest || was_recovered))
       continue;
     const auto end = co_await segment->read_next_offset();
-    if (!end || *end >= next->base_offset()) continue;  // what cannot be read is quarantined later
-    const std::string what = fmt::format("offsets {} to {} are missing behind {}", *end, next->base_offset() - 1,
+    if (!end || *end >= next->base_offset()) continue;  // unreadable data is quarantined later
+    const std::string what = fmt::format("offsets {} to {} are missing after {}", *end, next->base_offset() - 1,
                                          segment->path(FileKind::log));
     if (is_torn_at(*segment, *end)) {
       log_warning("{}; they were never flushed", what);
@@ -38,13 +39,13 @@ task<log_result<>> LogLoader::check_gaps() {
     MOLDAU_CO_TRY(const bool is_damage, co_await is_gap_damage(segment, next->base_offset()));
     if (!is_damage) continue;
     damaged(what, {.from = segment->base_offset()});
-    // Readers must not pass over the offsets either, if this replica is the only one.
+    // Consumers must not silently skip the missing offsets, even if this is the only replica.
     if (segment->layout().is_dense) segment->layout().end_offset = next->base_offset();
   }
   co_return log_result<>{};
 }
 
-// A power cut may take whole batches from the end of a closed segment, and leave the segments that follow.
+// A power loss can drop whole batches from the end of a closed segment while later segments survive.
 bool LogLoader::is_torn_at(Segment& segment, Offset end) const {
   if (has_kept_writes() || end < std::max(log_.options.recovery_point, written_end_)) return false;
   if (MOLDAU_MUTANT("lost-end-of-segment-skipped")) return false;
@@ -52,7 +53,8 @@ bool LogLoader::is_torn_at(Segment& segment, Offset end) const {
   if (facts != nullptr && facts->size_bytes > segment.size_bytes()) return true;
   const bool is_compacted = log_.config().is_compacted;
   if (segment.layout().is_dense && !is_compacted) return true;
-  // The roll itself may be unfinished. Where batches follow, the gap may be older, and they stay.
+  // The roll itself may have been interrupted. If later segments contain batches, the gap may predate the crash, so
+  // keep them.
   const bool is_last_with_records = std::all_of(log_.segments.upper_bound(segment.base_offset()), log_.segments.end(),
                                                 [](const auto& later) { return later.second->size_bytes() == 0; });
   return is_last_with_records && (!is_compacted || facts != nullptr || may_be_in_first_roll());
@@ -82,20 +84,21 @@ task<log_result<bool>> LogLoader::is_gap_damage(SegmentPtr segment, Offset next_
   const bool is_compacted = log_.config().is_compacted;
   if (!log_.options.keeps_manifest) co_return segment->layout().is_dense && !is_compacted;
   if (is_manifest_damaged_) co_return true;
-  if (manifest_ && manifest_->empty()) co_return false;  // `moldau log salvage` has left the gaps
-  if (!is_compacted) co_return true;                     // needlessly, if it was compacted once
+  if (manifest_ && manifest_->empty()) co_return false;  // the gaps come from `moldau log salvage`
+  if (!is_compacted) co_return true;                     // false positive if it was once compacted
   const auto& manifest = manifest_ ? manifest_ : void_manifest_;
-  if (!manifest || manifest->empty()) co_return log_.options.seal.has_value();  // else it is Apache Kafka's log
+  if (!manifest || manifest->empty()) co_return log_.options.seal.has_value();  // no seal: Kafka wrote this log
   const auto facts = std::ranges::find(*manifest, segment->base_offset(), &SegmentFacts::base_offset);
-  // A segment before the last listed one is unlisted while it is being replaced.
+  // A segment before the last listed one is absent from the manifest while it is being replaced.
   if (facts == manifest->end()) co_return manifest_ && segment->base_offset() > manifest->back().base_offset;
   if (manifest_) co_return true;
-  // A void manifest counts unless the log has been rolled since: then Apache Kafka may have compacted it.
+  // An unsealed manifest still applies unless the log has rolled since, in which case Apache Kafka may have compacted
+  // it.
   const bool has_its_size = facts + 1 != manifest->end() && facts->size_bytes == segment->size_bytes();
   if (log_.active().base_offset() <= manifest->back().base_offset && !MOLDAU_MUTANT("void-manifest-ignored"))
     co_return !has_its_size || facts[1].base_offset < next_base;
-  // But a backup that was copied over the log brings its manifest too, and leaves the newer segments behind a gap.
-  // Compaction hardly ever removes nothing but the end of a segment.
+  // However, a backup copied over the log also restores its manifest, and leaves a gap before the newer segments. The
+  // two cases can be told apart because compaction rarely removes only the end of a segment.
   if (has_its_size || MOLDAU_MUTANT("older-manifest-believed")) co_return false;
   co_return co_await is_dense(std::move(segment));
 }

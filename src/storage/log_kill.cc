@@ -1,7 +1,7 @@
-// After a kill in the same start of the machine: the page cache holds all that the process wrote, so every segment but
-// the last is whole, with its indexes. Of the last one the headers are read from where its indexes end and from where
-// the newest snapshot of its producers stands; whole batches only at its end, for a write can be torn, but not leave a
-// gap.
+// Fast recovery after a process crash without a reboot. The page cache holds everything the process wrote, so all
+// segments but the last are intact, including their indexes. In the last segment, batch headers are scanned from the
+// last index entry and from the latest producer snapshot. Only the tail is verified in full, because a write can be
+// torn but cannot leave a gap.
 #include <algorithm>
 
 #include "base/log.h"
@@ -13,12 +13,12 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-// A batch that ends so near the end of the file is read whole.
+// Batches that end within this many bytes of the end of the file are verified in full.
 static constexpr uint64_t checked_end_bytes = 4096;
 
 task<log_result<>> LogLoader::recover_killed() {
   const SegmentPtr last = log_.segments.rbegin()->second;
-  // These are flushed with the next one that is rolled, and so must be known.
+  // These segments are flushed at the next roll, so their indexes must be loaded.
   const Offset point = std::max(log_.options.recovery_point - 1, Offset(0));
   for (const SegmentPtr& segment : segments_between(log_.segments, point, last->base_offset()))
     MOLDAU_CO_CHECK(co_await segment->load_indexes());
@@ -26,9 +26,9 @@ task<log_result<>> LogLoader::recover_killed() {
   if (!outcome && outcome.error().io_error_number != 0) co_return fail(outcome.error());
   MOLDAU_CO_TRY(const Offset end, co_await last->read_next_offset());
   if (outcome && *outcome != Recovered::overflown && log_.producers.end_offset() == end) co_return log_result<>{};
-  // A snapshot behind the end, or a segment that no kill can leave: nothing is taken on trust.
-  log_warning("{}: its end is not what a killed process leaves; everything that was not flushed is read",
-              log_.directory());
+  // A snapshot is past the log end offset, or a process crash cannot explain the segment's state. Fall back to full
+  // recovery.
+  log_warning("{}: unexpected log tail after an unclean shutdown; recovering all unflushed segments", log_.directory());
   log_.options.was_only_killed = false;
   log_.producers.clear(Offset(0));
   co_return co_await recover_unflushed();
@@ -55,7 +55,7 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover_end(SegmentPtr last) {
   ++report_.segments_recovered;
   MOLDAU_CO_TRY(const Segment::IndexedTo skimmed, co_await skim(last, indexed));
   report_.bytes_checked = last->size_bytes() - skimmed.position;
-  // Also if no producer was found: the damage may hide the only one.
+  // Record the range even if no producer was found: corruption may be hiding the only one.
   if (log_.options.keeps_manifest && !(log_.producers.is_empty() && MOLDAU_MUTANT("damage-hides-the-only-producer"))) {
     log_.skimmed_from = known_below;
     log_.skimmed_end = skimmed.base_offset;
@@ -63,8 +63,8 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover_end(SegmentPtr last) {
   co_return co_await recover(last, skimmed);
 }
 
-// Takes what the indexes lack by its headers, up to what may be torn or is not what it should be; gives the position of
-// that.
+// Indexes the remaining batches from their headers alone. Stops at the first batch that is invalid or may be torn, and
+// returns its position.
 task<log_result<Segment::IndexedTo>> LogLoader::skim(SegmentPtr last, Segment::IndexedTo from) {
   const Offset known_below = log_.producers.end_offset();
   MOLDAU_CO_TRY(const FilePtr file, co_await last->log_file());

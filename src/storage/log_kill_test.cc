@@ -1,5 +1,5 @@
-// A kill at every change of the disk: what is then found by a look at the end of the log is what is found by reading
-// everything. And a power cut after such a start: what was flushed since is there, with indexes that are right.
+// Kills the process after varying numbers of disk changes and checks that tail recovery yields the same state as full
+// recovery. Then simulates a power loss and checks that everything flushed since survives with correct indexes.
 #include "base/log.h"
 #include "base/rounds_for_test.h"
 #include "storage/changes_for_test.h"
@@ -15,7 +15,7 @@ struct KillStory : SimulatedLogWorld {
     options = compacted_log_options();
     options.config.segment_bytes = 24'000;
     options.config.segment_index_bytes = 8192;
-    options.config.index_interval_bytes = 60;  // an entry for most batches, so that entries are written often
+    options.config.index_interval_bytes = 60;  // index most batches, so that the index is written often
     options.replay_limit_bytes = 3'000;
     open_files_max = 64;
   }
@@ -37,7 +37,7 @@ task<void> write(Log& log, KillStory& story) {
   }
 }
 
-// Everything that a client or a follower could find out.
+// Describes all state that is visible to a client or follower.
 task<std::string> describe(Log& log) {
   std::string text =
       fmt::format("start {} end {} high watermark {} stable {} recovery point {}\n", log.log_start_offset(),
@@ -51,7 +51,7 @@ task<std::string> describe(Log& log) {
     std::string& line = producers[id] =
         fmt::format("producer {} epoch {} coordinator {} at {} open {}", id, entry.epoch, entry.coordinator_epoch,
                     entry.last_timestamp_ms, entry.transaction_first_offset);
-    // A snapshot keeps the last batch of each.
+    // A snapshot stores only the last batch of each producer.
     if (entry.has_batches())
       line += fmt::format(" last {} {} {}", entry.last_sequence(), entry.last_offset_delta(), entry.last_data_offset());
   }
@@ -81,7 +81,7 @@ struct Found {
 };
 
 task<void> look(Log& log, KillStory& story, bool goes_on, Found& found) {
-  // A snapshot does not say which transactions have ended above the high watermark, here as after a clean stop.
+  // Snapshots do not record transactions that completed above the high watermark, even after a clean shutdown.
   log.update_high_watermark(log.log_end_offset());
   found.description = co_await describe(log) + co_await describe_times(log, story.history);
   found.end = log.log_end_offset();
@@ -113,7 +113,7 @@ Found open_and_end(KillStory& story, bool was_only_killed, bool goes_on = false)
   return found;
 }
 
-// Writes until the disk was changed so often, and kills. False: the story was over before.
+// Kills the process after `changes` disk changes. Returns false if the scenario finished first.
 bool write_and_kill(KillStory& story, int changes) {
   story.node.disk_faults.slow = 0;
   story.start([&story](Log& log) { return write(log, story); });
@@ -123,7 +123,7 @@ bool write_and_kill(KillStory& story, int changes) {
   return true;
 }
 
-// False: the story was over before so many changes.
+// Returns false if the scenario finished with fewer than `changes` disk changes.
 bool compare(uint64_t seed, int changes, int& looks_at_the_end) {
   Found whole;
   for (const bool was_only_killed : {false, true}) {
@@ -137,8 +137,8 @@ bool compare(uint64_t seed, int changes, int& looks_at_the_end) {
       continue;
     }
     EXPECT_EQ(found.description, whole.description);
-    // Compaction notes some of which no record is left, and which reading does not find, or from the first record that
-    // is left.
+    // Compaction can index aborted transactions whose records were removed. Full recovery misses those, or starts them
+    // at the first remaining record.
     for (const AbortedTransaction& each : whole.aborted) {
       const auto is_same = [&each](const AbortedTransaction& other) {
         return other.producer_id == each.producer_id && other.last_offset == each.last_offset &&
@@ -148,7 +148,7 @@ bool compare(uint64_t seed, int changes, int& looks_at_the_end) {
           << fmt::format("{} from {} to {}", each.producer_id, each.first_offset, each.last_offset);
     }
     if (story.report.segments_recovered == 1) ++looks_at_the_end;
-    // Once more, and then without the page cache.
+    // Recover again, then once more after losing the page cache.
     const Found again = open_and_end(story, true);
     EXPECT_EQ(again.description, whole.description);
     EXPECT_EQ(again.aborted, found.aborted);
@@ -160,7 +160,7 @@ bool compare(uint64_t seed, int changes, int& looks_at_the_end) {
   return true;
 }
 
-TEST(LogKill, a_look_at_the_end_finds_what_reading_everything_finds) {
+TEST(LogKill, tail_recovery_matches_full_recovery) {
   const LogLevel level = log_level();
   set_log_level(LogLevel::off);
   constexpr int changes_between_kills = has_sanitizer ? 90 : 9;
@@ -176,7 +176,7 @@ TEST(LogKill, a_look_at_the_end_finds_what_reading_everything_finds) {
   }
   RecordProperty("kills", kills);
   EXPECT_GT(kills, static_cast<int>(rounds_for_test(140)));
-  EXPECT_GT(looks, kills - (has_sanitizer ? 4 : 20)) << "the first kills find no log";
+  EXPECT_GT(looks, kills - (has_sanitizer ? 4 : 20)) << "the earliest kills happen before the log exists";
   set_log_level(level);
 }
 

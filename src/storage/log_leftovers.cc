@@ -1,4 +1,4 @@
-// Clearing a log's directory after a stop in the middle of a deletion or of compaction.
+// Cleans up the temporary files left in a partition directory by an interrupted deletion or compaction.
 #include <algorithm>
 #include <cerrno>
 
@@ -43,7 +43,7 @@ task<log_result<>> LogLoader::clear_leftovers() {
         break;
     }
   }
-  // A swap at or behind an unfinished output belongs to the same, unfinished round of compaction.
+  // A .swap file at or after the first .cleaned file belongs to the same incomplete compaction, so it is discarded too.
   Offset unfinished(INT64_MAX);
   for (const SegmentFileName& name : cleaned) unfinished = std::min(unfinished, name.base_offset);
   std::vector<SegmentFileName> finished;
@@ -59,7 +59,8 @@ task<log_result<>> LogLoader::clear_leftovers() {
   co_return log_result<>{};
 }
 
-// Compaction had written its output whole: what it replaces goes, and it takes that place.
+// Completes interrupted swaps. The compaction output is fully written, so delete the segments it covers and rename it
+// into place.
 task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& swaps) {
   runtime::FileSystem& files = log_.files();
   Offset first(INT64_MAX);
@@ -78,7 +79,7 @@ task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& s
       else
         next = scanner.header().next_offset();
     }
-    // Who cannot see where the output ends cannot tell what it replaces.
+    // Without the output's end offset, we cannot tell which segments it replaces.
     if (const NewerBatch* newer = step == ScanStep::damaged ? scanner.newer_batch(next) : nullptr)
       co_return fail(newer_format_error(path(name), *newer));
     last = std::max(last, next);
@@ -93,7 +94,7 @@ task<log_result<>> LogLoader::finish_swaps(const std::vector<SegmentFileName>& s
   for (SegmentFileName name : swaps) {
     const std::string from = path(name);
     name.stage = FileStage::live;
-    log_info("{}: finishing an interrupted compaction, taking {}", log_.directory(), from);
+    log_info("{}: completing an interrupted compaction from swap file {}", log_.directory(), from);
     MOLDAU_CO_CHECK(co_await files.rename(from, path(name)));
     kept.push_back(name);
   }

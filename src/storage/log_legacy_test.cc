@@ -1,4 +1,4 @@
-// Segments that hold messages of magic 0 and 1, beside each other and before batches of magic 2.
+// Tests segments that mix magic 0 and 1 messages, followed by magic 2 batches.
 #include <gtest/gtest.h>
 
 #include "storage/legacy_messages_for_test.h"
@@ -9,7 +9,8 @@ namespace {
 
 constexpr const char* segment_file = "00000000000000000000.log";
 
-// Offsets 0 and 1 of magic 0, 2 to 4 compressed; 5 of magic 1, 6 to 9 compressed; 10 and 11 of magic 2.
+// Magic 0: offsets 0 and 1, then 2 to 4 compressed. Magic 1: offset 5, then 6 to 9 compressed. Magic 2: offsets 10 and
+// 11.
 struct OldSegment {
   Bytes bytes;
   size_t wrapper_v0_at = 0;
@@ -55,7 +56,7 @@ class LegacyLog : public testing::Test {
   LogWorld world_;
 };
 
-TEST_F(LegacyLog, is_recovered_whole_and_goes_on_with_magic2) {
+TEST_F(LegacyLog, recovers_fully_and_accepts_magic2_appends) {
   open_and_check();
   EXPECT_EQ(world_.log->latest_epoch(), LeaderEpoch(3));
   EXPECT_EQ(world_.log->leader_epochs().earliest()->start_offset, Offset(10));
@@ -64,7 +65,7 @@ TEST_F(LegacyLog, is_recovered_whole_and_goes_on_with_magic2) {
   EXPECT_EQ(info->first_offset, Offset(12));
 }
 
-TEST_F(LegacyLog, is_opened_after_a_clean_stop_with_or_without_indexes) {
+TEST_F(LegacyLog, opens_after_clean_shutdown_with_or_without_indexes) {
   open_and_check();
   ASSERT_TRUE(now(world_.log->flush()));
   ASSERT_TRUE(now(world_.log->close()));
@@ -78,7 +79,7 @@ TEST_F(LegacyLog, is_opened_after_a_clean_stop_with_or_without_indexes) {
   EXPECT_EQ(find(1020)->offset, Offset(7));
 }
 
-TEST_F(LegacyLog, is_read_from_the_message_that_holds_the_offset) {
+TEST_F(LegacyLog, read_starts_at_message_containing_offset) {
   open_and_check();
   for (const auto& [offset, at] : {std::pair{int64_t{0}, size_t{0}},
                                    {3, old_.wrapper_v0_at},
@@ -94,16 +95,16 @@ TEST_F(LegacyLog, is_read_from_the_message_that_holds_the_offset) {
   }
 }
 
-TEST_F(LegacyLog, times_are_those_of_the_records_inside) {
+TEST_F(LegacyLog, timestamp_lookup_uses_inner_records) {
   open_and_check();
-  EXPECT_EQ(find(0), (FoundOffset{1000, Offset(5), no_leader_epoch})) << "magic 0 has no times";
+  EXPECT_EQ(find(0), (FoundOffset{1000, Offset(5), no_leader_epoch})) << "magic 0 has no timestamps";
   EXPECT_EQ(find(1011), (FoundOffset{1020, Offset(7), no_leader_epoch}));
   EXPECT_EQ(find(1031), (FoundOffset{1040, Offset(10), LeaderEpoch(3)}));
   EXPECT_EQ(find(1041), std::nullopt);
   EXPECT_EQ(find(max_timestamp)->offset, Offset(10));
 }
 
-TEST_F(LegacyLog, a_torn_message_is_cut_and_a_flushed_bad_one_is_kept) {
+TEST_F(LegacyLog, truncates_torn_message_but_keeps_flushed_corrupt_message) {
   Bytes torn = old_.bytes;
   torn.resize(old_.v2_at - 1);
   put_file(world_, segment_file, torn);
@@ -125,7 +126,7 @@ TEST_F(LegacyLog, a_torn_message_is_cut_and_a_flushed_bad_one_is_kept) {
   EXPECT_EQ(world_.log->log_end_offset(), Offset(5));
 }
 
-TEST_F(LegacyLog, is_truncated_at_the_message_that_holds_the_offset) {
+TEST_F(LegacyLog, truncates_at_message_containing_offset) {
   open_and_check();
   ASSERT_TRUE(now(world_.log->truncate_to(Offset(8))));
   EXPECT_EQ(world_.log->log_end_offset(), Offset(8));
@@ -134,7 +135,7 @@ TEST_F(LegacyLog, is_truncated_at_the_message_that_holds_the_offset) {
   EXPECT_EQ(find(1001), std::nullopt);
 }
 
-TEST(LegacyFollower, takes_what_a_leader_with_an_old_directory_sends) {
+TEST(LegacyFollower, replicates_legacy_messages_from_leader) {
   const OldSegment old;
   LogWorld world;
   world.open();

@@ -40,7 +40,7 @@ task<log_result<Offset>> LogLoader::load() {
   if (log_.epochs.truncate_from_start(options.log_start_offset)) log_.epochs_changed = true;
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await check_epochs(end));
   if (options.seal) check_end(end);
-  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end(held_));  // the seal keeps the damage
+  if (end < recorded_end_) MOLDAU_CO_CHECK(co_await log_.remove_end(held_));  // the seal records the loss
   MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(held_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
@@ -49,7 +49,8 @@ task<log_result<Offset>> LogLoader::load() {
   co_return end;
 }
 
-// Where the log ends. One that ends below its start begins anew there; one without segments gets its first.
+// Returns the log end offset. A log that ends below its log start offset is truncated fully and restarted there.
+// Creates the first segment if there is none.
 task<log_result<Offset>> LogLoader::find_end() {
   const Offset wanted_start = log_.options.log_start_offset;
   Offset end = wanted_start;
@@ -59,8 +60,10 @@ task<log_result<Offset>> LogLoader::find_end() {
       MOLDAU_CO_TRY(end, co_await log_.active().read_next_offset());
     }
     if (end < wanted_start) {
-      // DeleteRecords may have been ahead of the flushes; what had been flushed behind the log start cannot be missing.
-      std::string what = fmt::format("the log ends at {}, below its start {}; beginning anew there", end, wanted_start);
+      // DeleteRecords can move the log start offset past the flushed data, which is harmless. Losing flushed records
+      // above the log start offset is corruption.
+      std::string what = fmt::format(
+          "log end offset {} is below log start offset {}; truncating fully and starting there", end, wanted_start);
       if (log_.options.recovery_point > wanted_start)
         damaged(what + ": segments are missing", {.is_incomplete = true});
       else
@@ -87,9 +90,9 @@ void LogLoader::set_offsets(Offset end) {
   const LogOptions& options = log_.options;
   log_.log_start = std::max(options.log_start_offset, log_.segments.begin()->first);
   const Offset durable_end = options.had_clean_shutdown ? end : std::min(options.recovery_point, end);
-  // The segment that ends at the recovery point has indexes of which a part was not flushed, or that were built again.
-  // It is flushed again together with the next one; otherwise a power cut could take its aborted transactions after the
-  // recovery point has moved on.
+  // The indexes of the segment that ends at the recovery point were rebuilt or only partly flushed. Move the recovery
+  // point back so that this segment is flushed again with the next one. Otherwise a power loss could drop its
+  // transaction index entries after the recovery point has advanced.
   Offset recovery_point = durable_end;
   if (!options.had_clean_shutdown) {
     const SegmentPtr last_flushed = floor_segment(log_.segments, std::max(options.recovery_point - 1, Offset(0)));
@@ -98,19 +101,20 @@ void LogLoader::set_offsets(Offset end) {
   log_.durability.open_at(recovery_point, durable_end, options.now_ms());
 }
 
-// Damage in an old segment does not keep the rest of the log from being served.
+// Corruption in an old segment does not prevent serving the rest of the log.
 task<log_result<>> LogLoader::rebuild_producers(Offset end) {
-  // Only Apache Kafka may stop cleanly without a snapshot.
+  // Only Apache Kafka can shut down cleanly without leaving a producer snapshot.
   auto rebuilt = co_await log_.producers.rebuild(held_, end, log_.options.had_clean_shutdown && !log_.options.seal);
   if (rebuilt || rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
-  damaged(fmt::format("what producers did last is not known, because records are damaged: {}", rebuilt.error().message),
+  damaged(fmt::format("cannot rebuild producer state because of corrupt records: {}", rebuilt.error().message),
           {.from = log_.producers.end_offset()});
   log_.producers.set_end_offset(end);
   co_return log_result<>{};
 }
 
 task<log_result<>> LogLoader::load_producers(Offset end) {
-  // Snapshots that no segment begins with are remains, but for the newest, which a clean stop leaves at the log end.
+  // Snapshots that match no segment base offset are strays, except for the latest, which a clean shutdown writes at the
+  // log end offset.
   std::vector<Offset> strays;
   for (const Offset snapshot : log_.producers.snapshots())
     if (!log_.segments.contains(snapshot)) strays.push_back(snapshot);
@@ -120,7 +124,7 @@ task<log_result<>> LogLoader::load_producers(Offset end) {
     MOLDAU_CO_CHECK(co_await rebuild_producers(end));
   else if (log_.producers.is_far_from_snapshot())
     co_await log_.producers.write_passing_snapshot(held_);
-  // The producers of recovered batches may send them again, because the answers were lost with the last process.
+  // Producers may retry recovered batches whose responses were lost in the crash, so they must not expire yet.
   const int64_t now_ms = log_.options.expiry_now_ms();
   if (!log_.options.had_clean_shutdown)
     log_.producers.seen_since(std::min(log_.options.recovery_point, log_.active().base_offset()), now_ms);
@@ -140,7 +144,8 @@ task<log_result<>> LogLoader::read_small_files() {
     if (epochs)
       log_.epochs = std::move(*epochs);
     else
-      damaged(fmt::format("{} cannot be read ({}); epochs are taken from the records", epochs_path, epochs.error()));
+      damaged(fmt::format("{} cannot be read ({}); rebuilding leader epochs from the record batches", epochs_path,
+                          epochs.error()));
   } else {
     MOLDAU_CO_TRY(const FilePtr file, co_await log_.open_file(epochs_path, runtime::OpenMode::create));
   }
@@ -180,7 +185,7 @@ task<log_result<>> LogLoader::open_segments() {
       if (!has_file(name.base_offset, FileKind::offset_index)) without_index.push_back(segment);
       log_.segments.emplace(name.base_offset, std::move(segment));
     } else if (!has_file(name.base_offset, FileKind::log)) {
-      log_warning("{}: removing an index without its log", path(name));
+      log_warning("{}: deleting orphaned index file with no log segment", path(name));
       MOLDAU_CO_CHECK(co_await log_.files().remove(path(name)));
     }
   }
@@ -190,17 +195,17 @@ task<log_result<>> LogLoader::open_segments() {
                                    (is_last || (!log_.options.was_only_killed &&
                                                 higher_segment(log_.segments, segment->base_offset())->base_offset() >
                                                     log_.options.recovery_point));
-    // A segment that was rolled just before the stop has no index yet.
+    // A segment rolled just before shutdown has no index yet.
     if (will_be_recovered || segment->size_bytes() == 0) continue;
-    log_error("{} has no offset index; it is built again", segment->path(FileKind::log));
+    log_error("{} has no offset index; rebuilding it", segment->path(FileKind::log));
     MOLDAU_CO_TRY(const bool is_whole, co_await segment->rebuild_indexes(log_.config()));
     if (!is_whole) MOLDAU_CO_CHECK(co_await split(segment));
   }
   co_return co_await split_overflown();
 }
 
-// A segment that nothing else looks into, after a clean stop, and whose successor begins further away than an offset in
-// its indexes can say: it may hold such offsets itself, and compaction could not write it again.
+// Segments are not scanned after a clean shutdown, so check those whose successor's base offset is too far away for a
+// relative index offset. They may have an offset overflow, which would make compaction fail.
 task<log_result<>> LogLoader::split_overflown() {
   std::vector<SegmentPtr> wide;
   for (auto at = log_.segments.begin(); log_.options.had_clean_shutdown && at != log_.segments.end(); ++at) {

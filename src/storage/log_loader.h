@@ -1,9 +1,10 @@
-// LogLoader: reads the files of a partition's directory into a LogState, once, when the log is opened.
+// LogLoader loads a partition directory into a LogState when the log is opened.
 //
-// The steps and their order are Kafka's (LogLoader), so that either finds what it expects after the other:
-// leftovers of deletion and compaction, segments, recovery of what may not have been flushed, a log start beyond the
-// end, leader epochs, producers. Where Kafka would cut damaged records that were once flushed, they are kept or set
-// aside and reported. docs/internals/recovery.md has the whole story.
+// It follows the same steps in the same order as Kafka's LogLoader, so that each can open a directory left by the
+// other: clean up after interrupted deletion and compaction, open segments, recover unflushed segments, handle a log
+// start offset past the log end offset, and load leader epochs and producer state. Where Kafka would truncate corrupt
+// records that had been flushed, Moldau keeps them or sets them aside, and reports them. See
+// docs/internals/recovery.md.
 #pragma once
 
 #include <string>
@@ -17,9 +18,9 @@ class LogLoader {
  public:
   using Held = runtime::Mutex::Held;
 
-  // `held`: the mutex of the log that `log` belongs to.
+  // `held` is the lock on the Log that owns `log`.
   LogLoader(LogState& log, LoadReport& report, const Held& held) : log_(log), report_(report), held_(held) {}
-  // Gives the log end.
+  // Returns the log end offset.
   runtime::task<log_result<Offset>> load();
 
  private:
@@ -33,23 +34,25 @@ class LogLoader {
   runtime::task<log_result<>> load_producers(Offset end);
   runtime::task<log_result<>> rebuild_producers(Offset end);
   runtime::task<log_result<>> recover_unflushed();
-  // Gives the segment that must be split before recovery begins anew; null when it is done.
+  // Returns a segment that must be split before recovery restarts, or null if recovery is complete.
   runtime::task<log_result<SegmentPtr>> recover_until_overflow();
-  // `cut`: what follows cannot be right. `overflown`: recovery did not reach the segment's end.
+  // `truncated`: an invalid tail and all later segments were removed. `overflowed`: recovery stopped at an index offset
+  // overflow.
   enum class Recovered : uint8_t { whole, cut, overflown };
-  // From `from` on, a place where a batch begins; the producers of what lies below their end offset are known.
+  // Recovers the segment starting at the batch boundary `from`. Batches below the producer state's end offset are not
+  // applied to it again.
   runtime::task<log_result<Recovered>> recover(SegmentPtr segment, Segment::IndexedTo from);
-  // log_gaps.cc: offsets that are missing between two segments. `end`: where the records of `segment` end.
+  // log_gaps.cc: offset gaps between segments. `end` is the offset after the last record of `segment`.
   runtime::task<log_result<>> check_gaps();
   [[nodiscard]] bool is_torn_at(Segment& segment, Offset end) const;
   runtime::task<log_result<bool>> is_gap_damage(SegmentPtr segment, Offset next_base);
   // The first manifest is written after the second segment is created.
   [[nodiscard]] bool may_be_in_first_roll() const;
-  // log_kill.cc: the process was killed and the machine ran on. Reads the end of the last segment alone.
+  // log_kill.cc: recovery after a process crash without a reboot. Reads only the tail of the last segment.
   runtime::task<log_result<>> recover_killed();
   runtime::task<log_result<Recovered>> recover_end(SegmentPtr last);
   runtime::task<log_result<Segment::IndexedTo>> skim(SegmentPtr last, Segment::IndexedTo from);
-  // log_seal_check.cc: compares what is found with the manifest and the seal.
+  // log_seal_check.cc: validates the files against the manifest and the seal.
   runtime::task<log_result<>> read_manifest();
   runtime::task<log_result<>> read_end();
   runtime::task<log_result<>> check_segments();
@@ -61,16 +64,16 @@ class LogLoader {
   runtime::task<log_result<>> check_sealed_end();
   void recover_from(Offset offset, const std::string& why);
   runtime::task<log_result<>> check_epochs(Offset end);
-  // Where batches and history begin to differ; null if they agree.
+  // Returns the offset from which the batches and the leader epoch history may diverge, or null if they agree.
   runtime::task<log_result<std::optional<Offset>>> first_wrong_epoch(Offset end);
   runtime::task<log_result<>> rebuild_epochs_below(Offset offset);
   void check_end(Offset end);
   runtime::task<log_result<>> renew_manifest();
   [[nodiscard]] const SegmentFacts* listed(Offset base_offset) const;
-  // Whether the page cache, and with it all that the last run wrote, has survived.
+  // Whether every write of the previous run survived, on disk or in the page cache.
   [[nodiscard]] bool has_kept_writes() const { return log_.options.had_clean_shutdown || log_.options.was_only_killed; }
 
-  // log_rewrite.cc: puts what a failed flush may have kept from the medium there.
+  // log_rewrite.cc: rewrites data that may not have reached the disk because of a failed flush.
   runtime::task<log_result<>> rewrite_unflushed(Offset end);
   runtime::task<log_result<>> rewrite(SegmentPtr segment);
   runtime::task<log_result<>> feed_recovered(SegmentPtr segment, const protocol::RecordBatchHeader& batch,
@@ -79,10 +82,10 @@ class LogLoader {
   runtime::task<log_result<>> set_aside(SegmentPtr segment, uint32_t from_position);
   runtime::task<log_result<>> drop_segments_after(Offset base_offset, bool set_aside);
   runtime::task<log_result<>> drop(const std::vector<SegmentPtr>& segments);
-  // log_split.cc: makes several segments of one whose offsets are too far apart for its indexes.
+  // log_split.cc: splits a segment with an index offset overflow.
   struct Piece {
     Offset base_offset;
-    uint32_t begin = 0;  // in the segment's file
+    uint32_t begin = 0;  // position in the segment file
     uint32_t end = 0;
   };
   runtime::task<log_result<>> split(SegmentPtr segment);
@@ -98,15 +101,15 @@ class LogLoader {
   LogState& log_;
   LoadReport& report_;
   const Held& held_;
-  std::vector<std::string> other_files_;                    // names that are none of a segment's
-  std::vector<SegmentFileName> files_;                      // live ones, by base offset
-  std::optional<std::vector<SegmentFacts>> manifest_;       // null: there is none to be trusted
-  std::optional<std::vector<SegmentFacts>> void_manifest_;  // no seal says that it is of the last run
-  Offset recorded_end_{0};                                  // in `moldau.end`
-  Offset written_end_{0};                                   // up to which the last run is known to have written
-  std::optional<Offset> recover_from_;                      // because something that the records imply is damaged
-  Offset found_end_ = no_offset;                            // after a clean shutdown, once it has been read
-  bool has_epochs_ = false;                                 // the history could be read
+  std::vector<std::string> other_files_;                    // names of non-segment files
+  std::vector<SegmentFileName> files_;                      // live files, sorted by base offset
+  std::optional<std::vector<SegmentFacts>> manifest_;       // null if there is no trusted manifest
+  std::optional<std::vector<SegmentFacts>> void_manifest_;  // no seal ties it to the previous run
+  Offset recorded_end_{0};                                  // from `moldau.end`
+  Offset written_end_{0};                                   // the previous run wrote at least up to here
+  std::optional<Offset> recover_from_;                      // set if data derived from the records is corrupt
+  Offset found_end_ = no_offset;                            // cached log end offset after a clean shutdown
+  bool has_epochs_ = false;                                 // the leader epoch checkpoint was readable
   bool is_manifest_stale_ = false;
   bool is_manifest_damaged_ = false;
 };

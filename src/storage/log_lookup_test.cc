@@ -1,4 +1,4 @@
-// Lookups by offset and by time find the right batch, whether or not the sparse indexes have an entry for it.
+// Offset and timestamp lookups find the correct batch whether or not the sparse indexes have an entry for it.
 #include <gtest/gtest.h>
 
 #include "storage/log_for_test.h"
@@ -14,7 +14,7 @@ struct SparseIndexWorld : LogWorld {
     config.index_interval_bytes = 200;
     open();
   }
-  // Twenty batches of one record, a millisecond apart.
+  // Appends twenty single-record batches, one millisecond apart.
   void fill(int64_t from_ms) {
     for (int i = 0; i < 20; ++i) ASSERT_TRUE(append(*this, batch_of(1, from_ms + i)));
     log->update_high_watermark(log->log_end_offset());
@@ -25,7 +25,7 @@ struct SparseIndexWorld : LogWorld {
   }
 };
 
-TEST(LogLookup, a_read_begins_with_the_batch_of_its_offset) {
+TEST(LogLookup, read_starts_at_batch_containing_offset) {
   SparseIndexWorld world;
   world.fill(world.start_ms);
   for (int i = 19; i >= 0; --i) {
@@ -35,20 +35,20 @@ TEST(LogLookup, a_read_begins_with_the_batch_of_its_offset) {
   }
 }
 
-TEST(LogLookup, a_time_gives_the_first_record_that_is_not_older) {
+TEST(LogLookup, timestamp_lookup_returns_first_record_at_or_after_timestamp) {
   SparseIndexWorld world;
   world.fill(world.start_ms);
   for (int i = 0; i < 20; ++i) EXPECT_EQ(world.first_at(world.start_ms + i), Offset(i));
   EXPECT_EQ(world.first_at(world.start_ms + 20), no_offset);
 }
 
-// An entry of a truncated record would say that all before its offset are older.
-TEST(LogLookup, the_times_of_truncated_records_hide_none_of_their_successors) {
+// A stale time index entry would claim that no record before its offset has a later timestamp.
+TEST(LogLookup, truncation_removes_time_index_entries) {
   SparseIndexWorld world;
   world.fill(world.start_ms);
   ASSERT_TRUE(now(world.log->truncate_to(Offset(2))));
   world.fill(world.start_ms + 100);
-  // A lookup would rebuild a wrong index, but Apache Kafka believes the file.
+  // Our lookups tolerate a wrong index, but Apache Kafka trusts the file, so check it directly.
   ASSERT_TRUE(now(world.log->flush()));
   const Bytes& index = world.environment.disk.bytes_of(file_path("/data/t-0", Offset(0), FileKind::time_index));
   EXPECT_GE(load_be<int64_t>(index.data()), world.start_ms + 100);

@@ -1,5 +1,5 @@
-// What a log knows of its producers after it was opened or truncated: all that it knew before, though their records
-// went away below the log start, were compacted, or belong to a history that is no more.
+// Producer state is restored correctly after a restart or truncation, even if the producers' records were deleted,
+// compacted or truncated.
 #include <gtest/gtest.h>
 
 #include "storage/compaction/cleanable_log.h"
@@ -40,8 +40,8 @@ void reopen_after(LogWorld& world, bool was_only_killed, Offset recovery_point, 
   world.log->update_high_watermark(world.log->log_end_offset());
 }
 
-// The batch that the log start lies in, and those before it in the first segment.
-TEST(LogProducers, a_transaction_that_began_below_the_log_start_is_open_after_a_crash) {
+// Recovery must replay the batch that contains the log start offset, and earlier batches in the first segment.
+TEST(LogProducers, transaction_started_below_log_start_offset_stays_open_after_crash) {
   for (const bool was_only_killed : {true, false}) {
     LogWorld world;
     world.open();
@@ -51,14 +51,14 @@ TEST(LogProducers, a_transaction_that_began_below_the_log_start_is_open_after_a_
     ASSERT_TRUE(now(world.log->delete_records_before(Offset(1))));
     ASSERT_EQ(world.log->last_stable_offset(), Offset(1));
     reopen_after(world, was_only_killed, Offset(0), Offset(1));
-    EXPECT_EQ(world.log->last_stable_offset(), Offset(1)) << "records of an open transaction may be read";
+    EXPECT_EQ(world.log->last_stable_offset(), Offset(1)) << "records of an open transaction are visible";
     const auto repeat = append(world, batch_of_producer(3, 0, true));
     ASSERT_TRUE(repeat) << repeat.error().message;
     EXPECT_TRUE(repeat->is_duplicate);
   }
 }
 
-TEST(LogProducers, a_producer_whose_records_were_all_deleted_is_known_after_a_stop) {
+TEST(LogProducers, producer_with_all_records_deleted_survives_restart) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of_producer(1, 0)));
@@ -72,8 +72,8 @@ TEST(LogProducers, a_producer_whose_records_were_all_deleted_is_known_after_a_st
   EXPECT_TRUE(repeat->is_duplicate);
 }
 
-// Whoever copies old records keeps their timestamps, and is as alive as anybody.
-TEST(LogProducers, a_repeat_is_recognized_however_old_its_records_are) {
+// A producer that mirrors old records preserves their timestamps, but is still active.
+TEST(LogProducers, detects_duplicate_regardless_of_record_age) {
   LogWorld world;
   world.environment.advance_ms(2 * world.producers.producer_id_expiration_ms);
   world.open();
@@ -84,32 +84,33 @@ TEST(LogProducers, a_repeat_is_recognized_however_old_its_records_are) {
   };
   ASSERT_TRUE(append(world, batch_of_producer(1, 0)));
   world.log->expire_producers();
-  expect_repeat("after the search for silent producers");
+  expect_repeat("after producer expiration");
   reopen_after(world, true, Offset(0), Offset(0));
-  expect_repeat("after a kill");
+  expect_repeat("after a process crash");
   ASSERT_TRUE(now(world.log->roll()));
   reopen_after(world, true, Offset(0), Offset(0));
-  expect_repeat("after a kill, from a segment before the last");
+  expect_repeat("after a process crash, from a closed segment");
   reopen_after(world, false, Offset(0), Offset(0));
-  expect_repeat("after a power cut");
+  expect_repeat("after a power loss");
   ASSERT_TRUE(now(world.log->flush()));
   ASSERT_TRUE(now(world.log->close()));
   world.reopen(true, Offset(1), Offset(0), Offset(1));
-  expect_repeat("after a clean stop");
+  expect_repeat("after a clean shutdown");
   ASSERT_TRUE(append(world, batch_of(1)));
   ASSERT_TRUE(now(world.log->truncate_to(Offset(1))));
   world.log->expire_producers();
   expect_repeat("after a truncation");
   world.environment.clock_ms += world.producers.producer_id_expiration_ms;
   world.log->expire_producers();
-  EXPECT_EQ(world.log->producers().find(producer), nullptr) << "it has been silent for long";
+  EXPECT_EQ(world.log->producers().find(producer), nullptr) << "idle for longer than producer.id.expiration.ms";
   ASSERT_TRUE(now(world.log->close()));
   world.reopen(true, Offset(1), Offset(0), Offset(1));
-  EXPECT_EQ(world.log->producers().find(producer), nullptr) << "a restart does not bring it back";
+  EXPECT_EQ(world.log->producers().find(producer), nullptr) << "a restart must not restore an expired producer";
 }
 
-// The newest snapshot stands behind the end, as no kill leaves it: everything is read, from the right one on.
-TEST(LogProducers, a_snapshot_behind_the_end_does_not_hide_the_others) {
+// The latest snapshot is past the log end offset, which a process crash cannot cause. Full recovery starts from an
+// earlier one.
+TEST(LogProducers, snapshot_past_log_end_offset_falls_back_to_earlier_snapshot) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of_producer(1, 0)));
@@ -131,8 +132,8 @@ TEST(LogProducers, a_snapshot_behind_the_end_does_not_hide_the_others) {
   EXPECT_TRUE(repeat->is_duplicate);
 }
 
-// A marker of the second version fences the epoch before it; when it is taken back, so is the epoch.
-TEST(LogProducers, an_epoch_goes_with_the_marker_that_made_it) {
+// A transaction version 2 marker bumps the producer epoch (KIP-890). Truncating the marker must undo the bump.
+TEST(LogProducers, truncating_marker_reverts_epoch_bump) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of(1)));
@@ -146,13 +147,13 @@ TEST(LogProducers, an_epoch_goes_with_the_marker_that_made_it) {
   EXPECT_EQ(again->first_offset, Offset(1));
 }
 
-TEST(LogProducers, a_producer_that_began_anew_in_its_epoch_is_known_by_what_it_did_since) {
+TEST(LogProducers, sequence_reset_within_epoch_discards_earlier_batches) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of_producer(2, 0)));
   ASSERT_TRUE(append(world, batch_of_producer(2, 2)));
   ASSERT_TRUE(now(world.log->roll()));
-  // As if it was forgotten in between, which expiry does.
+  // Let the producer expire.
   world.crash();
   LogOptions options = world.options();
   world.environment.clock_ms += 1000;
@@ -165,17 +166,18 @@ TEST(LogProducers, a_producer_that_began_anew_in_its_epoch_is_known_by_what_it_d
   reopen_after(world, false, Offset(4), Offset(0));
   const auto next = append(world, batch_of_producer(2, 2));
   ASSERT_TRUE(next) << next.error().message;
-  EXPECT_FALSE(next->is_duplicate) << "taken for a repeat of an older batch, and lost";
+  EXPECT_FALSE(next->is_duplicate) << "mistaken for a duplicate of an older batch and dropped";
 }
 
-// The snapshot says that the transaction is open; its records were deleted and its marker compacted before the crash.
-TEST(LogProducers, a_transaction_whose_marker_was_compacted_holds_no_reader_back) {
+// The snapshot shows an open transaction, but its records were deleted and its marker was compacted away before the
+// crash.
+TEST(LogProducers, transaction_with_compacted_marker_does_not_block_last_stable_offset) {
   LogWorld world;
   world.config.is_compacted = true;
   world.config.delete_retention_ms = 0;
   world.open();
   ASSERT_TRUE(append(world, batch_of_producer(2, 0, true)));
-  ASSERT_TRUE(now(world.log->roll()));  // with a snapshot
+  ASSERT_TRUE(now(world.log->roll()));  // writes a snapshot
   end_transaction(world, false, 2);
   ASSERT_TRUE(append(world, batch_of_producer(1, 0, false, 1)));
   ASSERT_TRUE(now(world.log->roll()));
@@ -192,12 +194,12 @@ TEST(LogProducers, a_transaction_whose_marker_was_compacted_holds_no_reader_back
   world.crash();
   std::erase_if(world.environment.disk.files, [](const auto& file) { return file.first.ends_with("4.snapshot"); });
   reopen_after(world, false, Offset(2), Offset(2));
-  EXPECT_EQ(world.log->last_stable_offset(), Offset(5)) << "a transaction that has ended is waited for";
+  EXPECT_EQ(world.log->last_stable_offset(), Offset(5)) << "a completed transaction blocks the last stable offset";
 }
 
-// No record reaches to the end then, nor to the log start: nothing is missing, and nothing was flushed that a start
-// could miss.
-TEST(LogProducers, a_truncation_into_a_batch_is_no_damage) {
+// Afterwards, no record reaches the log end offset or the log start offset. Startup must not mistake this for lost
+// flushed data.
+TEST(LogProducers, mid_batch_truncation_is_not_corruption) {
   for (const bool is_clean : {true, false}) {
     LogWorld world;
     world.open();
@@ -218,7 +220,7 @@ TEST(LogProducers, a_truncation_into_a_batch_is_no_damage) {
   }
 }
 
-TEST(LogProducers, aborted_records_do_not_come_from_the_tail_cache) {
+TEST(LogProducers, tail_cache_does_not_serve_aborted_records) {
   for (const bool commits : {true, false}) {
     TailCache cache;
     LogWorld world;

@@ -1,5 +1,5 @@
-// Reading: from an offset to a range of a file. Nothing is copied, and only headers are parsed. Bytes that are read for
-// the first time since the log was opened are checked first (log_damage.cc).
+// The read path maps an offset to a file range. Nothing is copied, and only batch headers are parsed. Bytes are
+// verified the first time they are read after the log is opened (log_damage.cc).
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -39,19 +39,20 @@ task<log_result<ReadInfo>> Log::read(Offset from, uint32_t max_bytes, bool min_o
   while (true) {
     if (is_offline()) co_return fail(state_.options.health->offline_error());
     if (from < state_.log_start)
-      co_return fail(Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is below the log start of {}-{}, {}",
-                                                                       from, topic(), partition(), state_.log_start)));
+      co_return fail(
+          Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is below the log start offset of {}-{} ({})",
+                                                            from, topic(), partition(), state_.log_start)));
     if (from > end_.offset)
-      co_return fail(Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is beyond the log end of {}-{}, {}",
-                                                                       from, topic(), partition(), end_.offset)));
+      co_return fail(
+          Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is beyond the log end offset of {}-{} ({})",
+                                                            from, topic(), partition(), end_.offset)));
     const uint64_t swaps = swaps_;
     auto read = co_await read_once(request);
-    // Compaction may have put another segment, which may hold what several held, in the place of one that was looked
-    // at.
+    // Compaction may have replaced a segment that we read, possibly merging several, so retry.
     if (swaps_ != swaps) continue;
     if (!read) co_return fail(std::move(read.error()));
     if (*read) co_return std::move(**read);
-    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();  // to the task that changes the files
+    if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();  // let the file change finish
   }
 }
 
@@ -60,7 +61,8 @@ std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation
   const Offset limit = reader_limit(isolation).offset;
   if (from >= limit) return Bytes();
   if (tail_ == TailCache::Handle::none || has_damage_) return std::nullopt;
-  // The tail lies in the active segment, and so do the markers of its transactions.
+  // The tail is in the active segment, and so are the markers of its transactions. The cache cannot list aborted
+  // transactions, so use the file if there may be any.
   if (isolation == ReadIsolation::committed && active().transactions().may_have_entries() &&
       !MOLDAU_MUTANT("tail-shows-aborted-records"))
     return std::nullopt;
@@ -68,7 +70,7 @@ std::optional<Bytes> Log::read_tail(Offset from, size_t max_bytes, ReadIsolation
   return records.empty() ? std::nullopt : std::optional(std::move(records));
 }
 
-// How far a reader may see; the place of it may not be known yet.
+// Returns the upper bound for reads at this isolation level. Its file position may be unresolved.
 Log::Place& Log::reader_limit(ReadIsolation isolation) {
   if (isolation == ReadIsolation::log_end) return end_;
   const bool is_held_back =
@@ -76,7 +78,7 @@ Log::Place& Log::reader_limit(ReadIsolation isolation) {
   return is_held_back ? unstable_place_ : high_watermark_;
 }
 
-// Null: what it looked at has changed meanwhile.
+// Returns null if a segment changed concurrently and the read must be retried.
 task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& request) {
   ReadInfo info;
   info.log_start_offset = state_.log_start;
@@ -109,21 +111,22 @@ task<log_result<std::optional<ReadInfo>>> Log::read_once(const ReadRequest& requ
   co_return info;
 }
 
-// Retention and truncation rename files without waiting for readers, who find nothing then. The disk is not to blame.
+// Retention and truncation rename files without waiting for readers. The resulting read errors are not disk failures.
 log_result<std::optional<ReadInfo>> Log::read_failed(const SegmentPtr& segment, const ReadRequest& request,
                                                      const ReadInfo& info, Error error) const {
   if (!is_gone(segment)) return fail(noted(std::move(error)));
   if (request.from < state_.log_start)
     return fail(Error(ErrorCode::offset_out_of_range,
-                      fmt::format("offset {} of {}-{} was removed while it was read; the log start is {}", request.from,
-                                  topic(), partition(), state_.log_start)));
-  ReadInfo nothing = info;  // another file has its place: the next read finds that
+                      fmt::format("offset {} of {}-{} was deleted during the read; the log start offset is {}",
+                                  request.from, topic(), partition(), state_.log_start)));
+  ReadInfo nothing = info;  // the segment was replaced; the next read finds the new one
   nothing.file = nullptr;
   nothing.size_bytes = 0;
   return nothing;
 }
 
-// Describes the part of a segment that begins with `batch` and ends at `end` at most. False: the segment has changed.
+// Fills `info` with the range that starts at `batch` and ends no later than `end`. Returns false if the segment
+// changed.
 task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchPlace batch, uint32_t end, const ReadRequest& request,
                                       ReadInfo& info) {
   const uint32_t wanted = request.min_one_batch ? std::max(request.max_bytes, batch.size_bytes) : request.max_bytes;
@@ -144,7 +147,8 @@ task<log_result<bool>> Log::read_from(SegmentPtr segment, BatchPlace batch, uint
   MOLDAU_CO_TRY(info.file, co_await segment->log_file());
   if (request.isolation != ReadIsolation::committed) co_return true;
   MOLDAU_CO_CHECK(co_await collect_aborted(request.from, segment, info));
-  // A transaction index that has just been renamed looks like one that never existed: nothing was aborted.
+  // A transaction index that was just renamed looks nonexistent, which would expose aborted records. Retry in that
+  // case.
   co_return !is_gone(segment) || MOLDAU_MUTANT("retention-shows-aborted-records");
 }
 

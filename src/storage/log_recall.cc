@@ -1,9 +1,10 @@
-// The batches before the last one of a producer. A snapshot has the last one only (Apache Kafka's format has no room
-// for more), but a client may have five in flight when the node stops, and sends all of them again whose responses it
-// did not get. Those that are in the log must be known as duplicates: as new ones they are out of order, which ends the
-// producer.
+// Reloads a producer's earlier batch metadata from the log. Apache Kafka's snapshot format stores only the last batch,
+// but a client can have five in flight when the node stops, and it retries all that were not acknowledged. Those
+// already in the log must be detected as duplicates. Otherwise they fail with OUT_OF_ORDER_SEQUENCE_NUMBER, which is
+// fatal to the producer.
 //
-// So the log is searched for them when a producer first goes back behind the batches that are known.
+// The log is therefore searched the first time a producer sends a sequence that neither matches nor follows its cached
+// batches.
 #include <algorithm>
 #include <ranges>
 
@@ -16,10 +17,10 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-// Appends wait meanwhile. A producer sends the batches that it has in flight within moments.
+// Bounds the search, which blocks appends. In-flight batches are sent in quick succession, so they are close together.
 static constexpr uint64_t max_recalled_bytes = 64 << 20;
 
-// The producer's batches between two positions of a segment, newest last, that lie before those that `entry` has.
+// Returns the producer's batches in positions [begin, end) that precede those in `entry`, oldest first.
 static task<log_result<std::vector<ProducedBatch>>> batches_between(SegmentPtr segment, uint32_t begin, uint32_t end,
                                                                     ProducerId id, ProducerEntry entry) {
   std::vector<ProducedBatch> found;
@@ -38,7 +39,7 @@ static task<log_result<std::vector<ProducedBatch>>> batches_between(SegmentPtr s
   co_return found;
 }
 
-// False: the entry is full, or its first batch does not follow this one.
+// Returns false if the entry is full, or if `batch` does not directly precede its first batch.
 static bool prepend_batch(ProducerEntry& entry, const ProducedBatch& batch) {
   if (entry.batch_count == ProducerEntry::batches_kept) return false;
   if (sequence_plus(batch.last_sequence, 1) != entry.batches[0].first_sequence()) return false;
@@ -65,7 +66,7 @@ task<log_result<>> Log::recall_batches(const Held&, ProducerId id) {
     Offset from = std::min(known_from, limit_of(*segment));
     const auto first_known = co_await segment->find(from);
     uint32_t end = first_known && *first_known ? (*first_known)->position : segment->size_bytes();
-    // Backwards, in growing steps.
+    // Scan backward in doubling steps.
     for (int64_t records = 64; wants_more && end > 0; records *= 2) {
       from = std::max(from - records, segment->base_offset());
       uint32_t begin = 0;
@@ -83,7 +84,7 @@ task<log_result<>> Log::recall_batches(const Held&, ProducerId id) {
     if (!wants_more) break;
   }
   entry.is_recalled = true;
-  if (state_.producers.find(id) != nullptr) state_.producers.load(id, entry);  // unless it has expired meanwhile
+  if (state_.producers.find(id) != nullptr) state_.producers.load(id, entry);  // it may have expired by now
   co_return log_result<>{};
 }
 

@@ -1,4 +1,4 @@
-// A client whose node was killed sends again what it got no answer to: up to five batches, all of which must be known.
+// After a broker crash, a client retries up to five unacknowledged batches. All must be detected as duplicates.
 #include <gtest/gtest.h>
 
 #include "storage/log_for_test.h"
@@ -28,7 +28,7 @@ void expect_five_repeats_known(LogWorld& world, bool was_only_killed, Offset rec
   EXPECT_EQ(next->first_offset, Offset(20));
 }
 
-TEST(LogRecall, five_batches_before_a_snapshot_are_known_after_a_kill) {
+TEST(LogProducerReload, detects_five_duplicates_before_snapshot_after_crash) {
   for (const bool was_only_killed : {true, false}) {
     LogWorld world;
     world.config.index_interval_bytes = 1;
@@ -39,7 +39,7 @@ TEST(LogRecall, five_batches_before_a_snapshot_are_known_after_a_kill) {
   }
 }
 
-TEST(LogRecall, five_batches_that_lie_in_several_segments_are_known_after_a_kill) {
+TEST(LogProducerReload, detects_five_duplicates_across_segments_after_crash) {
   for (const bool was_only_killed : {true, false}) {
     LogWorld world;
     world.open();
@@ -51,7 +51,7 @@ TEST(LogRecall, five_batches_that_lie_in_several_segments_are_known_after_a_kill
   }
 }
 
-TEST(LogRecall, five_batches_are_known_after_a_clean_shutdown_however_much_follows_them) {
+TEST(LogProducerReload, detects_five_duplicates_far_from_log_end_after_clean_shutdown) {
   LogWorld world;
   world.open();
   for (int32_t i = 0; i < 10; ++i) ASSERT_TRUE(append(world, batch_with(2 * i)));
@@ -60,10 +60,10 @@ TEST(LogRecall, five_batches_are_known_after_a_clean_shutdown_however_much_follo
   world.log.reset();
   world.reopen(true, Offset(0));
   for (int32_t i = 5; i < 10; ++i) EXPECT_EQ(append(world, batch_with(2 * i)).value().first_offset, Offset(2 * i));
-  EXPECT_FALSE(append(world, batch_with(8))) << "the sixth one is out of order, as before the shutdown";
+  EXPECT_FALSE(append(world, batch_with(8))) << "the sixth most recent batch is out of order, as before the shutdown";
 }
 
-TEST(LogRecall, batches_of_an_earlier_epoch_are_not_known_again) {
+TEST(LogProducerReload, does_not_reload_batches_of_earlier_epoch) {
   LogWorld world;
   world.open();
   for (int32_t i = 0; i < 3; ++i) ASSERT_TRUE(append(world, batch_with(2 * i)));

@@ -1,5 +1,5 @@
-// Recovery: what was written after the recovery point may be on the disk in part, so it is read whole, checked, and its
-// indexes are built again. A torn tail is cut; what lies below the recovery point was flushed, and is never cut.
+// Log recovery. Data after the recovery point may have reached the disk only partially, so it is read in full, verified
+// and reindexed. A torn tail is truncated. Data below the recovery point was flushed and is never discarded.
 #include <algorithm>
 
 #include "base/log.h"
@@ -15,7 +15,7 @@ using runtime::FilePtr;
 using runtime::task;
 
 task<log_result<>> LogLoader::recover_unflushed() {
-  // A segment that had to be split changes what there is to recover.
+  // Splitting a segment changes the set of segments to recover, so start over after each split.
   while (true) {
     report_.segments_recovered = 0;
     MOLDAU_CO_TRY(const SegmentPtr overflown, co_await recover_until_overflow());
@@ -25,12 +25,12 @@ task<log_result<>> LogLoader::recover_unflushed() {
 }
 
 task<log_result<SegmentPtr>> LogLoader::recover_until_overflow() {
-  // The segment that ends where the recovery point is may have been rolled just before the stop: its records were
-  // flushed and the last entries of its indexes not, so it is read again as well.
+  // The segment that ends at the recovery point may have been rolled just before the crash, with its records flushed
+  // but not its last index entries. Recover it too.
   const Offset point = std::max(log_.options.recovery_point - 1, Offset(0));
   const std::vector<SegmentPtr> unflushed = segments_between(log_.segments, point, Offset(INT64_MAX));
   if (unflushed.empty()) co_return SegmentPtr();
-  // What the producers did before these segments.
+  // Restore the producer state up to the first unflushed segment.
   MOLDAU_CO_CHECK(co_await rebuild_producers(unflushed.front()->base_offset()));
   for (const SegmentPtr& segment : unflushed) {
     ++report_.segments_recovered;
@@ -57,7 +57,7 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
     const ScanStep step = scanner.next();
     if (step == ScanStep::need_bytes) {
       MOLDAU_CO_CHECK(co_await scanner.fill());
-      // A long recovery leaves room for what else the shard has to do.
+      // Yield so that a long recovery does not starve other work on the shard.
       if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
       continue;
     }
@@ -69,7 +69,7 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
     }
     if (step != ScanStep::batch) break;
     const protocol::RecordBatchHeader& batch = scanner.header();
-    // A compressed message of magic 0 or 1 names only its last offset, as if there were a gap before it.
+    // A compressed magic 0 or 1 message carries only its last offset, which looks like a gap.
     if (is_dense && batch.magic < 2 && batch.codec() != protocol::Codec::none &&
         protocol::is_crc_right_in_any_magic(scanner.bytes()))
       is_dense = segment->layout().is_dense = false;
@@ -77,15 +77,17 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
         batch.last_offset_delta >= 0 && (is_dense ? batch.base_offset == next : batch.base_offset >= next);
     if (is_in_order && segment->is_overflown_by(batch.last_offset())) co_return Recovered::overflown;
     if (!is_in_order || !segment->can_hold(batch.last_offset())) {
-      why = fmt::format("offsets {} to {} where {} is next", batch.base_offset, batch.last_offset(), next);
+      why = fmt::format("batch has offsets {} to {}, expected next offset {}", batch.base_offset, batch.last_offset(),
+                        next);
       break;
     }
     if (!protocol::is_crc_right_in_any_magic(scanner.bytes()) && !MOLDAU_MUTANT("crc-unchecked-in-recovery")) {
-      why = fmt::format("the checksum of the batch at offset {} is wrong", batch.base_offset);
-      // What a killed process was writing ends where the file ends.
+      why = fmt::format("CRC mismatch in the batch at offset {}", batch.base_offset);
+      // After a process crash, only the last batch in the file can be torn.
       const bool may_be_torn = !log_.options.was_only_killed || scanner.next_position() == size_bytes;
       if (batch.last_offset() >= flushed_below && may_be_torn) break;
-      damaged(fmt::format("{} in {}; it was written whole once, so it stays", why, segment->path(FileKind::log)),
+      damaged(fmt::format("{} in {}; keeping the corrupt batch because it is not a torn write", why,
+                          segment->path(FileKind::log)),
               {.from = next});
     } else if (batch.has_producer_id() && batch.base_offset >= producers_known_below) {
       MOLDAU_CO_CHECK(co_await feed_recovered(segment, batch, scanner.bytes()));
@@ -104,22 +106,22 @@ task<log_result<LogLoader::Recovered>> LogLoader::recover(SegmentPtr segment, Se
   MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));
 
   if (next < flushed_below) {
-    damaged(fmt::format("{} of {} bytes of {} from offset {} on cannot be read ({}), though everything below offset {} "
-                        "was flushed; they are set aside",
+    damaged(fmt::format("{} of {} bytes of {} starting at offset {} cannot be read ({}), although the log was flushed "
+                        "up to offset {}; they are set aside",
                         size_bytes - valid_bytes, size_bytes, segment->path(FileKind::log), next, why, flushed_below),
             {.is_incomplete = true});
     MOLDAU_CO_CHECK(co_await set_aside(segment, valid_bytes));
     MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), true));
   } else {
-    log_warning("{}: cutting {} bytes behind offset {}, which were never flushed: {}", segment->path(FileKind::log),
+    log_warning("{}: truncating {} unflushed bytes at offset {}: {}", segment->path(FileKind::log),
                 size_bytes - valid_bytes, next, why);
-    // First: a power cut in between would leave these segments behind one that looks whole.
+    // Drop later segments first. Otherwise a power loss could leave them after a truncated segment that looks intact.
     MOLDAU_CO_CHECK(co_await drop_segments_after(segment->base_offset(), false));
   }
   report_.bytes_cut += size_bytes - valid_bytes;
   MOLDAU_CO_CHECK(co_await segment->truncate_file(valid_bytes));
-  // With the next power cut the tail could come back, and the segments that were begun behind it since would be cut
-  // with it.
+  // Without a sync, the torn tail could reappear after the next power loss, and recovery would then drop all segments
+  // rolled since.
   if (!MOLDAU_MUTANT("torn-tail-cut-unsynced")) MOLDAU_CO_CHECK(co_await file->sync());
   co_return Recovered::cut;
 }
@@ -139,7 +141,8 @@ task<log_result<>> LogLoader::feed_recovered(SegmentPtr segment, const protocol:
 
 void LogLoader::note_epoch(const protocol::RecordBatchHeader& batch) {
   const auto latest = log_.epochs.latest();
-  // Moldau writes an epoch to the history before its first batch, whose own field no checksum covers.
+  // Moldau checkpoints each leader epoch before writing its first batch. Prefer the checkpoint, because the batch CRC
+  // does not cover the leader epoch field.
   if (log_.options.seal && has_epochs_) return;
   if (batch.leader_epoch > log_.options.leader_epoch) return;
   if (batch.leader_epoch <= no_leader_epoch || (latest && batch.leader_epoch <= latest->epoch)) return;
@@ -147,7 +150,7 @@ void LogLoader::note_epoch(const protocol::RecordBatchHeader& batch) {
   log_.epochs_changed = true;
 }
 
-// Copies the unreadable rest of a segment to a file beside it, which neither Moldau nor Kafka looks at.
+// Copies the unreadable remainder of a segment to a `.damaged` file, which both Moldau and Kafka ignore.
 task<log_result<>> LogLoader::set_aside(SegmentPtr segment, uint32_t from_position) {
   MOLDAU_CO_TRY(FilePtr from, co_await segment->log_file());
   const std::string path = fmt::format("{}.{}.damaged", segment->path(FileKind::log), from_position);
@@ -168,10 +171,11 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
   for (auto at = log_.segments.upper_bound(base_offset); at != log_.segments.end(); ++at) dropped.push_back(at->second);
   for (const SegmentPtr& segment : dropped) {
     if (keep_copies && segment->size_bytes() > 0) {
-      damaged(fmt::format("{} lies behind unreadable records; it is set aside", segment->path(FileKind::log)));
+      damaged(fmt::format("{} follows unreadable records; it is set aside", segment->path(FileKind::log)));
       MOLDAU_CO_CHECK(co_await set_aside(segment, 0));
     } else if (segment->size_bytes() > 0) {
-      log_warning("{}: {} bytes behind a torn segment are cut", segment->path(FileKind::log), segment->size_bytes());
+      log_warning("{}: deleting {} bytes that follow a torn segment", segment->path(FileKind::log),
+                  segment->size_bytes());
     }
     report_.bytes_cut += segment->size_bytes();
     ++report_.segments_cut;
@@ -179,7 +183,7 @@ task<log_result<>> LogLoader::drop_segments_after(Offset base_offset, bool keep_
   co_return co_await drop(dropped);
 }
 
-// What is dropped must not come back with a power cut, behind or beside what is written from now on.
+// The deletion must be durable. Otherwise a power loss could restore segments that follow or overlap new records.
 task<log_result<>> LogLoader::drop(const std::vector<SegmentPtr>& segments) {
   if (segments.empty()) co_return log_result<>{};
   MOLDAU_CO_CHECK(co_await log_.remove_manifest(held_));

@@ -29,14 +29,14 @@ bool is_abort_marker(ByteView batch, const RecordBatchHeader& header) {
          protocol::control_record_type(*(*record)->key) == protocol::ControlRecordType::abort;
 }
 
-// The offsets to be taken from the other replica.
+// The offset range to fetch from the other replica.
 struct Wanted {
   Offset begin;
   Offset end;
-  bool may_have_gaps = false;  // where compaction has removed records
+  bool may_have_gaps = false;  // gaps left by compaction
 };
 
-// Writes the segment that is to replace others.
+// Writes the replacement segment.
 class Rewriting {
  public:
   Rewriting(Log& log, const RepairTerms& terms, Segment& output)
@@ -44,7 +44,7 @@ class Rewriting {
 
   [[nodiscard]] uint64_t bytes_copied() const { return bytes_copied_; }
 
-  // Copies whole batches of a segment, whose checksums are checked once more.
+  // Copies complete batches from a local segment, verifying their CRCs again.
   task<log_result<>> copy_sound(SegmentPtr from, uint32_t begin, uint32_t end) {
     if (begin == end) co_return log_result<>{};
     MOLDAU_CO_TRY(FilePtr file, co_await from->log_file());
@@ -65,7 +65,7 @@ class Rewriting {
     }
   }
 
-  // False: the other replica lacks some of the offsets, because it was compacted, or the work is to stop.
+  // Returns false if the other replica has compacted some of the offsets away, or if the repair was stopped.
   task<log_result<bool>> copy_from_replica(Wanted wanted) {
     for (Offset next = wanted.begin; next < wanted.end;) {
       if (terms_.should_stop && terms_.should_stop()) co_return false;
@@ -88,13 +88,14 @@ class Rewriting {
         next = wanted.end;
       }
       if (next == before)
-        co_return fail(Error(ErrorCode::offset_not_available, fmt::format("it does not give offset {} yet", next)));
+        co_return fail(Error(ErrorCode::offset_not_available,
+                             fmt::format("offset {} is not yet available on the source replica", next)));
       MOLDAU_CO_CHECK(co_await write());
     }
     co_return true;
   }
 
-  // Notes the aborted transactions that the replaced segments knew, and those whose markers were copied.
+  // Builds the transaction index from those of the replaced segments and from the fetched abort markers.
   task<log_result<>> finish(const std::vector<SegmentPtr>& replaced) {
     std::vector<AbortedTransaction> aborted;
     for (const SegmentPtr& segment : replaced) {
@@ -112,24 +113,25 @@ class Rewriting {
  private:
   static log_result<Offset> first_offset_of(ByteView batch) {
     if (!protocol::is_crc_right_in_any_magic(batch) && !MOLDAU_MUTANT("repaired-with-unchecked-batches"))
-      return fail(corrupt_repair("it gave a batch with a wrong checksum"));
+      return fail(corrupt_repair("the source replica returned a batch with a CRC mismatch"));
     const auto first = protocol::first_offset_in_any_magic(batch);
     if (!first) return fail(corrupt_repair(first.error().what));
     return *first;
   }
 
-  // Returns the offset behind the batch.
+  // Returns the offset after the batch.
   log_result<Offset> take_copied(ByteView batch, Offset first, Offset end, const std::vector<AbortedRange>& aborted) {
     const RecordBatchHeader header = protocol::read_header_of_any_magic(batch);
     if (first < next_ || header.last_offset() >= end)
-      return fail(corrupt_repair(fmt::format("its batch of offsets {} to {} overlaps sound batches of this replica",
-                                             first, header.last_offset())));
+      return fail(
+          corrupt_repair(fmt::format("the fetched batch with offsets {} to {} overlaps intact batches of this replica",
+                                     first, header.last_offset())));
     if (is_abort_marker(batch, header)) {
       std::optional<Offset> began;
       for (const AbortedRange& range : aborted)
         if (range.producer_id == header.producer_id && range.first_offset < header.base_offset)
           began = std::max(began.value_or(range.first_offset), range.first_offset);
-      // The last stable offset only tells a reader where it may stop to look for more; a lower one costs time.
+      // The last stable offset only lets an index scan stop early. Too low a value is slower but still correct.
       if (began) copied_aborted_.push_back({header.producer_id, *began, header.base_offset, *began});
     }
     MOLDAU_CHECK(take(batch, header));
@@ -139,9 +141,9 @@ class Rewriting {
 
   log_result<> take(ByteView batch, const RecordBatchHeader& header) {
     if (header.last_offset() < next_ || header.leader_epoch < epoch_)
-      return fail(
-          corrupt_repair(fmt::format("the batch up to offset {} of leader epoch {} cannot follow offset {} of epoch {}",
-                                     header.last_offset(), header.leader_epoch, next_ - 1, epoch_)));
+      return fail(corrupt_repair(
+          fmt::format("the batch with last offset {} and leader epoch {} cannot follow offset {} with leader epoch {}",
+                      header.last_offset(), header.leader_epoch, next_ - 1, epoch_)));
     if (!output_.can_hold(header.last_offset()) ||
         uint64_t{output_.size_bytes()} + bytes_.size() + batch.size() > INT32_MAX)
       return fail(Error(ErrorCode::record_list_too_large,
@@ -168,7 +170,7 @@ class Rewriting {
   Segment& output_;
   Bytes bytes_;  // not written yet
   std::vector<RecordBatchHeader> headers_;
-  Offset next_;  // behind the last batch taken
+  Offset next_;  // the offset after the last batch added
   LeaderEpoch epoch_ = no_leader_epoch;
   std::vector<AbortedTransaction> copied_aborted_;
   uint64_t bytes_copied_ = 0;
@@ -196,7 +198,7 @@ class Repair {
   }
 
  private:
-  // Puts one segment in the place of others, unless the log has changed or the work is to stop.
+  // Replaces the segments with a single new one, unless the log has changed or the repair was stopped.
   task<log_result<>> replace(std::vector<SegmentPtr> replaced, Offset end) {
     MOLDAU_CO_TRY(SegmentPtr output, co_await log_.make_cleaned_segment(replaced.front()->base_offset()));
     Rewriting rewriting(log_, terms_, *output);
@@ -226,7 +228,7 @@ class Repair {
       sound_from = range.end;
       const Offset begin = std::max(range.first_offset, log_.log_start_offset());
       MOLDAU_CO_TRY(const bool is_whole, co_await rewriting.copy_from_replica({begin, range.end_offset}));
-      // The log was compacted once, though it is not any more.
+      // The log used to be compacted, so fall back to replacing all closed segments.
       if (!is_whole) outcome_.was_replaced = !terms_.should_stop || !terms_.should_stop();
       if (!is_whole) co_return false;
     }

@@ -1,14 +1,14 @@
-// Repair of a damaged log with the records of another replica.
+// Repairs a corrupt log with records from another replica.
 //
-// A segment with damage is written again beside the old one: its sound batches as they are, and the damaged ones as the
-// other replica has them. Then it takes the place of the old segment, as an output of compaction does. So no sound byte
-// is overwritten, and a crash leaves the old segment or the new one.
+// A corrupt segment is rewritten to a new file: intact batches are copied locally, and corrupt ones are fetched from
+// the other replica. The new segment is then swapped in like compaction output. No intact byte is overwritten, and a
+// crash leaves either the old segment or the new one.
 //
-// Compaction makes replicas differ. If one has dropped a tombstone and the other an old value, a mixture of their
-// records could bring a deleted key back. So everything below the active segment of a compacted log comes from the
-// other replica, in one segment.
+// Replicas are compacted independently. If one has dropped a tombstone while the other still has the old value, mixing
+// their records could resurrect a deleted key. For a compacted log, everything below the active segment is therefore
+// fetched from the other replica into a single segment.
 //
-// Runs on the log's shard. No compaction of the same log may run meanwhile. docs/internals/scrubbing.md.
+// Runs on the log's shard. The log must not be compacted concurrently. See docs/internals/scrubbing.md.
 #pragma once
 
 #include <functional>
@@ -17,11 +17,11 @@
 
 namespace moldau::storage {
 
-// What another replica gives from an offset on.
+// Records fetched from another replica, starting at a given offset.
 struct ReplicaRecords {
-  Bytes batches;                      // the first one holds the offset or follows it; the last one may be cut off
-  std::vector<AbortedRange> aborted;  // the aborted transactions among them
-  Offset end;                         // it gives nothing from here on, because that may not be committed yet
+  Bytes batches;                      // the first contains or follows the offset; the last may be partial
+  std::vector<AbortedRange> aborted;  // aborted transactions in `batches`
+  Offset end;                         // exclusive fetch limit; later records may be uncommitted
 };
 
 struct RepairTerms {
@@ -32,11 +32,11 @@ struct RepairTerms {
 struct RepairOutcome {
   std::vector<QuarantinedRange> repaired;
   uint64_t bytes_copied = 0;  // from the other replica
-  bool was_replaced = false;  // everything below the active segment, as it is done for compacted logs
+  bool was_replaced = false;  // all closed segments were replaced, as for compacted logs
 };
 
-// Repairs what Log::quarantined() names. What is not there afterwards was not repaired, because the log changed
-// meanwhile or the work was stopped. After an error the log is as it was, or partly repaired.
+// Repairs the ranges in Log::quarantined(). A range is missing from the result if the log changed concurrently or the
+// repair was stopped. After an error, the log is either unchanged or partially repaired.
 runtime::task<log_result<RepairOutcome>> repair_log(Log& log, const RepairTerms& terms);
 
 }  // namespace moldau::storage

@@ -1,4 +1,4 @@
-// Repair: whatever was damaged is there again as another replica has it, and nothing else has changed.
+// Repair restores corrupt batches from another replica and changes nothing else.
 #include "storage/log_repair.h"
 
 #include <gtest/gtest.h>
@@ -23,7 +23,7 @@ struct QuietLog {
   LogLevel level = log_level();
 };
 
-// What another replica holds, and lets others read up to `end`.
+// A fake replica that serves its batches up to `end`.
 struct OtherReplica {
   std::map<Offset, Bytes> batches;  // by base offset
   std::vector<AbortedRange> aborted;
@@ -56,7 +56,7 @@ std::map<Offset, Bytes> batches_of(Log& log) {
   return found;
 }
 
-// Three segments and a replica that has the same.
+// A log with three segments, and an identical second replica.
 struct DamagedLog {
   const QuietLog quiet;
   LogWorld world;
@@ -84,7 +84,7 @@ struct DamagedLog {
     for (; byte >= position + at->second.size(); ++at) position += at->second.size();
     return byte >= position + 12 && byte < position + 16;
   }
-  // Stops, lets `harm` change the files, and starts again. Then it examines every segment.
+  // Shuts down, lets `inject` modify the files, restarts, and verifies every segment.
   template <class Harm>
   void damage(Harm harm) {
     const Offset end = world.log->log_end_offset();
@@ -104,7 +104,7 @@ struct DamagedLog {
   }
 };
 
-TEST(LogRepair, brings_every_damaged_batch_back_and_changes_no_other) {
+TEST(LogRepair, restores_all_corrupt_batches_and_changes_no_others) {
   for (uint64_t seed = 0; seed < rounds_for_test(300) && !testing::Test::HasFailure(); ++seed) {
     std::mt19937_64 random(seed);
     DamagedLog damaged(seed);
@@ -132,7 +132,7 @@ TEST(LogRepair, brings_every_damaged_batch_back_and_changes_no_other) {
     ASSERT_EQ(now_there.size(), damaged.other.batches.size());
     for (const auto& [offset, batch] : damaged.other.batches)
       EXPECT_TRUE(equal(now_there.at(offset), batch)) << offset.value();
-    // It is on the disk, and the next process finds it sound.
+    // The repair is durable: the log is intact after a restart.
     const Offset end = damaged.world.log->log_end_offset();
     damaged.world.crash();
     damaged.world.reopen(false, end, Offset(0), end);
@@ -142,7 +142,7 @@ TEST(LogRepair, brings_every_damaged_batch_back_and_changes_no_other) {
   }
 }
 
-TEST(LogRepair, leaves_the_log_as_it_was_if_the_other_replica_cannot_help) {
+TEST(LogRepair, leaves_log_unchanged_if_source_replica_is_unusable) {
   const auto flip = [](Bytes& bytes, size_t at) { bytes[at] ^= std::byte{1}; };
   struct Case {
     const char* name;
@@ -150,10 +150,10 @@ TEST(LogRepair, leaves_the_log_as_it_was_if_the_other_replica_cannot_help) {
   };
   const Case cases[] = {
       {"not committed yet", [](OtherReplica& other, Offset at) { other.end = at; }},
-      {"damaged as well", [&](OtherReplica& other, Offset at) { flip(other.batches.at(at), 65); }},
-      {"of another leader",
+      {"also corrupt", [&](OtherReplica& other, Offset at) { flip(other.batches.at(at), 65); }},
+      {"different leader epoch",
        [](OtherReplica& other, Offset at) { protocol::patch_leader_epoch(other.batches.at(at), LeaderEpoch(7)); }},
-      {"longer than the damage",
+      {"extends past the corrupt range",
        [](OtherReplica& other, Offset at) {
          other.batches[at] = batch_of(9, 1'750'000'000'000, {.base_offset = at, .leader_epoch = LeaderEpoch(1)});
        }},
@@ -180,8 +180,8 @@ Bytes keyed(std::string_view key, std::optional<std::string_view> value) {
   return builder.finish();
 }
 
-// This replica still has an old value of `a`, and its tombstone is damaged. The other one has dropped both.
-TEST(LogRepair, does_not_bring_a_deleted_key_of_a_compacted_log_back) {
+// This replica still has an old value of `a`, and its tombstone is corrupt. The other replica has dropped both.
+TEST(LogRepair, does_not_resurrect_deleted_key_in_compacted_log) {
   for (const bool was_compacted_once : {false, true}) {
     const QuietLog quiet;
     LogWorld world;
@@ -211,7 +211,7 @@ TEST(LogRepair, does_not_bring_a_deleted_key_of_a_compacted_log_back) {
 }
 
 // This replica has dropped an old value of `a` and its tombstone; the other one still has both.
-TEST(LogRepair, takes_a_tombstone_together_with_what_it_deleted) {
+TEST(LogRepair, fetches_tombstone_together_with_deleted_value) {
   const QuietLog quiet;
   LogWorld world;
   world.config.is_compacted = true;
@@ -237,8 +237,8 @@ TEST(LogRepair, takes_a_tombstone_together_with_what_it_deleted) {
   EXPECT_EQ(batches_of(*world.log).size(), 6U);
 }
 
-// A recovery past the damage has built a transaction index without the transaction whose marker it could not read.
-TEST(LogRepair, brings_the_end_of_an_aborted_transaction_back) {
+// Recovery could not read the corrupt abort marker, so the rebuilt transaction index lacks that transaction.
+TEST(LogRepair, restores_abort_marker_and_transaction_index_entry) {
   const QuietLog quiet;
   LogWorld world;
   world.open();

@@ -1,4 +1,4 @@
-// What goes from the front of a log: the log start moves, and segments that nobody may read any more are deleted.
+// Retention and DeleteRecords: advances the log start offset and deletes old segments.
 #include <cerrno>
 
 #include "base/assert.h"
@@ -18,8 +18,8 @@ task<log_result<bool>> Log::delete_records_before(Offset offset) {
   if (is_closed_) co_return fail(closed_error());
   if (offset > high_watermark_.offset)
     co_return fail(Error(ErrorCode::offset_out_of_range,
-                         fmt::format("the log start of {}-{} cannot become {}, the high watermark is {}", topic(),
-                                     partition(), offset, high_watermark_.offset)));
+                         fmt::format("cannot advance the log start offset of {}-{} to {}: the high watermark is {}",
+                                     topic(), partition(), offset, high_watermark_.offset)));
   if (offset <= state_.log_start) co_return false;
   if (auto moved = co_await advance_log_start(held, offset); !moved) co_return fail(noted(std::move(moved.error())));
   co_return true;
@@ -27,16 +27,16 @@ task<log_result<bool>> Log::delete_records_before(Offset offset) {
 
 task<log_result<>> Log::advance_log_start(const Held& held, Offset to) {
   if (to <= state_.log_start) co_return log_result<>{};
-  MOLDAU_ASSERT_MSG(to <= high_watermark_.offset, "records that may still be taken back are not deleted");
+  MOLDAU_ASSERT_MSG(to <= high_watermark_.offset, "the log start offset must not exceed the high watermark");
   state_.log_start = to;
   if (MOLDAU_MUTANT("log-start-taken-for-flushed"))
     state_.durability.open_at(std::max(recovery_point(), to), std::max(durable_end_offset(), to), 0);
-  // The recovery point stays where it is. What lies between has still to be flushed: if a power cut leaves an older log
-  // start in the checkpoint, recovery would cut the log there.
+  // Do not advance the recovery point. The deleted records must still be flushed: if a power loss leaves an older log
+  // start offset in the checkpoint, recovery would find them torn and truncate the log there.
   if (state_.epochs.truncate_from_start(to)) state_.epochs_changed = true;
   state_.producers.forget_below(held, to);
   update_first_unstable();
-  if (observer_) observer_();  // readers see it before the files have followed
+  if (observer_) observer_();  // readers see the new offset before the files are updated
   co_return co_await state_.write_epochs_if_possible(held);
 }
 
@@ -51,9 +51,9 @@ task<log_result<>> Log::remove_deleted_files(int64_t now_ms) {
   co_return log_result<>{};
 }
 
-// Deletes the `count` oldest segments; if they are all there is, a new one begins first. What is known of their
-// producers is flushed before they go. If the disk is too full for that, it is written right after they have gone, and
-// their files go without the usual delay.
+// Deletes the `count` oldest segments, rolling first if that would leave none. A producer snapshot is flushed
+// beforehand. If the disk is too full for that, the files are removed without waiting for file.delete.delay.ms, and the
+// snapshot is written immediately afterwards.
 task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
   if (count == 0) co_return 0;
   if (count == state_.segments.size()) MOLDAU_CO_CHECK(co_await roll(held, end_.offset));
@@ -74,7 +74,7 @@ task<log_result<int>> Log::delete_prefix(const Held& held, size_t count) {
     MOLDAU_CO_CHECK(co_await remove_deleted_files(INT64_MAX));
     if (kept = co_await state_.producers.keep_producers(held, first_kept); !kept) {
       if (!kept.error().may_pass()) co_return fail(std::move(kept.error()));
-      log_warning("{}: cannot write a snapshot of the producers whose records were deleted: {}", directory(),
+      log_warning("{}: cannot write a producer snapshot after deleting segments: {}", directory(),
                   kept.error().message);
     }
     MOLDAU_CO_CHECK(co_await state_.write_epochs_if_possible(held));
@@ -107,11 +107,12 @@ task<log_result<int>> Log::delete_old_segments(const Held& held) {
   co_return deleted;
 }
 
-// Segments go in order, from the front, and none that holds something at or above the high watermark.
+// Segments are deleted oldest first, and only if they are entirely below the high watermark. This keeps the log start
+// offset from passing the high watermark.
 bool Log::may_be_deleted(SegmentMap::const_iterator at) const {
   const auto next = std::next(at);
   const bool is_active = next == state_.segments.end();
-  if (is_active && end_.offset == at->first) return false;  // without a record none can follow it
+  if (is_active && end_.offset == at->first) return false;  // an empty active segment cannot be rolled
   return high_watermark_.offset >= (is_active ? end_.offset : next->first);
 }
 
@@ -128,14 +129,15 @@ task<log_result<int>> Log::delete_below_log_start(const Held& held) {
     const auto next = std::next(at);
     if (next == state_.segments.cend() || next->first > state_.log_start) break;
   }
-  if (count > 0) log_info("{}: deleting {} segments below log start {}", directory(), count, state_.log_start);
+  if (count > 0) log_info("{}: deleting {} segments below log start offset {}", directory(), count, state_.log_start);
   co_return co_await delete_prefix(held, count);
 }
 
 task<log_result<int>> Log::delete_by_size(const Held& held) {
   auto excess = static_cast<int64_t>(size_bytes()) - config().retention_bytes;
   if (excess < 0) co_return 0;
-  // Unlike Apache Kafka, this does not count what may still be truncated: it must not displace committed records.
+  // Unlike Apache Kafka, exclude uncommitted bytes. They may still be truncated, so they must not displace committed
+  // records.
   if (const Offset committed = high_watermark_.offset;
       committed < end_.offset && !MOLDAU_MUTANT("retention-counts-uncommitted-bytes")) {
     for (const SegmentPtr& segment : segments_between(committed, end_.offset)) {
@@ -151,7 +153,7 @@ task<log_result<int>> Log::delete_by_size(const Held& held) {
     excess -= at->second->size_bytes();
   }
   if (count > 0)
-    log_info("{}: deleting {} segments beyond retention.bytes {}", directory(), count, config().retention_bytes);
+    log_info("{}: deleting {} segments to enforce retention.bytes {}", directory(), count, config().retention_bytes);
   co_return co_await delete_prefix(held, count);
 }
 

@@ -1,4 +1,4 @@
-// Retention and expiry by time: which time counts, and a clock that jumps.
+// Time-based retention and producer expiration: which timestamp applies, and the effect of clock jumps.
 #include <gtest/gtest.h>
 
 #include "storage/log_for_test.h"
@@ -22,7 +22,7 @@ struct RetentionWorld : LogWorld {
     made.clock = &clock;
     open(std::move(made));
   }
-  // A segment with one batch of this time.
+  // Adds a segment that contains one batch with this timestamp.
   void add_segment(int64_t timestamp_ms, protocol::BatchOptions batch = {}) {
     EXPECT_TRUE(append(*this, batch_of(2, timestamp_ms, batch)));
     EXPECT_TRUE(now(log->roll()));
@@ -31,14 +31,14 @@ struct RetentionWorld : LogWorld {
   int delete_old() { return *now(log->delete_old_segments()); }
 };
 
-TEST(LogRetentionClock, the_newest_record_of_a_segment_counts) {
+TEST(LogRetentionClock, uses_largest_timestamp_of_segment) {
   RetentionWorld world;
   const int64_t now_ms = world.environment.clock_ms;
   world.config.timestamp_after_max_ms = INT64_MAX;
   world.log->update_config(world.config);
-  world.add_segment(now_ms - 11 * hour_ms);   // old when it came
-  world.add_segment(now_ms + 100 * hour_ms);  // from the future
-  world.add_segment(now_ms - 11 * hour_ms);   // behind it: segments go in order
+  world.add_segment(now_ms - 11 * hour_ms);   // already expired when appended
+  world.add_segment(now_ms + 100 * hour_ms);  // future timestamp
+  world.add_segment(now_ms - 11 * hour_ms);   // expired, but segments are deleted in order
   EXPECT_EQ(world.delete_old(), 1);
   world.environment.advance_ms(109 * hour_ms);
   EXPECT_EQ(world.delete_old(), 0);
@@ -46,7 +46,7 @@ TEST(LogRetentionClock, the_newest_record_of_a_segment_counts) {
   EXPECT_EQ(world.delete_old(), 2);
 }
 
-TEST(LogRetentionClock, a_clock_that_jumps_deletes_nothing_that_is_not_old) {
+TEST(LogRetentionClock, clock_jump_does_not_delete_unexpired_segments) {
   RetentionWorld world;
   for (int i = 0; i < 4; ++i) {
     world.add_segment(world.environment.clock_ms);
@@ -55,7 +55,7 @@ TEST(LogRetentionClock, a_clock_that_jumps_deletes_nothing_that_is_not_old) {
   world.environment.jump_ms(10 * year_ms);
   EXPECT_EQ(world.delete_old(), 0);
   world.environment.advance_ms(7 * hour_ms);
-  EXPECT_EQ(world.delete_old(), 1) << "time that has passed counts all the same";
+  EXPECT_EQ(world.delete_old(), 1) << "elapsed time still counts";
   world.environment.jump_ms(-10 * year_ms);
   EXPECT_EQ(world.delete_old(), 0);
   world.environment.jump_ms(10 * year_ms);
@@ -63,7 +63,7 @@ TEST(LogRetentionClock, a_clock_that_jumps_deletes_nothing_that_is_not_old) {
   EXPECT_EQ(world.delete_old(), 3) << "confirmed";
 }
 
-TEST(LogRetentionClock, a_clock_that_jumps_forgets_no_producer) {
+TEST(LogRetentionClock, clock_jump_does_not_expire_producers) {
   RetentionWorld world;
   world.add_segment(world.environment.clock_ms,
                     {.producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = 0});
@@ -71,13 +71,13 @@ TEST(LogRetentionClock, a_clock_that_jumps_forgets_no_producer) {
   world.log->expire_producers();
   EXPECT_NE(world.log->producers().find(ProducerId(7)), nullptr);
   world.reopen_by_clock();
-  EXPECT_NE(world.log->producers().find(ProducerId(7)), nullptr) << "nor does a start";
+  EXPECT_NE(world.log->producers().find(ProducerId(7)), nullptr) << "not expired by a restart either";
   world.environment.advance_ms(25 * hour_ms);
   world.log->expire_producers();
   EXPECT_EQ(world.log->producers().find(ProducerId(7)), nullptr);
 }
 
-TEST(LogRetentionClock, a_changed_retention_counts_at_once) {
+TEST(LogRetentionClock, retention_change_applies_immediately) {
   RetentionWorld world;
   world.add_segment(world.environment.clock_ms);
   world.environment.advance_ms(2 * hour_ms);

@@ -1,6 +1,6 @@
-// After a flush that failed: the page cache may show what the medium never got, and no flush would ever put it there,
-// for the system takes its pages for clean. So what was not flushed is written again, to new files, and flushed before
-// anybody sees it. Recovery has read and checked it; what it cut is not written.
+// Recovery after a failed flush. The page cache may hold data that never reached the disk, and no later flush would
+// write it, because the kernel marks those pages clean. Unflushed segments are therefore copied to new files and
+// flushed before they are served. Recovery has already verified them and truncated any invalid tail.
 #include "base/log.h"
 #include "base/mutant.h"
 #include "storage/log_loader.h"
@@ -10,7 +10,7 @@ namespace moldau::storage {
 using runtime::FilePtr;
 using runtime::task;
 
-static constexpr std::string_view rewritten_suffix = ".rewritten";  // neither Moldau nor Kafka looks at it
+static constexpr std::string_view rewritten_suffix = ".rewritten";  // ignored by both Moldau and Kafka
 static constexpr size_t rewrite_block_bytes = 256 * 1024;
 
 task<log_result<>> LogLoader::rewrite_unflushed(Offset end) {
@@ -43,7 +43,7 @@ task<log_result<>> LogLoader::rewrite(SegmentPtr segment) {
   }
   segment->close_files();
   MOLDAU_CO_CHECK(co_await log_.files().rename(new_path, path));
-  // Recovery has built the indexes anew, over pages of which nothing is known either.
+  // Recovery rebuilt the indexes, but their on-disk state is unknown too.
   MOLDAU_CO_TRY(const std::vector<FilePtr> unsynced, co_await segment->settle(log_.config()));
   for (const FilePtr& file : unsynced) MOLDAU_CO_CHECK(co_await file->sync());
   co_return log_result<>{};

@@ -1,4 +1,4 @@
-// Beginning a new segment.
+// Rolls a new active segment.
 #include <algorithm>
 #include <cerrno>
 
@@ -30,10 +30,10 @@ task<log_result<>> Log::roll(const Held& held, Offset at_least) {
     MOLDAU_CO_CHECK(co_await begin_segment(held, base));
   set_end(end_.offset);
   state_.producers.set_end_offset(base);
-  // Without it the state is read from the log after a crash; that is slower, not wrong.
+  // A failed snapshot is not fatal: after a crash, producer state is rebuilt from the log, which is only slower.
   if (const auto snapshot = co_await state_.producers.write_snapshot(held, false); !snapshot) {
     state_.options.health->note(snapshot.error());
-    log_warning("{} rolled without a snapshot of its producers: {}", directory(), snapshot.error().message);
+    log_warning("{} rolled without a producer snapshot: {}", directory(), snapshot.error().message);
   }
   follow_end_with_high_watermark();
   co_await state_.write_manifest(held);
@@ -44,8 +44,8 @@ task<log_result<>> Log::roll(const Held& held, Offset at_least) {
 task<log_result<>> Log::begin_segment(const Held&, Offset base) {
   MOLDAU_ASSERT(base > active().base_offset());
   MOLDAU_CO_CHECK(co_await active().finish());
-  // If everything before `base` is flushed already, the flush in the background finds nothing to do, and nobody would
-  // sync what finish() has just written to the indexes.
+  // If everything before `base` is already flushed, the background flush is a no-op, so sync the index entries that
+  // finish() just wrote here.
   bool is_flushed = state_.durability.recovery_point() >= base;
   if (MOLDAU_MUTANT("rolled-index-unsynced")) is_flushed = false;
   if (is_flushed) {
@@ -62,13 +62,12 @@ task<log_result<>> Log::begin_segment(const Held&, Offset base) {
   co_return log_result<>{};
 }
 
-// For a roll by hand, or because the index is too small for even one entry.
+// An empty segment is rolled on explicit request, or when the index is too small for even one entry.
 task<log_result<>> Log::replace_empty_segment(const Held&) {
-  // Damage that a clean stop hid from recovery; Apache Kafka fails the roll as well.
+  // This corruption went undetected because a clean shutdown skips recovery. Apache Kafka also fails the roll.
   if (active().size_bytes() != 0)
-    co_return fail(
-        Error(ErrorCode::corrupt_message, fmt::format("{} has {} bytes but no record, so no segment can follow it",
-                                                      active().path(FileKind::log), active().size_bytes())));
+    co_return fail(Error(ErrorCode::corrupt_message, fmt::format("cannot roll {}: it has {} bytes but no records",
+                                                                 active().path(FileKind::log), active().size_bytes())));
   const SegmentPtr old = state_.segments.rbegin()->second;
   SegmentPtr fresh = state_.make_segment(old->base_offset());
   MOLDAU_CO_CHECK(co_await old->change_stage(FileStage::deleted));

@@ -1,5 +1,5 @@
-// A start compares what it finds with the manifest and the seal (seal.h). What the records imply is rebuilt from them.
-// What only another replica has is noted as damage. docs/internals/damage.md.
+// Validates a log against its manifest and seal (seal.h) at startup. Data that can be derived from the records is
+// rebuilt. Anything that only another replica can restore is recorded as corruption. See docs/internals/damage.md.
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -32,7 +32,7 @@ task<log_result<>> LogLoader::read_manifest() {
   }
   manifest_ = std::move(decoded);
   if (manifest_) co_return log_result<>{};
-  if (log_.options.had_clean_shutdown) log_warning("{} is damaged; writing it again from what is there", name);
+  if (log_.options.had_clean_shutdown) log_warning("{} is corrupt; rebuilding it from the segments on disk", name);
   manifest_.emplace();
   is_manifest_stale_ = is_manifest_damaged_ = true;
   co_return log_result<>{};
@@ -68,7 +68,7 @@ task<log_result<>> LogLoader::check_segments() {
     const bool is_as_sealed = was_clean && options.seal && options.seal->active.base_offset == segment->base_offset() &&
                               options.seal->active.size_bytes == segment->size_bytes();
     const SegmentFacts* facts = is_as_sealed ? &options.seal->active : listed(segment->base_offset());
-    // After a power cut, recovery reads whatever was not flushed, and rebuilds the indexes of one more segment.
+    // After a power loss, recovery reads all unflushed segments and also rebuilds the indexes of the preceding one.
     const Offset limit = next == nullptr ? Offset(INT64_MAX) : next->base_offset();
     const bool may_be_torn = !has_kept_writes() && limit > options.recovery_point;
     const bool may_have_grown =
@@ -86,7 +86,8 @@ task<log_result<>> LogLoader::check_segments() {
   if (!manifest_ || is_manifest_damaged_) check_without_manifest();
   if (was_clean && options.seal) MOLDAU_CO_CHECK(co_await check_sealed_end());
   if (!recover_from_) co_return log_result<>{};
-  // Recovery begins with the segment before the recovery point. What was flushed is still no torn tail.
+  // Recovery starts with the segment before the recovery point. Remember the old recovery point, so that flushed data
+  // is not mistaken for a torn tail.
   written_end_ = std::max(written_end_, options.recovery_point);
   options.recovery_point = std::min(options.recovery_point, *recover_from_ + 1);
   options.had_clean_shutdown = options.was_only_killed = false;
@@ -99,8 +100,8 @@ void LogLoader::take_layout(Segment& segment, const SegmentFacts* facts, bool ma
     segment.expect_max_timestamp(facts->max_timestamp_ms);
     return;
   }
-  // A gap is written only after the manifest says so; a power cut may take that back. After a clean shutdown, the
-  // segment would be as sealed unless somebody had replaced it.
+  // The manifest records a gap before the gap is written, but a power loss can undo that update. After a clean
+  // shutdown, the segment would match the seal unless it had been replaced externally.
   const LogOptions& options = log_.options;
   if (!options.seal || options.had_clean_shutdown || (!options.was_only_killed && log_.config().is_compacted)) return;
   const SegmentFacts& sealed = options.seal->active;
@@ -120,11 +121,11 @@ task<log_result<>> LogLoader::check_transaction_index(SegmentPtr segment, std::o
   if (!expected || MOLDAU_MUTANT("transaction-index-believed")) co_return log_result<>{};
   const size_t compared = may_have_more ? std::min<size_t>(expected->count, found.size()) : found.size();
   if (TransactionIndex::digest_of(std::span(found).first(compared)) != *expected)
-    recover_from(segment->base_offset(), name + " is damaged");
+    recover_from(segment->base_offset(), name + " is corrupt");
   co_return log_result<>{};
 }
 
-// Those behind the last segment make the log end too early, which check_end() finds.
+// Missing trailing segments make the log end too early, which check_end() detects.
 void LogLoader::note_missing_segments() {
   if (!manifest_) return;
   for (const SegmentFacts& facts : *manifest_) {
@@ -132,7 +133,7 @@ void LogLoader::note_missing_segments() {
     if (log_.segments.contains(facts.base_offset) || next == nullptr || facts.size_bytes == 0 ||
         next->base_offset() <= log_.options.log_start_offset)
       continue;
-    // Readers must not pass over the offsets either, if this replica is the only one.
+    // Consumers must not silently skip the missing offsets, even if this is the only replica.
     const SegmentPtr before = floor_segment(log_.segments, facts.base_offset);
     if (before != nullptr && before->base_offset() < facts.base_offset)
       before->layout().end_offset = next->base_offset();
@@ -141,9 +142,9 @@ void LogLoader::note_missing_segments() {
   }
 }
 
-// check_gaps() finds what is missing between two segments.
+// Gaps between segments are detected by check_gaps().
 void LogLoader::check_without_manifest() {
-  // Retention trims the history before it deletes segments.
+  // Retention truncates the leader epoch history before deleting segments, so an earlier entry indicates lost segments.
   const Offset first = log_.segments.begin()->first;
   if (const auto earliest = log_.epochs.earliest();
       earliest && std::max(earliest->start_offset, log_.options.log_start_offset) < first)
@@ -151,12 +152,11 @@ void LogLoader::check_without_manifest() {
             {.from = earliest->start_offset});
   if (log_.config().is_compacted && log_.options.seal && has_kept_writes() && log_.segments.size() > 1 &&
       !may_be_in_first_roll())
-    damaged(fmt::format("{} is damaged or missing, and nothing else shows whether this compacted log is whole",
-                        manifest_file),
+    damaged(fmt::format("{} is corrupt or missing; cannot verify that this compacted log is complete", manifest_file),
             {.from = first});
 }
 
-// After a clean shutdown the end of the log is read from the last index entry and the headers behind it.
+// After a clean shutdown, the log end offset is found by scanning batch headers from the last index entry.
 task<log_result<>> LogLoader::check_sealed_end() {
   const SegmentFacts& sealed = log_.options.seal->active;
   Segment& last = log_.active();
@@ -164,7 +164,7 @@ task<log_result<>> LogLoader::check_sealed_end() {
   MOLDAU_CO_TRY(found_end_, co_await last.read_next_offset());
   if (last.base_offset() != sealed.base_offset || last.size_bytes() != sealed.size_bytes ||
       found_end_ != sealed.layout.end_offset)
-    recover_from(last.base_offset(), fmt::format("{} is not as the last shutdown left it", last.path(FileKind::log)));
+    recover_from(last.base_offset(), fmt::format("{} has changed since the last shutdown", last.path(FileKind::log)));
   co_return log_result<>{};
 }
 
@@ -179,38 +179,40 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   const std::optional<LogSeal>& seal = log_.options.seal;
   if (log_.log_start == end || MOLDAU_MUTANT("epoch-history-believed")) co_return log_result<>{};
   const bool is_sealed = seal && seal->epochs_crc == log_.epochs_crc(end);
-  // Compaction removes batches, so the history cannot always be rebuilt as it was.
+  // Compaction removes batches, so the leader epoch history cannot always be rebuilt exactly.
   const bool can_be_as_sealed =
       has_epochs_ || std::ranges::all_of(log_.segments, [](const auto& at) { return at.second->layout().is_dense; });
   // An older copy of a segment may hold records that were truncated since.
   if (!is_sealed || (recover_from_ && !MOLDAU_MUTANT("epochs-of-older-segment-believed"))) {
-    // The history is trimmed as soon as the log start moves, and a kill may take that move back.
+    // The epoch history is truncated as soon as the log start offset advances, but a crash can revert that offset.
     const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
     if (covered_from > log_.log_start && !MOLDAU_MUTANT("trimmed-history-taken-for-damage"))
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));
     MOLDAU_CO_TRY(const std::optional<Offset> wrong, co_await first_wrong_epoch(end));
     if (wrong) {
-      // If the history is as sealed, the batches are wrong. If it may have changed since, either one is.
+      // If the epoch history matches the seal, the batches are wrong. If it may have changed since, either could be.
       const bool is_in_doubt = is_sealed || (seal && has_epochs_ && !log_.options.had_clean_shutdown);
-      damaged(fmt::format("{} and the batches differ from offset {} on; rebuilding it", leader_epoch_file, *wrong),
+      damaged(fmt::format("{} does not match the record batches starting at offset {}; rebuilding it",
+                          leader_epoch_file, *wrong),
               {.from = is_in_doubt ? *wrong : no_offset});
       MOLDAU_CO_CHECK(co_await rebuild_epochs_below(end));
     }
   }
-  // A segment and a history that are both older agree with each other. The size of the segment may be the same, too.
+  // A stale segment and an equally stale epoch history agree with each other, and even the segment size may match. Only
+  // the seal reveals this.
   const bool is_seal_final = seal && log_.options.had_clean_shutdown && seal->active.layout.end_offset == end;
   if (is_seal_final && can_be_as_sealed && seal->epochs_crc != log_.epochs_crc(end) &&
       !MOLDAU_MUTANT("rebuilt-epochs-not-compared"))
-    damaged("its batches have other leader epochs than at the last shutdown", {.from = log_.log_start});
+    damaged("the leader epochs of the record batches have changed since the last shutdown", {.from = log_.log_start});
   for (const EpochEntry& entry : log_.epochs.entries())
     if (entry.epoch > log_.options.leader_epoch)
-      damaged(fmt::format("offset {} has leader epoch {}, but the partition is in epoch {}", entry.start_offset,
-                          entry.epoch, log_.options.leader_epoch),
+      damaged(fmt::format("offset {} has leader epoch {}, but the partition's current leader epoch is {}",
+                          entry.start_offset, entry.epoch, log_.options.leader_epoch),
               {.from = entry.start_offset});
   co_return log_result<>{};
 }
 
-// Epochs never fall, so it is enough to look at both sides of each change, and at both ends of the log.
+// Leader epochs never decrease, so it suffices to probe both sides of each epoch boundary and both ends of the log.
 task<log_result<std::optional<Offset>>> LogLoader::first_wrong_epoch(Offset end) {
   std::vector<Offset> probes{log_.log_start};
   for (const EpochEntry& entry : log_.epochs.entries())
@@ -248,31 +250,31 @@ task<log_result<>> LogLoader::rebuild_epochs_below(Offset offset) {
   co_return log_result<>{};
 }
 
-// --- the end ---
+// --- log end offset ---
 
 void LogLoader::check_end(Offset end) {
   const LogSeal& seal = *log_.options.seal;
-  if (seal.damage.is_any()) damaged("the last run found damage that is not repaired yet", seal.damage);
+  if (seal.damage.is_any()) damaged("corruption detected by the previous run has not been repaired yet", seal.damage);
   if (MOLDAU_MUTANT("short-log-taken-for-clean")) return;
   const LeaderEpoch epoch = log_.epochs.epoch_of(std::min(end, seal.high_watermark) - 1).value_or(no_leader_epoch);
   if (seal.committed_epoch != no_leader_epoch && epoch > seal.committed_epoch) {
-    log_.options.high_watermark = Offset(0);  // an unclean election has replaced these records since
+    log_.options.high_watermark = Offset(0);  // an unclean leader election has since replaced these records
   } else if (end < seal.high_watermark || (epoch != no_leader_epoch && epoch < seal.committed_epoch)) {
-    damaged(fmt::format("the log ends at offset {} and lacks committed records: its high watermark was {}", end,
+    damaged(fmt::format("committed records are missing: the log end offset is {}, and the high watermark was {}", end,
                         seal.high_watermark),
             {.is_incomplete = true});
   }
   if (end < written_end_ && !log_.damage.is_incomplete)
-    damaged(fmt::format("the log ends at offset {}, but was written up to {}", end, written_end_),
+    damaged(fmt::format("the log end offset is {}, but records were written up to offset {}", end, written_end_),
             {.is_incomplete = true});
 }
 
-// A log with one segment and no aborted transactions needs none, until it is rolled or gets a gap.
+// A log with one segment and no aborted transactions needs no manifest until it rolls or gains a gap.
 task<log_result<>> LogLoader::renew_manifest() {
   log_.listed_aborted = log_.active().facts().aborted;
-  // Until the seal has recorded the damage, only the old manifest, or the lack of one, shows it to the next start.
+  // Until the seal records the corruption, the old manifest (or its absence) is the only evidence for the next startup.
   if (log_.damage.needs_truncation() && !MOLDAU_MUTANT("new-manifest-hides-damage")) {
-    // A void one must not come to count with that seal. Emptied, it vouches for no gap either.
+    // The new seal must not make an unsealed manifest trusted. Empty the file so that it cannot justify any gap.
     if (void_manifest_)
       MOLDAU_CO_CHECK(
           co_await log_.open_file(fmt::format("{}/{}", log_.directory(), manifest_file), runtime::OpenMode::truncate));

@@ -1,4 +1,4 @@
-// What no checksum of Kafka's covers is checked against the manifest and the seal.
+// Data that Kafka's checksums do not cover is validated against the manifest and the seal.
 #include <gtest/gtest.h>
 
 #include "protocol/transaction_marker.h"
@@ -80,7 +80,7 @@ struct SealedLog {
     return read ? ErrorCode::none : read.error().code;
   }
 
-  // Appends a batch as a follower, wherever it says.
+  // Appends a batch at `base_offset` as a follower.
   void follow(int64_t base_offset) {
     Bytes batch = batch_of(2);
     store_be(batch.data(), base_offset);
@@ -109,7 +109,7 @@ struct SealedLog {
   }
 };
 
-TEST(LogSeal, a_sound_log_has_no_damage_after_either_kind_of_shutdown) {
+TEST(LogSeal, intact_log_reports_no_corruption_after_clean_or_unclean_shutdown) {
   for (const bool is_clean : {true, false}) {
     SealedLog sealed;
     sealed.abort_a_transaction();
@@ -122,7 +122,7 @@ TEST(LogSeal, a_sound_log_has_no_damage_after_either_kind_of_shutdown) {
   }
 }
 
-TEST(LogSeal, a_log_that_ends_too_early_is_incomplete_until_it_has_caught_up) {
+TEST(LogSeal, short_log_is_incomplete_until_caught_up) {
   SealedLog sealed;
   sealed.stop();
   sealed.file(16).resize(2 * sealed.batch_bytes);
@@ -135,7 +135,7 @@ TEST(LogSeal, a_log_that_ends_too_early_is_incomplete_until_it_has_caught_up) {
   EXPECT_TRUE(sealed.log().damage().is_incomplete) << "a restart does not repair it";
 }
 
-TEST(LogSeal, a_missing_or_short_segment_must_be_replicated_again) {
+TEST(LogSeal, missing_or_short_segment_must_be_replicated_again) {
   for (const int64_t base : {0, 8}) {
     for (const bool is_missing : {true, false}) {
       SealedLog sealed;
@@ -155,7 +155,7 @@ TEST(LogSeal, a_missing_or_short_segment_must_be_replicated_again) {
   }
 }
 
-TEST(LogSeal, a_missing_segment_is_found_without_the_manifest_and_the_seal) {
+TEST(LogSeal, detects_missing_segment_without_manifest_or_seal) {
   for (const int64_t base : {0, 8}) {
     SealedLog sealed;
     sealed.stop();
@@ -168,7 +168,7 @@ TEST(LogSeal, a_missing_segment_is_found_without_the_manifest_and_the_seal) {
   }
 }
 
-TEST(LogSeal, a_log_start_that_a_kill_takes_back_is_no_damage) {
+TEST(LogSeal, log_start_offset_reverted_by_crash_is_not_corruption) {
   for (const int64_t start : {3, 10, 24}) {
     SealedLog sealed;
     const LogSeal before = sealed.log().seal();
@@ -181,7 +181,7 @@ TEST(LogSeal, a_log_start_that_a_kill_takes_back_is_no_damage) {
   }
 }
 
-TEST(LogSeal, compaction_does_not_make_a_flipped_epoch_look_right) {
+TEST(LogSeal, compaction_does_not_mask_corrupt_leader_epoch) {
   SealedLog sealed;
   sealed.stop();
   sealed.flip(8, 3, SealedLog::epoch_byte, 2);
@@ -192,7 +192,7 @@ TEST(LogSeal, compaction_does_not_make_a_flipped_epoch_look_right) {
   EXPECT_EQ(cleaned.error().code, ErrorCode::corrupt_message);
 }
 
-TEST(LogSeal, compaction_verifies_segments_of_unknown_layout_too) {
+TEST(LogSeal, compaction_verifies_segments_with_unknown_layout) {
   SealedLog sealed;
   sealed.stop();
   sealed.flip(0, 3, SealedLog::base_offset_byte - 1, 1);
@@ -208,7 +208,7 @@ TEST(LogSeal, compaction_verifies_segments_of_unknown_layout_too) {
   EXPECT_EQ(sealed.log().quarantined().size(), 1U);
 }
 
-TEST(LogSeal, a_batch_with_another_base_offset_or_epoch_is_not_served) {
+TEST(LogSeal, batch_with_corrupt_base_offset_or_leader_epoch_is_not_served) {
   for (const size_t byte : {SealedLog::base_offset_byte, SealedLog::epoch_byte}) {
     for (size_t batch = 0; batch < 4; ++batch) {
       SealedLog sealed;
@@ -223,7 +223,7 @@ TEST(LogSeal, a_batch_with_another_base_offset_or_epoch_is_not_served) {
   }
 }
 
-TEST(LogSeal, a_base_offset_that_moves_within_a_gap_is_found) {
+TEST(LogSeal, detects_base_offset_shifted_within_gap) {
   SealedLog sealed;
   sealed.follow(40);
   sealed.follow(60);
@@ -233,7 +233,7 @@ TEST(LogSeal, a_base_offset_that_moves_within_a_gap_is_found) {
   EXPECT_EQ(sealed.error_at(24), ErrorCode::corrupt_message);
 }
 
-TEST(LogSeal, recovery_makes_no_hole_of_a_flipped_base_offset) {
+TEST(LogSeal, recovery_does_not_turn_corrupt_base_offset_into_gap) {
   SealedLog sealed;
   sealed.kill();
   sealed.flip(16, 2, SealedLog::base_offset_byte, 32);
@@ -242,7 +242,7 @@ TEST(LogSeal, recovery_makes_no_hole_of_a_flipped_base_offset) {
   EXPECT_EQ(sealed.log().log_end_offset(), Offset(20));
 }
 
-TEST(LogSeal, a_closed_segment_that_has_lost_whole_batches_leaves_no_hole_after_a_power_cut) {
+TEST(LogSeal, batches_lost_from_closed_segment_leave_no_gap_after_power_loss) {
   for (const int64_t flushed : {8, 16, 24}) {
     SealedLog sealed;
     sealed.kill();
@@ -257,14 +257,14 @@ TEST(LogSeal, a_closed_segment_that_has_lost_whole_batches_leaves_no_hole_after_
   }
 }
 
-TEST(LogSeal, a_follower_that_truncates_into_a_gap_fetches_the_offsets_before_it) {
+TEST(LogSeal, follower_truncating_into_gap_resumes_at_start_of_gap) {
   SealedLog sealed;
   sealed.follow(40);
   ASSERT_TRUE(now(sealed.log().truncate_to(Offset(30), LeaderEpoch(3))));
   EXPECT_EQ(sealed.log().log_end_offset(), Offset(24));
 }
 
-TEST(LogSeal, a_damaged_epoch_history_is_rebuilt) {
+TEST(LogSeal, rebuilds_corrupt_leader_epoch_checkpoint) {
   for (const char* text :
        {"", "0\n3\n0 0\n1 6\n3 18\n", "0\n3\n0 0\n1 4\n2 18\n", "0\n2\n0 0\n1 4\n", "0\n3\n0 0\n1"}) {
     SealedLog sealed;
@@ -278,7 +278,7 @@ TEST(LogSeal, a_damaged_epoch_history_is_rebuilt) {
   }
 }
 
-TEST(LogSeal, a_damaged_transaction_index_never_shows_aborted_records) {
+TEST(LogSeal, corrupt_transaction_index_never_exposes_aborted_records) {
   SealedLog sealed;
   sealed.abort_a_transaction();
   sealed.file(16, FileKind::transaction_index).at(9) ^= std::byte{1};
@@ -292,7 +292,7 @@ TEST(LogSeal, a_damaged_transaction_index_never_shows_aborted_records) {
   EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(7), Offset(24)}}));
 }
 
-TEST(LogSeal, a_lost_transaction_index_is_rebuilt_after_a_kill_that_followed_a_snapshot) {
+TEST(LogSeal, rebuilds_lost_transaction_index_after_snapshot_and_crash) {
   SealedLog sealed;
   sealed.abort_a_transaction();
   ASSERT_TRUE(now(sealed.log().take_producer_snapshot()));
@@ -305,7 +305,7 @@ TEST(LogSeal, a_lost_transaction_index_is_rebuilt_after_a_kill_that_followed_a_s
   EXPECT_EQ(read->aborted, (std::vector<AbortedRange>{{ProducerId(7), Offset(24)}}));
 }
 
-TEST(LogSeal, retention_does_not_believe_a_damaged_time_index) {
+TEST(LogSeal, retention_does_not_trust_corrupt_time_index) {
   SealedLog sealed;
   sealed.stop();
   sealed.file(0, FileKind::time_index).resize(12);
@@ -314,7 +314,7 @@ TEST(LogSeal, retention_does_not_believe_a_damaged_time_index) {
   EXPECT_EQ(now(sealed.log().delete_old_segments()).value(), 0);
 }
 
-TEST(LogSeal, what_was_verified_minutes_ago_is_verified_again) {
+TEST(LogSeal, verification_expires_after_several_minutes) {
   SealedLog sealed;
   sealed.stop();
   sealed.open(true);
@@ -324,7 +324,7 @@ TEST(LogSeal, what_was_verified_minutes_ago_is_verified_again) {
   EXPECT_EQ(sealed.error_at(10), ErrorCode::corrupt_message);
 }
 
-TEST(LogSeal, without_a_manifest_one_deviating_epoch_is_damage_but_many_are_a_wrong_history) {
+TEST(LogSeal, without_manifest_one_epoch_mismatch_is_corruption_but_many_are_tolerated) {
   for (const size_t deviating : {1U, 3U}) {
     SealedLog sealed;
     sealed.stop();
@@ -338,7 +338,7 @@ TEST(LogSeal, without_a_manifest_one_deviating_epoch_is_damage_but_many_are_a_wr
   }
 }
 
-TEST(LogSeal, without_a_manifest_a_batch_without_a_leader_epoch_is_no_damage) {
+TEST(LogSeal, without_manifest_missing_leader_epoch_is_not_corruption) {
   SealedLog sealed;
   sealed.stop();
   store_be(sealed.file(8).data() + sealed.batch_bytes + SealedLog::epoch_byte - 3, no_leader_epoch.value());
@@ -349,7 +349,7 @@ TEST(LogSeal, without_a_manifest_a_batch_without_a_leader_epoch_is_no_damage) {
   EXPECT_EQ(sealed.error_at(10), ErrorCode::none);
 }
 
-TEST(LogSeal, a_truncation_does_not_believe_the_damaged_header_before_it) {
+TEST(LogSeal, truncation_does_not_trust_preceding_corrupt_header) {
   constexpr size_t last_offset_delta_byte = 23;
   for (const size_t byte : {last_offset_delta_byte, last_offset_delta_byte + 3}) {
     SCOPED_TRACE(byte);
@@ -366,7 +366,7 @@ TEST(LogSeal, a_truncation_does_not_believe_the_damaged_header_before_it) {
   }
 }
 
-TEST(LogSeal, a_truncation_does_not_rebuild_producers_from_damaged_batches) {
+TEST(LogSeal, truncation_does_not_rebuild_producer_state_from_corrupt_batches) {
   constexpr size_t length_byte = 8, magic_byte = 16, attributes_byte = 22, producer_id_byte = 50;
   for (const size_t byte : {SealedLog::base_offset_byte, length_byte, magic_byte, attributes_byte, producer_id_byte})
     for (const bool is_quarantined : {true, false}) {
@@ -379,18 +379,18 @@ TEST(LogSeal, a_truncation_does_not_rebuild_producers_from_damaged_batches) {
       sealed.flip(16, 4, byte, 0x10);
       if (is_quarantined) ASSERT_EQ(sealed.error_at(24), ErrorCode::corrupt_message);
       ASSERT_TRUE(now(sealed.log().truncate_to(Offset(26), LeaderEpoch(4))));
-      // Else the marker that comes again ends a transaction which is not known to have begun.
+      // Otherwise the refetched marker would complete a transaction that the producer state never saw begin.
       if (sealed.log().log_end_offset() <= Offset(24)) continue;
       EXPECT_EQ(sealed.log().damage().from, Offset(16));
       EXPECT_FALSE(sealed.world.environment.disk.files.contains(sealed.path(26, FileKind::producer_snapshot)));
     }
 }
 
-TEST(LogSeal, after_a_kill_damage_does_not_hide_the_only_producer) {
+TEST(LogSeal, corruption_does_not_hide_sole_producer_after_crash) {
   constexpr size_t magic_byte = 16, producer_id_sign_byte = 43;
   for (const size_t byte : {magic_byte, producer_id_sign_byte})
     for (const bool is_before_start : {true, false}) {
-      SCOPED_TRACE(fmt::format("byte {}, before the start: {}", byte, is_before_start));
+      SCOPED_TRACE(fmt::format("byte {}, before startup: {}", byte, is_before_start));
       SealedLog sealed;
       sealed.begin_a_transaction();  // at 24
       for (int i = 0; i < 200; ++i) ASSERT_TRUE(append(sealed.world, batch_of(2), 3));
@@ -406,7 +406,7 @@ TEST(LogSeal, after_a_kill_damage_does_not_hide_the_only_producer) {
     }
 }
 
-TEST(LogSeal, an_older_segment_does_not_bring_back_truncated_records) {
+TEST(LogSeal, stale_segment_does_not_resurrect_truncated_records) {
   SealedLog sealed;
   sealed.log().update_high_watermark(Offset(16));
   const Bytes older = sealed.file(16);
@@ -419,7 +419,7 @@ TEST(LogSeal, an_older_segment_does_not_bring_back_truncated_records) {
   EXPECT_TRUE(sealed.log().damage().needs_truncation());
 }
 
-TEST(LogSeal, an_older_segment_of_the_same_size_is_found_though_the_epoch_history_is_as_old) {
+TEST(LogSeal, detects_stale_segment_of_same_size_despite_matching_epoch_checkpoint) {
   for (const bool has_newer_segment : {true, false}) {
     SCOPED_TRACE(has_newer_segment);
     SealedLog sealed;
@@ -440,7 +440,7 @@ TEST(LogSeal, an_older_segment_of_the_same_size_is_found_though_the_epoch_histor
   }
 }
 
-TEST(LogSeal, after_a_power_cut_an_emptied_segment_above_the_recovery_point_is_no_gap_to_pass_over) {
+TEST(LogSeal, detects_emptied_segment_above_recovery_point_after_power_loss) {
   SealedLog sealed;
   sealed.kill();
   sealed.file(8).clear();
@@ -452,7 +452,7 @@ TEST(LogSeal, after_a_power_cut_an_emptied_segment_above_the_recovery_point_is_n
   EXPECT_EQ(sealed.log().damage().from, Offset(8));
 }
 
-TEST(LogSeal, after_a_power_cut_a_compacted_log_without_its_manifest_has_no_gap_to_pass_over) {
+TEST(LogSeal, detects_gap_in_compacted_log_without_manifest_after_power_loss) {
   for (const bool is_deleted : {false, true}) {
     SealedLog sealed;
     sealed.kill();
@@ -468,7 +468,7 @@ TEST(LogSeal, after_a_power_cut_a_compacted_log_without_its_manifest_has_no_gap_
   }
 }
 
-TEST(LogSeal, a_missing_segment_that_an_older_manifest_lists_as_empty_is_no_gap_to_pass_over) {
+TEST(LogSeal, detects_missing_segment_listed_as_empty_in_stale_manifest) {
   for (const bool is_power_cut : {true, false}) {
     SCOPED_TRACE(is_power_cut);
     SealedLog sealed;
@@ -487,7 +487,7 @@ TEST(LogSeal, a_missing_segment_that_an_older_manifest_lists_as_empty_is_no_gap_
   }
 }
 
-TEST(LogSeal, damage_outlives_a_kill_before_the_seal_has_recorded_it) {
+TEST(LogSeal, corruption_is_detected_again_after_crash_before_seal_update) {
   SealedLog sealed;
   sealed.stop();
   ASSERT_TRUE(now(sealed.world.environment.disk.remove(SealedLog::path(8))));
@@ -502,8 +502,8 @@ TEST(LogSeal, damage_outlives_a_kill_before_the_seal_has_recorded_it) {
   EXPECT_FALSE(sealed.log().damage().is_any());
 }
 
-// A start that is killed right after it has registered leaves the seal void, as a run of Apache Kafka does.
-TEST(LogSeal, without_a_seal_the_manifest_still_shows_what_a_compacted_log_has_lost) {
+// A crash right after broker registration invalidates the seal, as does running Apache Kafka on the directory.
+TEST(LogSeal, manifest_detects_loss_in_compacted_log_without_seal) {
   for (const bool is_deleted : {false, true}) {
     SealedLog sealed;
     sealed.world.config.is_compacted = true;
@@ -521,7 +521,7 @@ TEST(LogSeal, without_a_seal_the_manifest_still_shows_what_a_compacted_log_has_l
   }
 }
 
-TEST(LogSeal, compaction_does_not_hide_a_segment_that_was_emptied) {
+TEST(LogSeal, compaction_does_not_mask_emptied_segment) {
   SealedLog sealed;
   sealed.stop();
   sealed.file(0).clear();
@@ -536,7 +536,7 @@ TEST(LogSeal, compaction_does_not_hide_a_segment_that_was_emptied) {
   EXPECT_EQ(sealed.log().quarantined().size(), 1U);
 }
 
-TEST(LogSeal, compaction_does_not_hide_damage_that_is_found_during_its_round) {
+TEST(LogSeal, compaction_does_not_mask_concurrently_detected_corruption) {
   SealedLog sealed;
   sealed.world.config.is_compacted = true;
   sealed.log().update_config(sealed.world.config);
@@ -551,7 +551,7 @@ TEST(LogSeal, compaction_does_not_hide_damage_that_is_found_during_its_round) {
   EXPECT_EQ(sealed.log().quarantined().size(), 1U);
 }
 
-TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
+TEST(LogSeal, detects_gap_left_by_backup_copied_over_log) {
   enum Start { sealed_cleanly, without_seal, as_after_power_cut };
   for (const bool is_compacted : {false, true})
     for (const Start start : {sealed_cleanly, without_seal, as_after_power_cut}) {
@@ -574,7 +574,7 @@ TEST(LogSeal, a_backup_that_is_copied_over_the_log_leaves_no_hole) {
     }
 }
 
-TEST(LogSeal, with_few_replicas_in_sync_a_start_after_a_kill_knows_the_exact_end) {
+TEST(LogSeal, exact_log_end_offset_is_known_after_crash_with_small_isr) {
   enum Then { nothing, truncated, shortened };
   for (const Then then : {nothing, truncated, shortened}) {
     SCOPED_TRACE(then);
@@ -589,7 +589,7 @@ TEST(LogSeal, with_few_replicas_in_sync_a_start_after_a_kill_knows_the_exact_end
   }
 }
 
-TEST(LogSeal, a_snapshot_from_another_offset_does_not_end_an_open_transaction) {
+TEST(LogSeal, snapshot_from_wrong_offset_does_not_close_open_transaction) {
   SealedLog sealed;
   ASSERT_TRUE(append(sealed.world,
                      batch_of(2, SealedLog::first_ms,
@@ -606,7 +606,7 @@ TEST(LogSeal, a_snapshot_from_another_offset_does_not_end_an_open_transaction) {
   EXPECT_EQ(sealed.log().last_stable_offset(), Offset(24));
 }
 
-TEST(LogSeal, a_longer_delete_retention_does_not_bring_back_tombstones_that_are_gone) {
+TEST(LogSeal, raising_delete_retention_does_not_extend_caught_up_window) {
   SealedLog sealed;
   sealed.world.config.is_compacted = true;
   sealed.world.config.delete_retention_ms = 2 * 3'600'000;
@@ -620,7 +620,7 @@ TEST(LogSeal, a_longer_delete_retention_does_not_bring_back_tombstones_that_are_
   EXPECT_FALSE(sealed.log().was_recently_caught_up());
 }
 
-TEST(LogSeal, a_time_index_that_points_beyond_the_end_is_rebuilt) {
+TEST(LogSeal, rebuilds_time_index_pointing_past_log_end_offset) {
   SealedLog sealed;
   sealed.stop();
   sealed.file(16, FileKind::time_index).back() ^= std::byte{0x80};
@@ -630,7 +630,7 @@ TEST(LogSeal, a_time_index_that_points_beyond_the_end_is_rebuilt) {
   EXPECT_EQ(sealed.file(16, FileKind::time_index).back(), std::byte{27 - 16});
 }
 
-TEST(LogSeal, damage_between_two_appends_is_not_served) {
+TEST(LogSeal, batch_corrupted_between_appends_is_not_served) {
   for (const size_t byte : {SealedLog::base_offset_byte, SealedLog::epoch_byte, size_t{70}}) {
     SCOPED_TRACE(byte);
     SealedLog sealed;
@@ -644,7 +644,7 @@ TEST(LogSeal, damage_between_two_appends_is_not_served) {
   }
 }
 
-TEST(LogSeal, verifying_trusted_bytes_again_has_a_budget) {
+TEST(LogSeal, reverification_is_limited_by_budget) {
   DirectoryHealth health("/data");
   const auto megabytes_at = [&health](int64_t now_ms) {
     int taken = 0;
@@ -656,7 +656,7 @@ TEST(LogSeal, verifying_trusted_bytes_again_has_a_budget) {
   EXPECT_GT(megabytes_at(-3'600'000), 0);
 }
 
-TEST(LogSeal, a_file_that_is_shortened_during_a_read_is_not_taken_for_the_log_end) {
+TEST(LogSeal, file_shortened_during_read_is_not_mistaken_for_log_end) {
   SealedLog sealed;
   Bytes bytes;
   sealed.file(8).resize(sealed.batch_bytes * 3 / 2);
@@ -665,7 +665,7 @@ TEST(LogSeal, a_file_that_is_shortened_during_a_read_is_not_taken_for_the_log_en
   EXPECT_EQ(read.error().code, ErrorCode::corrupt_message);
 }
 
-TEST(LogSeal, it_counts_instead_of_the_checkpoints_unless_another_run_has_followed) {
+TEST(LogSeal, seal_overrides_checkpoints_unless_broker_epoch_changed) {
   for (const int64_t last_epoch : {7, 9}) {
     LogWorld world;
     auto directory = now(LogDirectory::open(world.environment, "/data")).value();
@@ -682,7 +682,7 @@ TEST(LogSeal, it_counts_instead_of_the_checkpoints_unless_another_run_has_follow
   }
 }
 
-TEST(LogSeal, damage_is_remembered_though_another_run_has_followed) {
+TEST(LogSeal, recorded_corruption_survives_broker_epoch_change) {
   LogWorld world;
   auto directory = now(LogDirectory::open(world.environment, "/data")).value();
   ASSERT_TRUE(now(directory->write_seal({7, false, {{.topic = "t", .log = {.damage = {.from = Offset(5)}}}}})));

@@ -1,9 +1,9 @@
-// Splitting: a segment that holds offsets further from its base than an index entry can say becomes several, when the
-// log is opened. Compaction in Kafkas before 2.0 made such (KAFKA-6264). No byte of a record changes.
+// When a log is opened, segments whose offsets overflow the 32-bit relative index offset are split. Compaction in Kafka
+// before 2.0 could create such segments (KAFKA-6264). Records are copied unchanged.
 //
-// The order is compaction's, so that a stop at any moment leaves either the old segment or all of the new ones: every
-// piece is written as `.cleaned`, renamed to `.swap` from the last to the first, then the old segment goes and they
-// take its place (see clear_leftovers in log_loader.cc).
+// The steps are the same as for compaction, so a crash at any point leaves either the old segment or all the new ones.
+// Each piece is written as `.cleaned`, and the pieces are renamed to `.swap` from last to first. Then the old segment
+// is deleted and the pieces are renamed into place (see remove_temp_files in log_leftovers.cc).
 #include <algorithm>
 #include <cerrno>
 
@@ -21,7 +21,8 @@ namespace {
 
 constexpr size_t copy_block_bytes = 256 * 1024;
 
-// The offset of the first record in the batch that the scanner found, which an old compressed batch has inside.
+// Returns the first offset of the scanner's current batch. A legacy compressed batch stores it only in its inner
+// messages.
 log_result<Offset> first_offset(const BatchScanner& scanner) {
   const auto offset = protocol::first_offset_in_any_magic(scanner.bytes());
   if (!offset) return fail(Error(protocol::ErrorCode::corrupt_message, offset.error().what));
@@ -51,7 +52,7 @@ task<log_result<std::vector<LogLoader::Piece>>> LogLoader::pieces_of(SegmentPtr 
     }
     pieces.back().end = static_cast<uint32_t>(scanner.next_position());
   }
-  // What cannot be read stays behind the last batch that can, for recovery to judge.
+  // Unreadable trailing bytes stay in the last piece, where recovery deals with them.
   if (!pieces.empty()) pieces.back().end = segment->size_bytes();
   co_return pieces;
 }
@@ -79,20 +80,18 @@ task<log_result<>> LogLoader::write_piece(SegmentPtr from, Piece piece) {
 task<log_result<>> LogLoader::split(SegmentPtr segment) {
   runtime::FileSystem& files = log_.files();
   MOLDAU_CO_TRY(std::vector<Piece> pieces, co_await pieces_of(segment));
-  MOLDAU_ASSERT_MSG(!pieces.empty(), "a segment without batches does not overflow");
-  // No checksum covers the offset of a batch.
+  MOLDAU_ASSERT_MSG(!pieces.empty(), "a segment without batches cannot overflow");
+  // The batch CRC does not cover the base offset, so the overflow may really be corruption.
   const SegmentPtr next = higher_segment(log_.segments, segment->base_offset());
   const auto is_outside = [&](const Piece& piece) {
     return piece.base_offset < segment->base_offset() || (next != nullptr && piece.base_offset >= next->base_offset());
   };
   if (const auto wrong = std::ranges::find_if(pieces, is_outside); wrong != pieces.end())
-    co_return fail(
-        Error(protocol::ErrorCode::corrupt_message,
-              fmt::format("{} has offset {} at position {}, which belongs to another segment: it is damaged. "
-                          "Copy what can be read with `moldau log salvage`",
-                          segment->path(FileKind::log), wrong->base_offset, wrong->begin)));
-  log_warning("{}: offsets reach too far for its indexes; making {} segments of it", segment->path(FileKind::log),
-              pieces.size());
+    co_return fail(Error(protocol::ErrorCode::corrupt_message,
+                         fmt::format("{} is corrupt: offset {} at position {} belongs to another segment. Copy the "
+                                     "readable records with `moldau log salvage`",
+                                     segment->path(FileKind::log), wrong->base_offset, wrong->begin)));
+  log_warning("{}: index offset overflow; splitting into {} segments", segment->path(FileKind::log), pieces.size());
   MOLDAU_CO_TRY(const std::vector<AbortedTransaction> aborted,
                 co_await segment->transactions().read_all(segment->path(FileKind::transaction_index)));
   const auto file = [this](const Piece& piece, FileStage stage) {
@@ -116,7 +115,7 @@ task<log_result<>> LogLoader::split(SegmentPtr segment) {
     if (!removed && removed.error().error_number != ENOENT) co_return fail(Error(removed.error()));
   }
 
-  Offset end(INT64_MAX);  // of the piece that comes next in offsets
+  Offset end(INT64_MAX);  // base offset of the following piece
   for (const Piece& piece : pieces) {
     SegmentPtr made = log_.make_segment(piece.base_offset);
     MOLDAU_CO_CHECK(co_await made->open_existing());

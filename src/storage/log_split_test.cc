@@ -1,4 +1,4 @@
-// Segments whose offsets are too far apart for their indexes.
+// Tests splitting of segments with an index offset overflow.
 #include <gtest/gtest.h>
 
 #include "storage/compaction/cleanable_log.h"
@@ -47,7 +47,7 @@ class SplitLog : public testing::Test {
   Bytes bytes_;
 };
 
-TEST_F(SplitLog, becomes_segments_that_hold_the_same_bytes) {
+TEST_F(SplitLog, split_preserves_all_bytes) {
   put({batch_at_offset(0, 2), batch_at_offset(far - 1), batch_at_offset(far), batch_at_offset(far + 7, 3),
        batch_at_offset(5 * far)});
   world_.open();
@@ -61,14 +61,14 @@ TEST_F(SplitLog, becomes_segments_that_hold_the_same_bytes) {
   ASSERT_TRUE(append(world_, batch_of(1), 1));
 }
 
-TEST_F(SplitLog, is_split_after_a_clean_stop_when_its_index_is_missing) {
+TEST_F(SplitLog, splits_after_clean_shutdown_if_index_is_missing) {
   put({batch_at_offset(0), batch_at_offset(far)});
   world_.reopen(true, Offset(far + 1));
   expect_whole({0, far}, far + 1);
 }
 
-// Nothing looks into it when it is opened, and compaction could not write it again.
-TEST_F(SplitLog, is_split_after_a_clean_stop_when_the_next_segment_begins_too_far_away) {
+// The segment is not otherwise scanned at startup, and compaction would fail to rewrite it.
+TEST_F(SplitLog, splits_after_clean_shutdown_if_next_base_offset_overflows) {
   put({batch_at_offset(0), batch_at_offset(far)});
   put_file(world_, "00000000000000000000.index", Bytes(8));
   add(bytes_, batch_at_offset(6 * far));
@@ -86,7 +86,7 @@ TEST_F(SplitLog, is_split_after_a_clean_stop_when_the_next_segment_begins_too_fa
   EXPECT_EQ(world_.log->segments()[0].size_bytes, 0U) << "its record has the same key as the later ones";
 }
 
-TEST_F(SplitLog, a_segment_without_such_offsets_stays_as_it_is) {
+TEST_F(SplitLog, does_not_split_segment_without_overflow) {
   put({batch_at_offset(0), batch_at_offset(far - 2)});
   put_file(world_, "00000000000000000000.index", Bytes(8));
   add(bytes_, batch_at_offset(6 * far));
@@ -95,13 +95,13 @@ TEST_F(SplitLog, a_segment_without_such_offsets_stays_as_it_is) {
   expect_whole({0, 6 * far}, 6 * far + 1);
 }
 
-TEST_F(SplitLog, a_batch_that_crosses_the_bound_goes_to_the_next_segment) {
+TEST_F(SplitLog, batch_straddling_limit_moves_to_next_segment) {
   put({batch_at_offset(3), batch_at_offset(far - 1, 2)});
   world_.open();
   expect_whole({0, far - 1}, far + 1);
 }
 
-TEST_F(SplitLog, a_negative_offset_begins_no_segment_and_is_cut) {
+TEST_F(SplitLog, negative_offset_is_truncated_instead_of_starting_segment) {
   Bytes negative = batch_at_offset(0);
   protocol::patch_base_offset(negative, Offset(INT64_MIN + 1));
   put({batch_at_offset(0), batch_at_offset(far), negative});
@@ -110,21 +110,21 @@ TEST_F(SplitLog, a_negative_offset_begins_no_segment_and_is_cut) {
   EXPECT_EQ(world_.log->log_end_offset(), Offset(far + 1));
 }
 
-TEST_F(SplitLog, a_first_batch_too_far_away_names_the_segment) {
+TEST_F(SplitLog, overflowing_first_batch_sets_new_base_offset) {
   put({batch_at_offset(far), batch_at_offset(far + 1)});
   world_.open();
   expect_whole({far}, far + 2);
 }
 
-TEST_F(SplitLog, an_old_compressed_message_begins_where_its_first_record_does) {
+TEST_F(SplitLog, legacy_compressed_message_splits_at_first_inner_offset) {
   const LegacyMessage inner[] = {{.offset = far + 5, .timestamp_ms = 1}, {.offset = far + 6, .timestamp_ms = 2}};
   put({encode({.offset = 0, .timestamp_ms = 1}), encode_compressed(protocol::Codec::gzip, 1, inner)});
   world_.open();
   expect_whole({0, far + 5}, far + 7);
 }
 
-// No checksum covers the offset of a batch.
-TEST_F(SplitLog, an_offset_that_belongs_to_another_segment_is_damage) {
+// The batch CRC does not cover the base offset.
+TEST_F(SplitLog, offset_belonging_to_another_segment_is_corruption) {
   put({batch_at_offset(far)});
   put_file(world_, "00000000000000000100.log", batch_at_offset(100));
   LogOptions options = world_.options();
@@ -134,7 +134,7 @@ TEST_F(SplitLog, an_offset_that_belongs_to_another_segment_is_damage) {
   EXPECT_NE(opened.error().message.find("belongs to another segment"), std::string::npos) << opened.error().message;
 }
 
-TEST_F(SplitLog, a_torn_tail_is_cut_from_the_last_piece) {
+TEST_F(SplitLog, truncates_torn_tail_of_last_piece) {
   put({batch_at_offset(0), batch_at_offset(far), batch_at_offset(far + 1)});
   const size_t whole_bytes = bytes_.size() - batch_at_offset(far + 1).size();
   put_file(world_, "00000000000000000000.log", Bytes(bytes_.begin(), bytes_.end() - 1));
@@ -169,7 +169,7 @@ TEST_F(SplitLog, keeps_aborted_transactions_with_their_markers) {
   EXPECT_EQ(read->aborted[0].producer_id, ProducerId(5));
 }
 
-TEST_F(SplitLog, a_stop_at_any_moment_loses_nothing) {
+TEST_F(SplitLog, crash_at_any_point_loses_no_data) {
   for (int renames = 0;; ++renames) {
     world_.crash();
     world_.environment.disk.files.clear();

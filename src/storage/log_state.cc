@@ -46,7 +46,7 @@ task<log_result<>> LogState::delete_snapshots_of(const Held& held, const std::ve
 task<log_result<>> LogState::write_epochs(const Held&) {
   if (!epochs_changed) co_return log_result<>{};
   const std::string path = fmt::format("{}/{}", directory(), leader_epoch_file);
-  epochs_changed = false;  // first: a new epoch may be noted while the file is written
+  epochs_changed = false;  // clear first: a new epoch may be assigned during the write
   const auto written = co_await runtime::write_file_atomically(files(), path, encode_leader_epochs(epochs));
   if (written) co_return log_result<>{};
   epochs_changed = true;
@@ -56,7 +56,7 @@ task<log_result<>> LogState::write_epochs(const Held&) {
 task<log_result<>> LogState::write_epochs_if_possible(const Held& held) {
   auto written = co_await write_epochs(held);
   if (written || !written.error().may_pass()) co_return written;
-  log_warning("{}: cannot write the leader epochs now, the next append tries again: {}", directory(),
+  log_warning("{}: cannot write leader-epoch-checkpoint; retrying on the next append: {}", directory(),
               written.error().message);
   co_return log_result<>{};
 }

@@ -1,8 +1,8 @@
-// LogState: what a log is made of: segments, leader epochs, producers, and how far all of it is durable.
+// LogState holds the persistent parts of a log: segments, leader epochs, producer state and flush progress.
 //
-// LogLoader builds it from the files of a partition's directory; then it belongs to the Log, which adds what only a
-// running node has (high watermark, readers, background work). On the log's shard. Functions that take a Held change
-// files or the map of segments: the caller holds the log's mutex.
+// LogLoader builds it from a partition directory. It is then owned by the Log, which adds runtime state (high
+// watermark, readers, background work). Used only on the log's shard. Functions that take a Held modify files or the
+// segment map, and require the log's mutex.
 #pragma once
 
 #include <string>
@@ -32,7 +32,7 @@ struct LogState {
   [[nodiscard]] const std::string& directory() const { return options.directory; }
   [[nodiscard]] const LogConfig& config() const { return options.config; }
   [[nodiscard]] runtime::FileSystem& files() const { return options.environment->files(); }
-  // For a file that no segment keeps open.
+  // Opens a file without caching the handle.
   [[nodiscard]] runtime::task<runtime::io_result<runtime::FilePtr>> open_file(std::string path,
                                                                               runtime::OpenMode mode) const {
     return options.open_files->open(std::move(path), mode);
@@ -42,51 +42,51 @@ struct LogState {
     return *segments.rbegin()->second;
   }
 
-  // A segment with no file yet.
+  // Creates the segment object only, not its files.
   [[nodiscard]] SegmentPtr make_segment(Offset base_offset, bool has_transaction_index = false) const;
-  // Takes segments out of the log. Their files are renamed to `.deleted`; the log removes them when their delay is
-  // over.
+  // Removes segments from the log. Their files are renamed to `.deleted` and unlinked after file.delete.delay.ms.
   runtime::task<log_result<>> remove_segments(const Held& held, std::vector<SegmentPtr> removed);
   runtime::task<log_result<>> delete_snapshots_of(const Held& held, const std::vector<SegmentPtr>& removed);
   void note_deleted(const Segment& segment);
 
   // Writes leader-epoch-checkpoint if `epochs` has changed.
   runtime::task<log_result<>> write_epochs(const Held& held);
-  // The same, but an error that may pass is none: the next append writes them, and a start drops what lies below the
-  // log start.
+  // Like write_epochs(), but tolerates transient errors: the next append retries, and startup drops entries below the
+  // log start offset.
   runtime::task<log_result<>> write_epochs_if_possible(const Held& held);
 
-  // The manifest must go before a segment is removed, replaced or truncated, and is written again afterwards. It may be
-  // missing or old, but never says anything that is no longer true; so it needs no flush.
+  // The manifest must be removed before a segment is deleted, replaced or truncated, and rewritten afterwards. It can
+  // be missing or incomplete but never wrong, so it needs no flush.
   runtime::task<log_result<>> remove_manifest(const Held& held);
   runtime::task<> write_manifest(const Held& held);
-  // Whether the manifest lacks aborted transactions that a start after a kill would not find again by itself.
+  // Whether the manifest lacks aborted transactions that recovery after a process crash would not rediscover.
   [[nodiscard]] bool has_unlisted_aborts() const { return active().facts().aborted != listed_aborted; }
-  // `moldau.end` is believed only after a kill, so it needs no flush. If a write fails, it keeps an earlier offset. It
-  // must go before the log is truncated.
+  // `moldau.end` is trusted only after a process crash, so it needs no flush. A failed write leaves an earlier offset
+  // in it. It must be removed before the log is truncated.
   runtime::task<> write_end(const Held& held, Offset end);
   runtime::task<log_result<>> remove_end(const Held& held);
-  // Of the epochs that have records, in a log that ends at `end`.
+  // Returns the CRC of the leader epoch entries that start below `end`.
   [[nodiscard]] uint32_t epochs_crc(Offset end) const;
 
-  // Notes damage, and logs `reason` unless it is the last one.
+  // Records corruption, and logs `reason` unless it repeats the previous one.
   void note_damage(LogDamage found, std::string reason);
 
   LogOptions options;
   SegmentMap segments;  // never empty once loaded
   LeaderEpochs epochs;
-  bool epochs_changed = false;  // since the file was written
+  bool epochs_changed = false;  // since the checkpoint was last written
   ProducerHistory producers;
   Durability durability;
   Offset log_start{0};
   LogDamage damage;
   std::string damage_reason;
-  AbortedDigest listed_aborted;  // of the active segment, in the manifest
+  AbortedDigest listed_aborted;  // the manifest's digest for the active segment
   std::optional<CachedFile> end_file_handle;
-  // The producers' state rests on the headers of these batches, which a start after a kill has read without checksums.
+  // The offset range whose batch headers were applied to the producer state without CRC verification after a process
+  // crash.
   Offset skimmed_from{0};
   Offset skimmed_end{0};
-  std::vector<DeletedFile> deleted_files;  // in the order in which they are due
+  std::vector<DeletedFile> deleted_files;  // ordered by due time
 };
 
 }  // namespace moldau::storage

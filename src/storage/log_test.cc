@@ -7,7 +7,7 @@
 namespace moldau::storage::test {
 namespace {
 
-TEST(Log, gives_offsets_in_order_and_reads_them_back) {
+TEST(Log, assigns_sequential_offsets_and_reads_them_back) {
   LogWorld world;
   world.open();
   const auto first = append(world, batch_of(3));
@@ -26,7 +26,7 @@ TEST(Log, gives_offsets_in_order_and_reads_them_back) {
   EXPECT_TRUE(equal(bytes_of(*read), world.environment.disk.bytes_of(world.path("00000000000000000000.log"))));
 }
 
-TEST(Log, refuses_a_batch_whose_checksum_is_wrong) {
+TEST(Log, rejects_batch_with_invalid_crc) {
   LogWorld world;
   world.open();
   Bytes batch = batch_of(1);
@@ -37,7 +37,7 @@ TEST(Log, refuses_a_batch_whose_checksum_is_wrong) {
   EXPECT_EQ(world.log->log_end_offset(), Offset(0));
 }
 
-TEST(Log, shows_readers_nothing_above_the_high_watermark) {
+TEST(Log, hides_records_above_high_watermark) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of(2)));
@@ -52,7 +52,7 @@ TEST(Log, shows_readers_nothing_above_the_high_watermark) {
   EXPECT_EQ(world.log->update_high_watermark(Offset(99)), Offset(4));
 }
 
-TEST(Log, refuses_offsets_that_it_does_not_hold) {
+TEST(Log, rejects_out_of_range_offsets) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of(2)));
@@ -65,7 +65,7 @@ TEST(Log, refuses_offsets_that_it_does_not_hold) {
   EXPECT_FALSE(now(world.log->delete_records_before(Offset(3))));
 }
 
-TEST(Log, a_full_disk_fails_the_append_and_nothing_else) {
+TEST(Log, full_disk_fails_only_the_append) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of(2)));
@@ -82,7 +82,7 @@ TEST(Log, a_full_disk_fails_the_append_and_nothing_else) {
   EXPECT_EQ(again->first_offset, Offset(2));
 }
 
-TEST(Log, only_clients_are_held_to_the_room_that_is_left_to_them) {
+TEST(Log, free_space_limit_applies_only_to_clients) {
   LogWorld world;
   world.open();
   world.health->set_room(10);
@@ -100,7 +100,7 @@ TEST(Log, only_clients_are_held_to_the_room_that_is_left_to_them) {
   EXPECT_TRUE(append(world, batch_of(1)));
 }
 
-TEST(Log, a_stop_on_a_full_disk_is_not_a_clean_one) {
+TEST(Log, shutdown_on_full_disk_is_unclean) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of(2)));
@@ -115,7 +115,7 @@ TEST(Log, a_stop_on_a_full_disk_is_not_a_clean_one) {
   EXPECT_EQ(world.log->log_end_offset(), Offset(2));
 }
 
-TEST(Log, a_failing_disk_takes_the_directory_offline) {
+TEST(Log, disk_failure_takes_log_directory_offline) {
   LogWorld world;
   world.open();
   ASSERT_TRUE(append(world, batch_of(2)));
@@ -126,7 +126,7 @@ TEST(Log, a_failing_disk_takes_the_directory_offline) {
   EXPECT_FALSE(append(world, batch_of(1)));
 }
 
-TEST(Log, recovers_what_was_written_before_a_kill_and_cuts_the_torn_tail) {
+TEST(Log, recovers_records_and_truncates_torn_tail_after_crash) {
   LogWorld world;
   world.config.segment_bytes = 300;
   world.open();
@@ -145,9 +145,9 @@ TEST(Log, recovers_what_was_written_before_a_kill_and_cuts_the_torn_tail) {
   EXPECT_GT(read->size_bytes, 0U);
 }
 
-// The file of the next segment may be there already, perhaps with a part of its first batch, and says where that one
-// was to begin. A follower would go on there.
-TEST(Log, ends_where_a_power_cut_took_the_rest_of_a_closed_segment) {
+// The next segment file may already exist, possibly with a partial first batch. Using its base offset as the log end
+// offset would make a follower skip the lost records.
+TEST(Log, ends_at_closed_segment_shortened_by_power_loss) {
   for (const auto& [kept_bytes, torn_bytes] : {std::pair{0, 0}, {100, 0}, {0, 50}, {100, 50}}) {
     LogWorld world;
     world.config.segment_bytes = 300;
@@ -164,12 +164,12 @@ TEST(Log, ends_where_a_power_cut_took_the_rest_of_a_closed_segment) {
         .resize(kept_batches * batch.size());
     world.reopen(false, closed);
     EXPECT_EQ(world.log->log_end_offset(), closed + static_cast<int64_t>(2 * kept_batches));
-    EXPECT_GT(world.report.segments_cut, 0U) << "it must not lead before other replicas have completed it";
+    EXPECT_GT(world.report.segments_cut, 0U) << "the replica must not become leader before it has caught up";
     ASSERT_TRUE(append(world, batch));
   }
 }
 
-TEST(Log, keeps_and_reports_flushed_records_that_were_damaged) {
+TEST(Log, keeps_and_reports_corrupt_flushed_records) {
   LogWorld world;
   world.open();
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(append(world, batch_of(2)));
@@ -198,7 +198,7 @@ TEST(Log, loads_a_clean_log_without_reading_its_segments) {
   EXPECT_LE(world.environment.disk.opens - opens, 6U);
 }
 
-TEST(Log, a_segment_of_bytes_that_are_no_record_is_an_error_to_roll_and_nothing_to_delete) {
+TEST(Log, segment_without_valid_records_fails_roll_and_is_not_deleted) {
   LogWorld world;
   world.open();
   world.crash();
@@ -213,7 +213,7 @@ TEST(Log, a_segment_of_bytes_that_are_no_record_is_an_error_to_roll_and_nothing_
   EXPECT_EQ(rolled.error().code, protocol::ErrorCode::corrupt_message);
 }
 
-TEST(Log, retention_by_size_leaves_at_least_that_size) {
+TEST(Log, retention_by_size_keeps_at_least_retention_bytes) {
   LogWorld world;
   const auto batch_bytes = static_cast<int64_t>(batch_of(1).size());
   world.config.segment_bytes = 100;  // one batch
@@ -237,7 +237,7 @@ TEST(Log, retention_by_size_counts_only_committed_records) {
   EXPECT_EQ(static_cast<int64_t>(world.log->size_bytes()), world.config.retention_bytes);
 }
 
-TEST(Log, retention_leaves_records_that_wait_for_their_time) {
+TEST(Log, retention_keeps_pending_scheduled_records) {
   LogWorld world;
   world.config.segment_bytes = 100;
   world.config.retention_bytes = 0;
@@ -245,15 +245,15 @@ TEST(Log, retention_leaves_records_that_wait_for_their_time) {
   world.open();
   for (int i = 0; i < 4; ++i) ASSERT_TRUE(append(world, batch_of(1, 1'750'000'000'000)));
   world.log->update_high_watermark(world.log->log_end_offset());
-  EXPECT_EQ(*now(world.log->delete_old_segments()), 0) << "nobody has said yet which ones wait";
+  EXPECT_EQ(*now(world.log->delete_old_segments()), 0) << "no offsets have been released yet";
   world.log->release_before(Offset(2));
   EXPECT_EQ(*now(world.log->delete_old_segments()), 2);
   EXPECT_EQ(world.log->log_start_offset(), Offset(2));
 }
 
-// Each append is flushed, so the flush behind a roll finds nothing to do: the snapshot alone keeps the producer's
-// sequences.
-TEST(Log, records_that_go_leave_their_producers_on_stable_storage) {
+// Every append is flushed, so the flush after a roll is a no-op. Retention must sync the snapshot, which is the only
+// remaining copy of the producer's sequences.
+TEST(Log, retention_syncs_producer_snapshot) {
   LogWorld world;
   world.config.segment_bytes = 100;
   world.config.flush_messages = 1;
@@ -274,7 +274,7 @@ TEST(Log, records_that_go_leave_their_producers_on_stable_storage) {
       << start.value();
 }
 
-TEST(Log, a_repeat_of_a_record_that_is_gone_is_known_after_a_start) {
+TEST(Log, detects_duplicate_of_deleted_record_after_restart) {
   LogWorld world;
   world.config.retention_bytes = 0;
   world.open();

@@ -1,5 +1,5 @@
-// From a time to an offset. What is looked at is headers, and the records of the batches that may hold the one that is
-// sought.
+// Timestamp-to-offset lookup for ListOffsets. Scans batch headers, and decodes only batches that may contain the target
+// record.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -26,7 +26,7 @@ log_result<std::optional<FoundOffset>> find_legacy_record(ByteView bytes, int64_
   return std::nullopt;
 }
 
-// The first record of the batch that is at least so new and not below `start`.
+// Returns the first record in the batch with timestamp >= `timestamp_ms` and offset >= `start`.
 log_result<std::optional<FoundOffset>> find_record(ByteView batch, int64_t timestamp_ms, Offset start) {
   protocol::RecordPlaces records(batch);
   const LeaderEpoch epoch = records.header().leader_epoch;
@@ -39,8 +39,8 @@ log_result<std::optional<FoundOffset>> find_record(ByteView batch, int64_t times
   }
 }
 
-// Looks through the sound bytes of a segment from `position` to `end`; batches that end below `start` are passed over.
-// Nobody can tell how much a compressed one holds, so it is looked through off the shard.
+// Searches the intact byte range [position, end) of a segment, skipping batches that end below `start`. Compressed
+// batches are searched off the shard because their decompressed size is unknown.
 task<log_result<std::optional<FoundOffset>>> search(runtime::Environment& environment, SegmentPtr segment,
                                                     uint32_t position, uint32_t end, int64_t timestamp_ms,
                                                     Offset start) {
@@ -74,7 +74,7 @@ task<log_result<std::optional<FoundOffset>>> search(runtime::Environment& enviro
 
 }  // namespace
 
-// Checks a part, looks through it, and goes on with the next part; what is damaged is passed over.
+// Verifies and searches the segment one chunk at a time, skipping corrupt ranges.
 task<log_result<std::optional<FoundOffset>>> Log::search_checked(SegmentPtr segment, uint32_t position,
                                                                  int64_t timestamp_ms, Offset start) {
   constexpr uint32_t part_bytes = 256 * 1024;
@@ -84,7 +84,7 @@ task<log_result<std::optional<FoundOffset>>> Log::search_checked(SegmentPtr segm
     if (!segment->trust().is_known(position, wanted_end))
       MOLDAU_CO_CHECK(co_await make_known(segment, position, wanted_end));
     SegmentTrust& trust = segment->trust();
-    // A reader may have withdrawn the trust in these bytes while the following ones were checked.
+    // A concurrent read may have marked these bytes unverified while the following ones were being verified.
     if (!trust.is_known(position, position + 1) && !is_gone(segment) &&
         !MOLDAU_MUTANT("distrusted-bytes-not-searched")) {
       if (runtime::Shard::current_or_null() != nullptr) co_await runtime::yield();
@@ -95,19 +95,19 @@ task<log_result<std::optional<FoundOffset>>> Log::search_checked(SegmentPtr segm
                   co_await search(*state_.options.environment, segment, position, end, timestamp_ms, start));
     if (found) co_return found;
     const uint32_t next = segment->trust().damage_end(end);
-    if (next == position) break;  // it was truncated
+    if (next == position) break;  // the segment was truncated
     position = next;
   }
   co_return std::optional<FoundOffset>{};
 }
 
-// The first record of a segment that is at least so new and not below the log start.
+// Returns the first record in the segment with timestamp >= `timestamp_ms` that is not below the log start offset.
 task<log_result<std::optional<FoundOffset>>> Log::search_segment(SegmentPtr segment, int64_t timestamp_ms) {
   MOLDAU_CO_TRY(const int64_t largest_ms, co_await segment->largest_timestamp_ms());
   if (largest_ms < timestamp_ms) co_return std::optional<FoundOffset>{};
   MOLDAU_CO_TRY(uint32_t position, co_await segment->position_for_timestamp(timestamp_ms, state_.log_start));
   if (position < segment->size_bytes() && !segment->trust().is_known(position, position + 1)) {
-    // The index may be what is wrong; then it is right afterwards.
+    // Verification rebuilds the index if it was wrong, so repeat the lookup.
     MOLDAU_CO_CHECK(co_await make_known(segment, position, position + 1));
     MOLDAU_CO_TRY(position, co_await segment->position_for_timestamp(timestamp_ms, state_.log_start));
   }
@@ -119,7 +119,7 @@ task<log_result<std::optional<FoundOffset>>> Log::first_record_since(int64_t tim
     auto found = co_await search_segment(segment, timestamp_ms);
     if (!found && is_gone(segment)) continue;
     if (!found) co_return fail(noted(std::move(found.error())));
-    // None, if all that is so new lies below the log start.
+    // There is no match if all candidate records are below the log start offset.
     if (*found) co_return *found;
   }
   co_return std::optional<FoundOffset>{};
@@ -145,7 +145,7 @@ task<log_result<std::optional<FoundOffset>>> Log::newest_record() {
     found = co_await search_checked(newest, (*place)->position, best.timestamp_ms, Offset(0));
   else
     found = fail(std::move(place.error()));
-  if (!found && is_gone(newest)) co_return co_await newest_record();  // of what is left another one is
+  if (!found && is_gone(newest)) co_return co_await newest_record();  // retry with the remaining segments
   if (!found) co_return fail(noted(std::move(found.error())));
   co_return *found;
 }
@@ -160,7 +160,7 @@ task<log_result<std::optional<FoundOffset>>> Log::offset_for_timestamp(int64_t t
     co_return FoundOffset{-1, state_.log_start, is_known ? earliest->epoch : no_leader_epoch};
   }
   if (timestamp_ms == latest_tiered_timestamp || timestamp_ms == earliest_pending_upload_timestamp)
-    co_return FoundOffset{};  // nothing is tiered
+    co_return FoundOffset{};  // no tiered storage
   if (timestamp_ms == max_timestamp) co_return co_await newest_record();
   co_return co_await first_record_since(timestamp_ms);
 }

@@ -1,8 +1,9 @@
-// Taking records back: a follower whose history differs from its leader's, and a log that begins anew.
+// Log truncation: partial, when a follower has diverged from its leader (KIP-101), and full, when a log restarts at a
+// new offset.
 //
-// What is taken back is put on stable storage before anything takes its place. Otherwise a power cut could bring back a
-// part of it behind records of the new history, where offsets and checksums fit. Segments go from the last to the
-// first, so that a stop in between leaves no hole.
+// A truncation is made durable before anything new is appended. Otherwise a power loss could resurrect truncated
+// batches after the new records, with plausible offsets and valid CRCs. Segments are deleted from last to first, so
+// that a crash midway leaves no gap.
 #include "base/log.h"
 #include "base/mutant.h"
 #include "storage/log.h"
@@ -16,7 +17,7 @@ task<log_result<bool>> Log::truncate_to(Offset offset, std::optional<LeaderEpoch
   const Locked held(*this, co_await mutex_.lock());
   if (following) MOLDAU_CO_CHECK(check_leader_epoch(*following));
   auto done = co_await truncate_to(held, offset);
-  // A follower whose log ended behind its last record would never fetch the offsets in between.
+  // If a follower's log end offset stayed past its last record, it would never fetch the offsets in between.
   if (const Offset records_end = active().layout().end_offset;
       done && *done && following && records_end < end_.offset && !MOLDAU_MUTANT("truncation-leaves-a-hole"))
     done = co_await truncate_to(held, records_end);
@@ -24,7 +25,7 @@ task<log_result<bool>> Log::truncate_to(Offset offset, std::optional<LeaderEpoch
   co_return *done;
 }
 
-// From the last one on, down to `first`.
+// Returns the segments in reverse order, from the last down to `first`.
 static std::vector<SegmentPtr> segments_from_end(const SegmentMap& segments, SegmentMap::const_iterator first) {
   std::vector<SegmentPtr> found;
   for (auto at = segments.cend(); at != first;) found.push_back((--at)->second);
@@ -44,7 +45,7 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
     MOLDAU_CO_CHECK(co_await state_.write_epochs(held));
     co_return false;
   }
-  log_info("{}: truncating from log end {} to {}", directory(), end_.offset, offset);
+  log_info("{}: truncating from log end offset {} to {}", directory(), end_.offset, offset);
   if (state_.segments.begin()->first > offset) {
     MOLDAU_CO_CHECK(co_await truncate_fully(held, offset));
     co_return true;
@@ -57,9 +58,9 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
   if (!removed.empty()) MOLDAU_CO_CHECK(co_await sync_directory());
   MOLDAU_CO_TRY(const uint32_t cut_bytes, co_await active().truncate_to(offset, now_ms()));
   if (!MOLDAU_MUTANT("truncation-unsynced")) MOLDAU_CO_CHECK(co_await sync_active(held));
-  log_info("{}: {} segments and {} bytes cut", directory(), removed.size(), cut_bytes);
+  log_info("{}: truncation removed {} segments and {} bytes", directory(), removed.size(), cut_bytes);
   MOLDAU_CO_TRY(Offset records_end, co_await active().read_next_offset());
-  // The header of a damaged batch may say anything.
+  // The header of a corrupt batch cannot be trusted.
   const bool is_doubtful = records_end > offset || active().trust().damage_at_offset(offset - 1) != nullptr;
   if (is_doubtful && !MOLDAU_MUTANT("truncation-believes-damaged-header")) records_end = offset;
   take_back_offsets(offset, records_end);
@@ -70,9 +71,9 @@ task<log_result<bool>> Log::truncate_to(const Held& held, Offset offset) {
   co_return true;
 }
 
-// All at once, so that a reader never sees one offset beyond another.
+// Updates all offsets without suspending, so that readers never see them in an inconsistent state.
 void Log::take_back_offsets(Offset end, Offset records_end) {
-  ++truncations_;  // also for what began meanwhile, when the end was still the old one
+  ++truncations_;  // also invalidates operations that started mid-truncation and saw the old log end offset
   set_end(end);
   state_.durability.note_truncation(end, records_end);
   state_.log_start = std::min(state_.log_start, end);
@@ -82,26 +83,25 @@ void Log::take_back_offsets(Offset end, Offset records_end) {
   if (observer_) observer_();
 }
 
-// Brings epochs and producers to where the records end. If it fails for want of room or descriptors, the next append or
-// truncation tries again.
+// Truncates the leader epochs and producer state to the log end offset. If this fails for lack of disk space or file
+// descriptors, the next append or truncation retries.
 task<log_result<>> Log::finish_truncation(const Held& held) {
   if (state_.epochs.truncate_from_end(end_.offset)) state_.epochs_changed = true;
   MOLDAU_CO_CHECK(co_await state_.write_epochs(held));
   if (auto rebuilt = co_await state_.producers.rebuild(held, end_.offset, false); !rebuilt) {
     if (rebuilt.error().code != protocol::ErrorCode::corrupt_message) co_return rebuilt;
-    note_damage({.from = state_.producers.end_offset()},
-                "the state of its producers cannot be rebuilt: " + rebuilt.error().message);
+    note_damage({.from = state_.producers.end_offset()}, "cannot rebuild producer state: " + rebuilt.error().message);
     state_.producers.set_end_offset(end_.offset);
   }
   co_await state_.write_manifest(held);
   if (records_end_) co_await state_.write_end(held, active().layout().end_offset);
-  // A snapshot of the old history must not come back when the new one has reached its offset.
+  // Make the snapshot deletions durable. A stale snapshot would look valid once the log reaches its offset again.
   MOLDAU_CO_CHECK(co_await sync_directory());
   is_truncation_unfinished_ = false;
-  // The transactions that were read again and whose markers are replicated hold no reader back.
+  // Replayed transactions whose markers are already replicated must not hold back the last stable offset.
   state_.producers.high_watermark_moved(high_watermark_.offset);
   update_first_unstable();
-  // The places that were known may lie in what was cut.
+  // The cached file positions may point into the truncated range.
   if (high_watermark_.offset < end_.offset) high_watermark_ = {high_watermark_.offset};
   unstable_place_ = {first_unstable_.value_or(Offset{0})};
   co_return log_result<>{};
@@ -122,19 +122,20 @@ task<log_result<>> Log::truncate_damage(LeaderEpoch following) {
   MOLDAU_CO_CHECK(check_leader_epoch(following));
   MOLDAU_ASSERT(damage().needs_truncation());
   state_.damage.is_incomplete = true;
-  // Where one replica has dropped a tombstone, the other may still have what it deleted: a mixture would bring that
-  // back.
+  // A compacted log is truncated fully. One replica may have dropped a tombstone while the other still has the deleted
+  // value, so mixing their records could resurrect the key.
   const SegmentPtr first = floor_segment(state_.segments, damage().from);
   if (first == nullptr || first->base_offset() <= state_.log_start || config().is_compacted) {
     if (auto done = co_await truncate_fully(held, Offset(0)); !done) co_return fail(noted(std::move(done.error())));
   } else if (auto done = co_await truncate_to(held, first->base_offset()); !done) {
     co_return fail(noted(std::move(done.error())));
   }
-  if (damage().from >= end_.offset) state_.damage.from = no_offset;  // else the truncation has found earlier damage
+  if (damage().from >= end_.offset) state_.damage.from = no_offset;  // unless truncation found earlier corruption
   co_return log_result<>{};
 }
 
-// For a disk that has no room even for an empty file. The old records must be gone for good before it has the new name.
+// Reuses a deleted segment's file when the disk is too full to create even an empty one. The old records must be
+// durably erased before the rename.
 static task<log_result<>> take_file_of(Segment& deleted, Segment& fresh, runtime::FileSystem& files) {
   MOLDAU_CO_TRY(const runtime::FilePtr file, co_await deleted.log_file());
   MOLDAU_CO_CHECK(co_await file->truncate(0));
@@ -144,12 +145,12 @@ static task<log_result<>> take_file_of(Segment& deleted, Segment& fresh, runtime
 }
 
 task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
-  log_info("{}: truncating fully from log end {} and starting at offset {}", directory(), end_.offset, offset);
+  log_info("{}: truncating fully from log end offset {} and starting at offset {}", directory(), end_.offset, offset);
   ++truncations_;
   MOLDAU_CO_CHECK(co_await state_.remove_manifest(held));
   MOLDAU_CO_CHECK(co_await state_.remove_end(held));
   std::vector<SegmentPtr> removed = segments_from_end(state_.segments, state_.segments.begin());
-  // Others look at the segments without the mutex, so the last one stays until the new one can take its place.
+  // Readers access the segment map without the mutex, so keep one segment in it until the new one is ready.
   const SegmentPtr last = removed.back();
   removed.pop_back();
   MOLDAU_CO_CHECK(co_await state_.remove_segments(held, std::move(removed)));
@@ -157,7 +158,7 @@ task<log_result<>> Log::truncate_fully(const Held& held, Offset offset) {
   SegmentPtr fresh = state_.make_segment(offset);
   auto created = co_await fresh->create();
   if (!created && created.error().is_full_disk()) created = co_await take_file_of(*last, *fresh, state_.files());
-  // Without its file there is nothing that this log could go on with, whatever the reason.
+  // The log cannot continue without an active segment file, whatever the cause.
   if (!created) state_.options.health->set_offline(created.error().message);
   state_.note_deleted(*last);
   state_.segments.erase(last->base_offset());

@@ -1,4 +1,4 @@
-// What producers did in a history that was taken back goes with it, also from the disk.
+// Truncation discards the producer state of the truncated records, both in memory and on disk.
 #include "base/rounds_for_test.h"
 #include "storage/log_for_test.h"
 #include "storage/simulated_world_for_test.h"
@@ -19,8 +19,8 @@ task<AppendInfo> write(Log& log, ProducerId producer, int32_t sequence) {
   co_return written.value_or(AppendInfo());
 }
 
-// Eleven records of a history with snapshots at 6 and at 10, on stable storage; all but four are taken back, and eight
-// records of another history follow in the same leader epoch, on stable storage as well.
+// Flushes eleven records with snapshots at offsets 6 and 10, truncates to offset 4, then appends and flushes eight
+// different records in the same leader epoch.
 task<void> replace_history(Log& log) {
   for (int32_t sequence = 0; sequence < 11; ++sequence) {
     if (sequence == 6) EXPECT_TRUE(co_await log.take_producer_snapshot());
@@ -34,7 +34,7 @@ task<void> replace_history(Log& log) {
   EXPECT_EQ(log.recovery_point(), Offset(12));
 }
 
-// Both go on behind the new history, and what they repeat of it is known.
+// Checks that both producers can continue and that their retries are detected as duplicates.
 task<void> go_on(Log& log) {
   EXPECT_EQ(log.log_end_offset(), Offset(12));
   EXPECT_TRUE((co_await write(log, of_both, 3)).is_duplicate);
@@ -50,9 +50,9 @@ std::vector<std::string> snapshots_on(const runtime::simulated::Disk& disk) {
   return found;
 }
 
-// A start behind a power cut would pass one over, for it reads the last segment again; who puts names in another order
-// on the disk than they were made, or goes by the newest snapshot alone, would not.
-TEST(LogTruncateProducers, no_snapshot_of_what_was_taken_back_comes_back_with_a_power_cut) {
+// Recovery after a power loss would skip a stale snapshot, because it rereads the last segment. That would not hold on
+// a file system that reorders directory updates, or for a reader that trusts the latest snapshot.
+TEST(LogTruncateProducers, truncated_snapshots_do_not_reappear_after_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
@@ -65,9 +65,9 @@ TEST(LogTruncateProducers, no_snapshot_of_what_was_taken_back_comes_back_with_a_
   }
 }
 
-// A snapshot at the end of a log that reaches beyond its records: after a kill the log ends with these, the snapshot
-// goes, and the one that a clean stop then writes at the same offset stays.
-TEST(LogTruncateProducers, a_clean_stop_keeps_its_snapshot_where_one_of_a_longer_log_has_been) {
+// A snapshot is taken while the log end offset is past the last record. After a crash, the log ends at that record and
+// the snapshot is deleted. A later shutdown snapshot at the same offset must be kept.
+TEST(LogTruncateProducers, shutdown_snapshot_is_kept_at_offset_of_discarded_snapshot) {
   SimulatedLogWorld world(1);
   world.tell([](Log& log) -> task<void> {
     Bytes two = batch_of(2);
@@ -87,9 +87,9 @@ TEST(LogTruncateProducers, a_clean_stop_keeps_its_snapshot_where_one_of_a_longer
   world.run([](Log& log) -> task<void> { EXPECT_TRUE((co_await write(log, of_the_new_one, 0)).is_duplicate); });
 }
 
-// A snapshot that was found at the end of the log when it was opened became one of a segment's base, went with that
-// segment, and is not taken for the one that a clean stop writes when the new history has come as far.
-TEST(LogTruncateProducers, a_clean_stop_keeps_its_snapshot_where_that_of_a_segment_was_taken_back) {
+// A snapshot found at the log end offset on startup becomes a segment's base snapshot, and is deleted with that
+// segment. It must not be confused with a later shutdown snapshot at the same offset.
+TEST(LogTruncateProducers, shutdown_snapshot_is_kept_at_offset_of_truncated_segment) {
   SimulatedLogWorld world(1);
   world.tell([](Log& log) -> task<void> {
     co_await write(log, of_both, 0);
@@ -126,8 +126,8 @@ task<void> abort_a_transaction(Log& log) {
   EXPECT_TRUE(co_await log.take_producer_snapshot());
 }
 
-// Wherever a truncation is killed: as long as the marker is there, so is what says that it aborted the transaction.
-TEST(LogTruncateProducers, a_kill_in_between_shows_no_reader_what_was_aborted) {
+// Wherever a crash interrupts a truncation, an abort marker that survives must still have its transaction index entry.
+TEST(LogTruncateProducers, crash_during_truncation_does_not_expose_aborted_records) {
   for (uint64_t round = 0; round < rounds_for_test(600); ++round) {
     const uint64_t steps = round % 30;
     SCOPED_TRACE(fmt::format("{} steps of seed {}", steps, round));
@@ -147,7 +147,7 @@ TEST(LogTruncateProducers, a_kill_in_between_shows_no_reader_what_was_aborted) {
       log.update_high_watermark(log.log_end_offset());
       if (log.last_stable_offset() == Offset(0)) co_return;
       const auto read = co_await log.read(Offset(0), 1'000'000, true, ReadIsolation::committed);
-      EXPECT_TRUE(read && read->aborted.size() == 1) << fmt::format("the log ends at {}", log.log_end_offset());
+      EXPECT_TRUE(read && read->aborted.size() == 1) << fmt::format("log end offset {}", log.log_end_offset());
     });
   }
 }

@@ -1,4 +1,4 @@
-// What is taken back from the end of a log stays away, whatever happens next, and takes nothing else with it.
+// Truncated records never reappear, and truncation removes nothing else.
 #include <algorithm>
 #include <utility>
 
@@ -11,9 +11,8 @@ namespace {
 
 using runtime::task;
 
-// The end of a transaction is replicated, so its records may be read, and may be read still when the producers were
-// read again.
-TEST(LogTruncate, the_last_stable_offset_does_not_go_back_behind_the_high_watermark) {
+// The commit marker is replicated, so the records must stay visible after the producer state is rebuilt.
+TEST(LogTruncate, last_stable_offset_does_not_regress_below_high_watermark) {
   LogWorld world;
   world.open();
   protocol::BatchOptions options{
@@ -48,7 +47,7 @@ task<void> write(Log& log, int count, int32_t leader_epoch) {
   }
 }
 
-// The epochs of the records below `end` that a start finds.
+// Reopens the log and returns the leader epochs of the records below `end`.
 std::vector<int32_t> epochs_found(SimulatedLogWorld& world, Offset recovery_point, bool was_only_killed,
                                   Offset end = Offset(INT64_MAX)) {
   world.options.recovery_point = recovery_point;
@@ -59,7 +58,7 @@ std::vector<int32_t> epochs_found(SimulatedLogWorld& world, Offset recovery_poin
       const auto read = co_await log.read(at, 1, true, ReadIsolation::log_end);
       EXPECT_TRUE(read && read->file);
       if (!read || !read->file) break;
-      EXPECT_EQ(read->first_batch_offset, at) << "a hole";
+      EXPECT_EQ(read->first_batch_offset, at) << "offset gap";
       if (read->first_batch_offset != at) break;
       Bytes bytes(read->size_bytes);
       EXPECT_TRUE(co_await read->file->read_at(read->position, bytes));
@@ -69,9 +68,9 @@ std::vector<int32_t> epochs_found(SimulatedLogWorld& world, Offset recovery_poin
   return epochs;
 }
 
-// Eleven records of a history are on stable storage, all but four are taken back, and two of another history are
-// written, each as long as the one that it replaces: in the file they fit before the old ones. A stop comes after so
-// many steps of the machine; `is_done`: the records had been taken back.
+// Flushes eleven records, truncates to offset 4, and appends two records in a new epoch. They have the same size as
+// those they replace, so they line up with the old batches in the file. The node crashes after `steps` simulation
+// steps. `is_done` reports whether the truncation had completed.
 std::vector<int32_t> epochs_after(uint64_t seed, uint64_t steps, bool is_power_cut, bool& is_done) {
   SmallSegments world(seed);
   bool is_begun = false;
@@ -93,25 +92,25 @@ std::vector<int32_t> epochs_after(uint64_t seed, uint64_t steps, bool is_power_c
   return epochs_found(world, Offset(4), !is_power_cut);
 }
 
-TEST(LogTruncate, what_was_taken_back_does_not_come_back_with_a_power_cut) {
+TEST(LogTruncate, truncated_records_do_not_reappear_after_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed)
     for (uint64_t steps = 0; steps < 120 && !testing::Test::HasFailure(); steps += 3) {
       bool is_done = false;
       const std::vector<int32_t> epochs = epochs_after(seed, steps, true, is_done);
       EXPECT_GE(epochs.size(), 4U);
       EXPECT_TRUE(std::ranges::is_sorted(epochs))
-          << "the old history behind the new one, seed " << seed << ", " << steps << " steps";
+          << "truncated records follow new records, seed " << seed << ", " << steps << " steps";
       if (is_done && epochs.size() > 4) EXPECT_EQ(epochs[4], 2) << "seed " << seed << ", " << steps << " steps";
     }
 }
 
-// Not taken back, but hidden: the log start that a power cut leaves in the checkpoint is an older one, and recovery
-// reads what lies below the new one as well.
-TEST(LogTruncate, what_was_flushed_behind_deleted_records_is_there_after_a_power_cut) {
+// DeleteRecords only hides records. A power loss leaves the old log start offset in the checkpoint, so recovery also
+// reads the records below the new one.
+TEST(LogTruncate, flushed_records_after_deleted_records_survive_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
     world.tell([](Log& log) -> task<void> {
-      // The flush of the second segment waits for that of the first when its records are deleted.
+      // When the records are deleted, the second segment's flush is still waiting for the first.
       for (int i = 0; i < 2; ++i) {
         co_await write(log, 2, 1);
         EXPECT_TRUE(co_await log.roll());
@@ -126,15 +125,15 @@ TEST(LogTruncate, what_was_flushed_behind_deleted_records_is_there_after_a_power
   }
 }
 
-// Two segments are removed before they were flushed, and may come back empty with a power cut. Below the recovery point
-// that would pass for damage, and what lies behind would be set aside.
-TEST(LogTruncate, unflushed_segments_that_were_removed_do_not_come_back_below_the_recovery_point) {
+// Two segments are deleted before being flushed, and could reappear empty after a power loss. Below the recovery point,
+// that would look like corruption, and later segments would be set aside.
+TEST(LogTruncate, deleted_unflushed_segments_do_not_reappear_below_recovery_point) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
     bool is_removed = false;
     world.tell([&](Log& log) -> task<void> {
       co_await write(log, 2, 1);
-      // The flush of the second segment waits for that of the first, until it is too late.
+      // Delay the first segment's flush so that the second is deleted before it is flushed.
       const auto usual_us = std::exchange(world.node.disk_faults.latency_us_max, 60'000'000);
       EXPECT_TRUE(co_await log.roll());
       co_await runtime::sleep_ms(1);
@@ -156,9 +155,8 @@ TEST(LogTruncate, unflushed_segments_that_were_removed_do_not_come_back_below_th
   }
 }
 
-// It begins while the log still ends where it did, and is over when records of the new history have taken it there
-// again.
-TEST(LogTruncate, a_flush_that_begins_meanwhile_counts_nothing_that_is_written_behind_it) {
+// The flush starts at the old log end offset, and finishes after new records have reached that offset again.
+TEST(LogTruncate, concurrent_flush_does_not_mark_later_appends_durable) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
     world.node.disk_faults.later = 0.7;
@@ -181,8 +179,8 @@ TEST(LogTruncate, a_flush_that_begins_meanwhile_counts_nothing_that_is_written_b
   }
 }
 
-// The scrubber, the cleaner and readers look at a log without waiting for its changes.
-TEST(LogTruncate, a_log_that_begins_anew_has_a_segment_all_the_time) {
+// The scrubber, the cleaner and readers access a log without taking its mutex.
+TEST(LogTruncate, log_always_has_segment_during_full_truncation) {
   for (uint64_t seed = 0; seed < rounds_for_test(60) && !testing::Test::HasFailure(); ++seed) {
     SmallSegments world(seed);
     world.node.disk_faults.later = 0.7;
@@ -205,7 +203,7 @@ TEST(LogTruncate, a_log_that_begins_anew_has_a_segment_all_the_time) {
   }
 }
 
-TEST(LogTruncate, a_kill_in_between_leaves_no_hole) {
+TEST(LogTruncate, crash_during_truncation_leaves_no_gap) {
   for (uint64_t steps = 0; steps < 120 && !testing::Test::HasFailure(); ++steps) {
     bool is_done = false;
     EXPECT_TRUE(std::ranges::is_sorted(epochs_after(1, steps, false, is_done))) << steps << " steps";

@@ -1,4 +1,4 @@
-// The types of Log's interface: options, appends, reads, offsets.
+// Types used by the Log interface: options, appends, reads and offsets.
 #pragma once
 
 #include <cstdint>
@@ -21,59 +21,61 @@ namespace moldau::storage {
 
 class OpenFiles;
 
-// What a log needs to be opened, and goes on to use.
+// Options and dependencies for opening a log. The log keeps using them while it is open.
 struct LogOptions {
   [[nodiscard]] int64_t now_ms() const { return environment->wall_clock_ms(); }
-  // The time for everything that is deleted for its age.
+  // The current time for all age-based deletion and expiration.
   [[nodiscard]] int64_t expiry_now_ms() const { return clock != nullptr ? clock->now_ms() : now_ms(); }
 
   runtime::Environment* environment = nullptr;
-  OpenFiles* open_files = nullptr;  // of the shard that the log lives on
-  DirectoryHealthPtr health;        // of the log directory
-  std::string directory;            // the partition's: LOG_DIR/TOPIC-PARTITION
+  OpenFiles* open_files = nullptr;  // file cache of the owning shard
+  DirectoryHealthPtr health;        // health of the log directory
+  std::string directory;            // partition directory: LOG_DIR/TOPIC-PARTITION
   std::string topic;
   int32_t partition = 0;
-  std::optional<Uuid> topic_id;  // known from metadata; checked against partition.metadata, written if that is missing
+  std::optional<Uuid> topic_id;  // checked against partition.metadata, which is created if missing
   LogConfig config;
   ProducerStateConfig producers;
-  // What the directory's checkpoints say; 0 where they say nothing.
+  // Values from the log directory's checkpoint files, or 0 if absent.
   Offset recovery_point{0};
   Offset log_start_offset{0};
   Offset high_watermark{0};
   bool had_clean_shutdown = false;
-  // No clean stop, but the process was only killed: all that it wrote is in the page cache (run_file.h). Only the end
-  // of the log can be torn, and what lies before it is not read.
+  // The shutdown was unclean but the machine did not reboot, so all writes are still in the page cache (run_file.h).
+  // Only the log tail can be torn, and recovery skips the rest.
   bool was_only_killed = false;
-  // A flush had failed before the stop, and the page cache may hold what the medium never got: it is written again.
+  // A flush failed in the previous run. The page cache may hold data that never reached the disk, so it is rewritten.
   bool had_failed_flush = false;
-  // Keeps a manifest of the segments, and checks at the start what no checksum of Kafka's covers (seal.h).
+  // Maintains a segment manifest, and validates at startup the data that Kafka's checksums do not cover (seal.h).
   bool keeps_manifest = false;
-  // What the directory's seal says of this log. Null: Apache Kafka may have changed it since, so its manifest is void.
+  // This log's entry in the directory seal. Null if Apache Kafka may have modified the log since, in which case the
+  // manifest is not trusted.
   std::optional<LogSeal> seal;
-  bool is_dense = false;                         // no offset is ever missing, as in the metadata log
-  LeaderEpoch leader_epoch{INT32_MAX};           // the partition's; no record can have a higher one
-  uint64_t replay_limit_bytes = 2 << 20;         // of headers that a start after a kill reads at most, about
-  const runtime::TrustedClock* clock = nullptr;  // for ages; null: the wall clock
+  bool is_dense = false;                         // the log never has offset gaps, like the metadata log
+  LeaderEpoch leader_epoch{INT32_MAX};           // current leader epoch; no record can exceed it
+  uint64_t replay_limit_bytes = 2 << 20;         // approximate bound on header replay after a process crash
+  const runtime::TrustedClock* clock = nullptr;  // for expiration; null selects the wall clock
 };
 
-// What loading a log found: how much was checked, cut or damaged.
+// Statistics from loading a log: how much was verified, truncated or corrupt.
 struct LoadReport {
   uint32_t segments = 0;
-  uint32_t segments_recovered = 0;  // read whole, because they may not have been flushed
-  uint64_t bytes_checked = 0;       // of the end of a log whose process was killed
-  uint32_t segments_rewritten = 0;  // after a flush that failed
+  uint32_t segments_recovered = 0;  // read in full because they may be unflushed
+  uint64_t bytes_checked = 0;       // tail bytes verified after a process crash
+  uint32_t segments_rewritten = 0;  // after a failed flush
   uint64_t bytes_cut = 0;           // a torn tail above the recovery point
-  uint32_t segments_cut = 0;        // whole segments behind it
-  std::vector<std::string> damage;  // what is broken below the recovery point, and was left as it is
+  uint32_t segments_cut = 0;        // whole segments dropped after the torn tail
+  std::vector<std::string> damage;  // corruption below the recovery point, left in place
 };
 
 struct LeaderAppend {
-  MutableByteView records;  // one batch; changed in place (offset, epoch, time); stays until the append has finished
+  MutableByteView records;  // one batch, modified in place (offset, epoch, timestamp); must outlive the append
   LeaderEpoch leader_epoch;
   AppendOrigin origin = AppendOrigin::client;
   uint64_t verification_guard = 0;
-  int transaction_version = -1;  // at which a coordinator writes markers; -1 for clients
-  // An earlier batch of this producer may have been rejected. Then this one must not become its first in the log.
+  int transaction_version = -1;  // transaction.version of a coordinator's marker; -1 for clients
+  // Set if an earlier batch from this producer may have been rejected. This batch must then not become the producer's
+  // first in the log.
   bool needs_known_producer = false;
   const protocol::RecordsCheck* records_check = nullptr;
 };
@@ -82,14 +84,14 @@ struct AppendInfo {
   Offset first_offset = no_offset;  // no_offset: nothing was appended
   Offset last_offset = no_offset;
   int64_t max_timestamp_ms = -1;
-  int64_t log_append_time_ms = -1;  // set for message.timestamp.type=LogAppendTime, and for a recognised repeat
+  int64_t log_append_time_ms = -1;  // set for message.timestamp.type=LogAppendTime and for duplicates
   Offset log_start_offset;
   LeaderEpoch last_leader_epoch = no_leader_epoch;
-  bool is_duplicate = false;  // the batch was in the log already; the offsets are its own
-  uint32_t size_bytes = 0;    // of what was written
+  bool is_duplicate = false;  // the batch was already in the log; the offsets are the original ones
+  uint32_t size_bytes = 0;    // bytes written
 };
 
-// How far a reader may see.
+// The upper bound of a read: log end offset, high watermark or last stable offset. Kafka: FetchIsolation.
 enum class ReadIsolation : uint8_t { log_end, high_watermark, committed };
 
 struct AbortedRange {
@@ -98,14 +100,14 @@ struct AbortedRange {
   friend bool operator==(const AbortedRange&, const AbortedRange&) = default;
 };
 
-// A range of a log file. The file stays readable while `file` is held, even if its segment is deleted. After a
-// truncation it may be shorter: then a read gives fewer bytes than promised.
+// A range of a segment file. The file stays readable while `file` is held, even if its segment is deleted. After a
+// truncation, reading it may return fewer than `size_bytes` bytes.
 struct ReadInfo {
   runtime::FilePtr file;  // null if there is nothing to read
   uint64_t position = 0;
   uint32_t size_bytes = 0;
   bool is_first_batch_incomplete = false;
-  // Of the batch at `position`, which may begin before the offset asked for; of magic 0 and 1 its last offset.
+  // Base offset of the batch at `position`, which may precede the requested offset. For magic 0 and 1, its last offset.
   Offset first_batch_offset = no_offset;
   std::vector<AbortedRange> aborted;  // for ReadIsolation::committed
   Offset high_watermark;
@@ -138,10 +140,10 @@ struct ActiveProducer {
   Offset transaction_start_offset = no_offset;
 };
 
-// Damaged records, which no reader gets.
+// A range of corrupt records that is never served.
 struct QuarantinedRange {
   Offset first_offset;
-  Offset end_offset;  // behind the last of them
+  Offset end_offset;  // exclusive
   std::string file;
   uint32_t position = 0;
   uint32_t size_bytes = 0;

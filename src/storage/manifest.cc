@@ -19,7 +19,7 @@ static task<runtime::io_result<>> list_all_except(LogState& log, std::span<const
       facts.push_back(segment->facts());
   log.listed_aborted = facts.back().aborted;
   const Bytes text = to_bytes(encode_manifest(facts));
-  // Nothing else tells the gaps of compaction from those that a power cut leaves.
+  // Only the manifest distinguishes compaction gaps from gaps caused by a power loss, so it must be durable.
   if (log.config().is_compacted && !MOLDAU_MUTANT("manifest-of-compacted-log-unsynced"))
     co_return co_await runtime::write_file_atomically(log.files(), manifest_path(log), text);
   MOLDAU_CO_TRY(const runtime::FilePtr file, co_await log.open_file(manifest_path(log), runtime::OpenMode::truncate));

@@ -1,5 +1,5 @@
-// For tests: a file system in memory, which can be full and fail on demand, and an environment around it whose clock
-// moves when told. `now(task)` runs a task to its end and gives its value.
+// Test doubles: an in-memory file system that can fill up or fail on demand, and an environment with a manual clock.
+// `now(task)` runs a task to completion and returns its value.
 #pragma once
 
 #include <cerrno>
@@ -17,7 +17,7 @@
 
 namespace moldau::storage::test {
 
-// A shard without a thread: what is queued runs when now() is called.
+// A shard without a thread. Queued jobs run when now() is called.
 class MemoryShard : public runtime::Shard {
  public:
   MemoryShard() : runtime::Shard(0) { set_current(this); }
@@ -41,7 +41,7 @@ class MemoryShard : public runtime::Shard {
   std::deque<runtime::Job> queue_;
 };
 
-// Runs a task, and what it queues, to the end.
+// Runs a task and all jobs that it queues to completion.
 template <class T>
 T now(runtime::task<T> work) {
   std::optional<T> value;
@@ -51,13 +51,13 @@ T now(runtime::task<T> work) {
       std::suspend_never initial_suspend() noexcept { return {}; }
       std::suspend_never final_suspend() noexcept { return {}; }
       void return_void() {}
-      [[noreturn]] void unhandled_exception() { MOLDAU_UNREACHABLE("a test's task threw"); }
+      [[noreturn]] void unhandled_exception() { MOLDAU_UNREACHABLE("unhandled exception in a test task"); }
     };
   };
   [](runtime::task<T> owned, std::optional<T>& into) -> Runner { into.emplace(co_await std::move(owned)); }(
                                                          std::move(work), value);
   dynamic_cast<MemoryShard&>(runtime::Shard::current()).drain();
-  MOLDAU_ASSERT_MSG(value.has_value(), "a task of a test world never ended");
+  MOLDAU_ASSERT_MSG(value.has_value(), "the test task did not complete");
   return std::move(*value);
 }
 inline void now(runtime::task<void> work) {
@@ -77,15 +77,15 @@ class MemoryFileSystem : public runtime::FileSystem {
 
   std::map<std::string, NodePtr> files;  // by path
   std::set<std::string> directories;
-  int64_t free_space_bytes = INT64_MAX;  // what may still be written
+  int64_t free_space_bytes = INT64_MAX;  // decreases with each write
   int64_t total_space_bytes = INT64_MAX;
   int fail_syncs_with = 0;              // an errno value
-  std::function<void()> while_syncing;  // what happens meanwhile
+  std::function<void()> while_syncing;  // called during each sync
   int fail_writes_with = 0;
-  std::map<std::string, std::pair<uint64_t, uint64_t>> unreadable;  // of a path: EIO for reads of [first, second)
-  int renames_left = INT32_MAX;                                     // then they fail
+  std::map<std::string, std::pair<uint64_t, uint64_t>> unreadable;  // by path: reads of [first, second) get EIO
+  int renames_left = INT32_MAX;                                     // further renames fail
   int64_t clock_ms = 0;
-  size_t descriptors = SIZE_MAX;  // that may be open at a time
+  size_t descriptors = SIZE_MAX;  // limit on open file descriptors
   size_t descriptors_used = 0;
   uint64_t opens = 0;
   uint64_t writes = 0;
@@ -242,7 +242,7 @@ class MemoryFileSystem : public runtime::FileSystem {
       if (in_.fail_writes_with != 0) return fail(runtime::IoError{in_.fail_writes_with, "write", path_});
       for (const ByteView part : parts) {
         size_t size = part.size();
-        // A full disk takes what fits, like a real one.
+        // Like a real disk, write the part that fits.
         if (static_cast<int64_t>(size) > in_.free_space_bytes) size = static_cast<size_t>(in_.free_space_bytes);
         in_.free_space_bytes -= static_cast<int64_t>(size);
         if (node_->bytes.size() < position + size) node_->bytes.resize(position + size);
@@ -274,7 +274,7 @@ class MemoryEnvironment : public runtime::Environment {
   MemoryFileSystem disk;
   static constexpr int64_t first_clock_ms = 1'750'000'000'000;
   int64_t clock_ms = first_clock_ms;
-  int64_t lag_ms = 0;  // what passed without the wall clock; negative: how far that has jumped ahead
+  int64_t lag_ms = 0;  // elapsed time not reflected in the wall clock; negative after a forward jump
   std::string boot = "boot-1";
 
   void advance_ms(int64_t by) { disk.clock_ms = clock_ms += by; }
@@ -293,7 +293,7 @@ class MemoryEnvironment : public runtime::Environment {
   [[nodiscard]] uint64_t random() override {
     return random_ = random_ * 6364136223846793005ULL + 1442695040888963407ULL;
   }
-  // Work off the shard is done at once, or held until it is called for.
+  // Off-shard work runs immediately or, if this is set, waits for finish_off_shard_work().
   bool holds_off_shard_work = false;
   int off_shard_works = 0;
   void finish_off_shard_work() {

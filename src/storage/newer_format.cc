@@ -4,22 +4,20 @@ namespace moldau::storage {
 
 std::string about_newer_magic(int8_t magic) {
   return fmt::format(
-      "magic {}, where this release knows 0 to {}: a newer Apache Kafka has written it, if its bytes are right", magic,
+      "magic {} (this release supports 0 to {}; unless the batch is corrupt, a newer Apache Kafka wrote it)", magic,
       newest_magic);
 }
 
 std::string about_newer_batch(std::string_view file, const NewerBatch& batch) {
-  return fmt::format("{} has at position {} a whole batch of offset {} and {}", file, batch.position, batch.offset,
-                     about_newer_magic(batch.magic));
+  return fmt::format("{} contains a complete batch at position {} with offset {} and {}", file, batch.position,
+                     batch.offset, about_newer_magic(batch.magic));
 }
 
 Error newer_format_error(std::string_view file, const NewerBatch& batch) {
   return {protocol::ErrorCode::kafka_storage_error,
-          fmt::format("{}. Nothing was cut, and the partition is not served. Start the release that wrote it on this "
-                      "directory; or delete the "
-                      "topic; or stop this node, copy what can be read with `moldau log salvage`, and put that in the "
-                      "place of the partition's "
-                      "directory",
+          fmt::format("{}. Nothing was truncated, and the partition is not served. Start the release that wrote it on "
+                      "this directory; or delete the topic; or stop this node, copy the readable records with `moldau "
+                      "log salvage`, and replace the partition directory with the copy",
                       about_newer_batch(file, batch))};
 }
 

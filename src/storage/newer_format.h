@@ -1,5 +1,5 @@
-// A whole batch in a form that this release does not know (a magic of 3 to 9): a newer release of Apache Kafka has
-// written it. It must not be taken for the torn end of a log, for cutting there would lose records that are whole.
+// Handles complete batches in an unknown format (magic 3 to 9), as a newer Apache Kafka release might write. They must
+// not be mistaken for a torn tail, because truncating there would lose valid records.
 #pragma once
 
 #include <string>
@@ -11,19 +11,19 @@
 namespace moldau::storage {
 
 inline constexpr int8_t newest_magic = 2;
-// It rises by one in ten years: what says more than this is what a power cut left of a batch.
+// The magic value changes about once a decade, so anything higher is treated as garbage left by a power loss.
 inline constexpr int8_t newest_credible_magic = 9;
 
 struct NewerBatch {
   uint64_t position = 0;
-  Offset offset;  // as its first eight bytes say, which they do in every form there ever was
+  Offset offset;  // from the first eight bytes, as in every format so far
   int8_t magic = 0;
 };
 
-// For what is said of damage: "magic 3, which ...".
+// Returns a fragment for error messages: "magic 3 (...)".
 [[nodiscard]] std::string about_newer_magic(int8_t magic);
 [[nodiscard]] std::string about_newer_batch(std::string_view file, const NewerBatch& batch);
-// Why the log in `file` is not opened, and what to do.
+// Returns an error that explains why the log in `file` cannot be opened and what to do about it.
 [[nodiscard]] Error newer_format_error(std::string_view file, const NewerBatch& batch);
 
 }  // namespace moldau::storage

@@ -1,4 +1,5 @@
-// A log that a newer release has written to is not opened, and not cut; what is torn or damaged is still what it was.
+// A log written by a newer release is neither opened nor truncated. Torn and corrupt batches are still handled as
+// usual.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -13,7 +14,7 @@ using testing::HasSubstr;
 
 constexpr const char* log_name = "00000000000000000000.log";
 
-// A batch as a later form may look: where all forms have the same it says what it should.
+// A batch in a hypothetical future format. The fields common to all formats are valid.
 Bytes newer_batch(Offset offset, int8_t magic = 3) {
   Bytes batch = batch_of(3);
   protocol::patch_base_offset(batch, offset);
@@ -22,7 +23,7 @@ Bytes newer_batch(Offset offset, int8_t magic = 3) {
   return batch;
 }
 
-// Eight offsets, the first four of them flushed, and then `more`.
+// Writes eight records, of which the first four are flushed, followed by the raw bytes `more`.
 void write(LogWorld& world, const Bytes& more) {
   world.open();
   for (int i = 0; i < 4; ++i) {
@@ -45,10 +46,10 @@ log_result<std::unique_ptr<Log>> reopen(LogWorld& world, Stop stop) {
 }
 
 class NewerFormat : public testing::TestWithParam<Stop> {};
-INSTANTIATE_TEST_SUITE_P(AfterAnyStop, NewerFormat,
+INSTANTIATE_TEST_SUITE_P(AfterAnyShutdown, NewerFormat,
                          testing::Values(Stop::clean, Stop::killed, Stop::power_cut, Stop::power_cut_after_flush));
 
-TEST_P(NewerFormat, is_named_and_the_log_is_not_opened_and_not_cut) {
+TEST_P(NewerFormat, fails_open_without_truncating_log) {
   LogWorld world;
   write(world, newer_batch(Offset(8)));
   const Bytes whole = world.environment.disk.bytes_of(world.path(log_name));
@@ -57,14 +58,14 @@ TEST_P(NewerFormat, is_named_and_the_log_is_not_opened_and_not_cut) {
     const auto opened = reopen(world, GetParam());
     ASSERT_FALSE(opened);
     EXPECT_EQ(opened.error().code, protocol::ErrorCode::kafka_storage_error);
-    EXPECT_EQ(opened.error().io_error_number, 0) << "no disk is to blame";
+    EXPECT_EQ(opened.error().io_error_number, 0) << "not a disk failure";
     EXPECT_THAT(opened.error().message,
                 AllOf(HasSubstr(world.path(log_name)), HasSubstr(fmt::format("position {}", position)),
                       HasSubstr("magic 3"), HasSubstr("Start the release that wrote it")));
     EXPECT_EQ(world.environment.disk.bytes_of(world.path(log_name)), whole);
     EXPECT_FALSE(world.health->is_offline());
   }
-  // Without it everything is there.
+  // Once the batch is removed, the log opens with all its records.
   world.environment.disk.bytes_of(world.path(log_name)).resize(position);
   auto opened = reopen(world, GetParam());
   ASSERT_TRUE(opened);
@@ -72,7 +73,7 @@ TEST_P(NewerFormat, is_named_and_the_log_is_not_opened_and_not_cut) {
   world.log = std::move(*opened);
 }
 
-TEST_P(NewerFormat, with_something_known_behind_it_is_named_as_well) {
+TEST_P(NewerFormat, is_reported_when_followed_by_known_format) {
   LogWorld world;
   Bytes more = newer_batch(Offset(8), 7);
   Bytes known = batch_of(1);
@@ -86,8 +87,8 @@ TEST_P(NewerFormat, with_something_known_behind_it_is_named_as_well) {
   EXPECT_EQ(world.environment.disk.bytes_of(world.path(log_name)), whole);
 }
 
-// What a power cut leaves may look like anything, but it is not whole or does not fit.
-TEST_P(NewerFormat, is_no_excuse_for_a_torn_end) {
+// Garbage left by a power loss can have any magic value, but it is incomplete or otherwise implausible.
+TEST_P(NewerFormat, torn_tail_is_not_mistaken_for_newer_format) {
   const Bytes newer = newer_batch(Offset(8));
   Bytes torn(newer.begin(), newer.end() - 4);
   for (const Bytes& end : {torn, newer_batch(Offset(5)), newer_batch(Offset(int64_t{1} << 40)),
@@ -101,7 +102,7 @@ TEST_P(NewerFormat, is_no_excuse_for_a_torn_end) {
   }
 }
 
-TEST(NewerFormatOfTheMetadata, stops_the_start_by_name_and_gives_no_advice_to_cut) {
+TEST(NewerFormatInMetadataLog, fails_startup_without_suggesting_truncation) {
   LogWorld world;
   write(world, newer_batch(Offset(8)));
   const auto checked = now(check_for_damage(world.environment.disk, "/data/t-0"));

@@ -37,7 +37,7 @@ task<io_result<bool>> OffsetIndex::load(std::string path) {
   co_return !file_.is_ragged() && last.offset > base_offset_ - 1 && (count <= 1 || last.offset > base_offset_);
 }
 
-// No entry has position 0: the first one stands behind index.interval.bytes.
+// Position 0 marks unused space, because the first entry is added only after index.interval.bytes.
 task<io_result<>> OffsetIndex::load_after_kill(std::string path) {
   MOLDAU_CO_CHECK(co_await file_.load(path));
   MOLDAU_CO_TRY(const uint32_t kept, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {
@@ -61,7 +61,7 @@ void OffsetIndex::start_empty() {
 }
 
 void OffsetIndex::append(Offset offset, uint32_t position) {
-  MOLDAU_ASSERT_MSG(entries() == 0 || offset > last_offset_, "offsets in an index rise");
+  MOLDAU_ASSERT_MSG(entries() == 0 || offset > last_offset_, "index offsets must increase");
   MOLDAU_ASSERT(offset - base_offset_ >= 0 && offset - base_offset_ <= INT32_MAX);
   std::array<std::byte, entry_size> bytes;
   store_be(bytes.data(), static_cast<int32_t>(offset - base_offset_));

@@ -1,8 +1,8 @@
 // The offset index of a segment (`.index`): sparse pairs of an offset and the file position of its batch.
 //
-// An entry is eight bytes: the offset less the segment's base and the position, both big-endian 32 bits. The offset is
-// the last one of a batch, the position where that batch starts, so a lookup finds the greatest entry not above the
-// target and the log is searched on from there. Kafka: OffsetIndex.
+// An entry has eight bytes: the offset relative to the segment's base offset, and the position, each a big-endian
+// 32-bit integer. The offset is the last offset of a batch, and the position is the start of that batch. A lookup finds
+// the greatest entry at or below the target, and the log is scanned from there. Kafka: OffsetIndex.
 #pragma once
 
 #include <optional>
@@ -31,22 +31,22 @@ class OffsetIndex {
   // The base offset when the index is empty.
   [[nodiscard]] Offset last_offset() const { return last_offset_; }
 
-  // Learns the size and the last entry. False: what is there cannot be an index of this segment.
+  // Loads the entry count and the last entry. Returns false if the file fails the sanity check.
   runtime::task<runtime::io_result<bool>> load(std::string path);
-  // The same for an index whose process was killed: it ends before the zeros that the file was stretched with.
+  // Like load(), but after a process crash: ignores the preallocated zeros at the end of the file.
   runtime::task<runtime::io_result<>> load_after_kill(std::string path);
   void start_empty();
   // (base, 0) when the index is empty.
   runtime::task<runtime::io_result<OffsetPosition>> last_entry(std::string path);
 
-  // Offsets rise strictly.
+  // Offsets must be strictly increasing.
   void append(Offset offset, uint32_t position);
-  // The greatest entry not above `target`, or (base, 0).
+  // Returns the greatest entry at or below `target`, or (base, 0).
   runtime::task<runtime::io_result<OffsetPosition>> lookup(std::string path, Offset target);
-  // The first entry at or behind file position `position`.
+  // Returns the first entry at or after file position `position`.
   runtime::task<runtime::io_result<std::optional<OffsetPosition>>> first_at_or_after(std::string path,
                                                                                      uint64_t position);
-  // Forgets what points at `offset` or beyond.
+  // Removes entries at or above `offset`.
   runtime::task<runtime::io_result<>> truncate_to(std::string path, Offset offset);
 
  private:

@@ -17,7 +17,7 @@ OpenFiles::OpenFiles(runtime::FileSystem& files, size_t limit) : files_(files) {
   of_[static_cast<size_t>(FileUse::records)].limit = limit - indexes;
 }
 
-OpenFiles::~OpenFiles() { MOLDAU_ASSERT_MSG(open_count() == 0, "a log outlived the cache of its files"); }
+OpenFiles::~OpenFiles() { MOLDAU_ASSERT_MSG(open_count() == 0, "a log outlived its file cache"); }
 
 OpenFiles::Recent& OpenFiles::recent(const CachedFile& slot) { return of_[static_cast<size_t>(slot.use_)]; }
 

@@ -1,12 +1,12 @@
-// OpenFiles: a bound on the files that the logs of one shard keep open; the least recently used one is closed first.
+// OpenFiles is an LRU cache that limits how many files the logs of one shard keep open.
 //
-// Each file of a segment has a CachedFile, a slot that opens the file when it is needed. Records and indexes are
-// counted apart: a reader of one old segment does not close the files that others append to, and the indexes, which are
-// needed now and then, take a small share of the descriptors. So a segment at rest holds one descriptor or none.
-// Whoever holds a FilePtr keeps that file open, also after the cache has dropped it.
+// Each segment file has a CachedFile, a slot that opens it on demand. Log files and indexes have separate limits, so
+// reading an old segment does not evict files that are being appended to, and the rarely used indexes take only a small
+// share of the descriptors. An idle segment therefore holds at most one descriptor. A FilePtr keeps its file open even
+// after eviction.
 //
-// When the process has no descriptors left, the cache closes half of its files and tries again. One per shard, used on
-// that shard only; it outlives its slots.
+// When the process runs out of file descriptors, the cache closes half of its files and retries. Each shard has its own
+// instance, which is used only on that shard and must outlive its slots.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@ enum class FileUse : uint8_t { records, index };
 
 class OpenFiles {
  public:
-  // `limit`: of both uses together, at least 4.
+  // `limit` covers log files and indexes together, and must be at least 4.
   OpenFiles(runtime::FileSystem& files, size_t limit);
   OpenFiles(const OpenFiles&) = delete;
   OpenFiles& operator=(const OpenFiles&) = delete;
@@ -32,12 +32,12 @@ class OpenFiles {
   [[nodiscard]] size_t open_count() const { return of_[0].count + of_[1].count; }
   [[nodiscard]] size_t open_count(FileUse use) const { return of_[static_cast<size_t>(use)].count; }
 
-  // Opens a file for the caller alone. Like FileSystem::open, but makes room if there are no descriptors left.
+  // Opens an uncached file. Like FileSystem::open, but evicts cached files if the process is out of descriptors.
   runtime::task<runtime::io_result<runtime::FilePtr>> open(std::string path, runtime::OpenMode mode);
 
  private:
   friend CachedFile;
-  // The open slots of one use, linked from the newest to the oldest.
+  // The open slots of one FileUse, linked from most to least recently used.
   struct Recent {
     size_t limit = 0;
     size_t count = 0;
@@ -49,7 +49,7 @@ class OpenFiles {
   void touch(CachedFile& slot);
   void insert(CachedFile& slot);
   void remove(CachedFile& slot);
-  // Closes the older half of the files. False: none was open.
+  // Closes the least recently used half of the files. Returns false if none was open.
   bool close_idle();
 
   runtime::FileSystem& files_;
@@ -63,17 +63,18 @@ class CachedFile {
   CachedFile& operator=(const CachedFile&) = delete;
   ~CachedFile() { close(); }
 
-  // Null when the file is not open at the moment.
+  // Returns null if the file is not currently open.
   [[nodiscard]] runtime::FilePtr if_open() {
     if (file_ != nullptr && !is_kept_) cache_->touch(*this);
     return file_;
   }
-  // Opens the file at `path` and keeps it, perhaps closing another one. If two tasks open at once, one handle is kept.
+  // Opens and caches the file at `path`, possibly evicting another. If two tasks open it concurrently, only one handle
+  // is cached.
   runtime::task<runtime::io_result<runtime::FilePtr>> open(std::string path, runtime::OpenMode mode);
-  // Keeps the file open until close(), whatever else is opened, and no longer counts it: for a file that is about to
-  // lose its name while somebody may still read it.
+  // Pins the file until close(): it is neither evicted nor counted toward the limit. Used for a file that is about to
+  // be renamed or unlinked while it may still have readers.
   void keep_open();
-  // Forgets the file: before it is renamed or removed, and when the slot goes.
+  // Drops the cached handle. Called before the file is renamed or removed, and on destruction.
   void close();
   [[nodiscard]] OpenFiles& cache() { return *cache_; }
   [[nodiscard]] runtime::FileSystem& files() { return cache_->files(); }

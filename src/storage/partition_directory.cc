@@ -23,7 +23,7 @@ std::string_view suffix_of(PartitionDirectoryKind kind) {
     case PartitionDirectoryKind::future:
       return "-future";
   }
-  MOLDAU_UNREACHABLE("no such kind of directory");
+  MOLDAU_UNREACHABLE("unknown partition directory kind");
 }
 
 }  // namespace

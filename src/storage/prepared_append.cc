@@ -32,15 +32,15 @@ log_result<std::optional<CompletedTransaction>> feed_producer(ProducerAppend& pr
   int64_t timestamp_ms = -1;
   const auto marker = read_marker(bytes, &timestamp_ms);
   if (!marker) {
-    // Compaction emptied it, and left it for the epoch that it tells. (Apache Kafka remembers a producer without an
-    // epoch then.)
+    // Compaction emptied this control batch but kept it to preserve the producer epoch. (In this case, Apache Kafka
+    // tracks the producer without an epoch.)
     if (producer.origin == AppendOrigin::replication) {
       if (batch.producer_epoch > producer.updated.epoch) producer.updated.set_epoch(batch.producer_epoch);
       producer.updated.last_timestamp_ms = std::max(producer.updated.last_timestamp_ms, batch.max_timestamp_ms);
       return std::nullopt;
     }
     return fail(Error(protocol::ErrorCode::invalid_record,
-                      fmt::format("the control batch at offset {} ends no transaction", batch.base_offset)));
+                      fmt::format("the control batch at offset {} is not a transaction marker", batch.base_offset)));
   }
   return producer.append_marker(*marker, batch.producer_epoch, batch.base_offset, timestamp_ms, transaction_version);
 }

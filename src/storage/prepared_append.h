@@ -1,4 +1,4 @@
-// An append that was checked: its batches as they will be written, and how they change the producers.
+// A validated append: the batches as they will be written, and the resulting producer state updates.
 #pragma once
 
 #include <optional>
@@ -16,27 +16,28 @@ struct PreparedAppend {
   PreparedAppend& operator=(const PreparedAppend&) = delete;
 
   ByteView bytes;
-  Bytes rewritten;  // what `bytes` views, if the batch had to be encoded again
+  Bytes rewritten;  // backs `bytes` if the batch was re-encoded
   protocol::RecordBatchHeader single;
   std::vector<protocol::RecordBatchHeader> several;
   std::span<const protocol::RecordBatchHeader> batches;  // `single` or `several`
 
-  LeaderEpoch leader_epoch = no_leader_epoch;  // of the leader that appends, or from which this follower copies
+  LeaderEpoch leader_epoch = no_leader_epoch;  // epoch of the appending leader, or of the leader being replicated
   Offset first_offset = no_offset;
   Offset last_offset = no_offset;
   int64_t max_timestamp_ms = -1;
   int64_t log_append_time_ms = -1;
 
-  // Filled by the producer check.
+  // Set by producer state validation.
   std::vector<ProducerAppend> producers;
   std::vector<CompletedTransaction> completed;
   std::optional<ProducedBatch> duplicate_of;
 };
 
-// The transaction marker in a control batch; null if its first record is none.
+// Returns the transaction marker in a control batch, or null if its first record is not one.
 [[nodiscard]] std::optional<EndTransactionMarker> read_marker(ByteView batch, int64_t* timestamp_ms);
 
-// Feeds one batch to the producer that wrote it. `bytes` are the batch's own.
+// Applies one batch to its producer's pending state. `bytes` is the encoded batch. Returns the transaction that it
+// completes, if any.
 [[nodiscard]] log_result<std::optional<CompletedTransaction>> feed_producer(ProducerAppend& producer,
                                                                             const protocol::RecordBatchHeader& batch,
                                                                             ByteView bytes, int transaction_version);

@@ -23,15 +23,16 @@ void ProducerEntry::set_epoch(ProducerEpoch to) {
   epoch = to;
 }
 
-// Sequences are a circle: the nearer half of it lies ahead.
+// Sequence numbers wrap around, so anything up to half the range ahead counts as later.
 static bool follows(const ProducedBatch& later, const ProducedBatch& earlier) {
   const int32_t ahead = sequence_minus(later.first_sequence(), earlier.last_sequence);
   return ahead > 0 && ahead <= INT32_MAX / 2;
 }
 
 void ProducerEntry::add_batch(const ProducedBatch& batch) {
-  // A producer that the leader had forgotten begins anew, also in the same epoch; that is seen when the log is read
-  // again. What it did before would pass for repeats of what comes, which would be acknowledged and lost.
+  // A producer that the leader had expired can restart its sequence within the same epoch, which shows up during log
+  // replay. Drop its earlier batches. Otherwise new batches would match them as duplicates, and be acknowledged but
+  // lost.
   if (has_batches() && !follows(batch, last_batch())) batch_count = 0;
   if (batch_count == batches_kept) {
     std::copy(batches.begin() + 1, batches.end(), batches.begin());
@@ -48,32 +49,35 @@ const ProducedBatch* ProducerEntry::find(ProducerEpoch of, int32_t first_sequenc
 }
 
 log_result<> ProducerAppend::check_epoch(ProducerEpoch epoch, Offset offset, int transaction_version) const {
-  // Transaction version 2 bumps the epoch in each marker; one that does not belongs to an older transaction (KIP-1228).
+  // Transaction version 2 bumps the epoch with every marker, so a marker without a bump is a late one from an earlier
+  // transaction (KIP-1228).
   const bool must_rise = transaction_version >= 2 && updated.transaction_first_offset != no_offset &&
                          !MOLDAU_MUTANT("marker-with-equal-epoch-taken");
   const bool is_stale = must_rise ? epoch <= updated.epoch : epoch < updated.epoch;
   if (!is_stale) return {};
+  // The leader has already accepted this batch. Rejecting it here would stall replication or recovery.
   if (origin == AppendOrigin::replication) {
     log_debug("producer {} wrote with epoch {} at offset {} after epoch {}", producer_id, epoch, offset, updated.epoch);
     return {};
   }
   return fail(Error{ErrorCode::invalid_producer_epoch,
-                    fmt::format("the epoch of producer {} at offset {} is {}, {} the last one seen, {}", producer_id,
-                                offset, epoch, must_rise ? "not above" : "below", updated.epoch)});
+                    fmt::format("invalid producer epoch for producer {} at offset {}: {} is {} the last seen epoch {}",
+                                producer_id, offset, epoch, must_rise ? "not above" : "below", updated.epoch)});
 }
 
 log_result<> ProducerAppend::check_sequence(ProducerEpoch epoch, int32_t first_sequence, Offset offset) const {
   const auto out_of_order = [&](std::string_view expected) {
     return fail(Error{ErrorCode::out_of_order_sequence_number,
-                      fmt::format("the sequence of producer {} (epoch {}) at offset {} is {}; {}", producer_id, epoch,
-                                  offset, first_sequence, expected)});
+                      fmt::format("out of order sequence number for producer {} (epoch {}) at offset {}: got {}; {}",
+                                  producer_id, epoch, offset, first_sequence, expected)});
   };
-  // A producer that was fenced asks for a verification, too.
+  // A fenced producer can also start a verification, so use the state only if the epoch matches.
   if (verification && verification->epoch == epoch) {
     if (verification->supports_epoch_bump && first_sequence != 0 && !current.has_batches())
-      return out_of_order("nothing is known of the producer, so it must start at 0");
+      return out_of_order("a producer without existing state must start at 0");
+    // An earlier batch is awaiting verification or a retry. Accepting this one first would reorder them (KIP-890).
     if (first_sequence > verification->lowest_sequence)
-      return out_of_order(fmt::format("{} was seen before it", verification->lowest_sequence));
+      return out_of_order(fmt::format("sequence {} was received earlier", verification->lowest_sequence));
   }
   if (epoch != updated.epoch) {
     if (first_sequence != 0 && updated.epoch != no_producer_epoch)
@@ -85,8 +89,9 @@ log_result<> ProducerAppend::check_sequence(ProducerEpoch epoch, int32_t first_s
                                                 : no_sequence;
   const bool follows = int64_t{first_sequence} == int64_t{last} + 1 ||
                        (first_sequence == 0 && last == INT32_MAX && !MOLDAU_MUTANT("sequence-wrap"));
+  // An unknown producer may start at any sequence, because its state may have expired (KIP-360).
   if (current.epoch != no_producer_epoch && !follows)
-    return out_of_order(fmt::format("the last one in the log is {}", last));
+    return out_of_order(fmt::format("the last sequence in the log is {}", last));
   return {};
 }
 
@@ -117,9 +122,11 @@ log_result<std::optional<CompletedTransaction>> ProducerAppend::append_marker(En
                                                                               int64_t timestamp_ms,
                                                                               int transaction_version) {
   MOLDAU_CHECK(check_epoch(epoch, offset, transaction_version));
+  // Fence a zombie coordinator, whose late marker could otherwise end the producer's next transaction (KIP-98).
   if (updated.coordinator_epoch > marker.coordinator_epoch && origin != AppendOrigin::replication)
     return fail(Error{ErrorCode::transaction_coordinator_fenced,
-                      fmt::format("a marker for producer {} at offset {} comes from coordinator epoch {}; {} is known",
+                      fmt::format("transaction coordinator fenced: the marker for producer {} at offset {} has "
+                                  "coordinator epoch {}, but the current epoch is {}",
                                   producer_id, offset, marker.coordinator_epoch, updated.coordinator_epoch)});
   std::optional<CompletedTransaction> completed;
   if (updated.transaction_first_offset != no_offset)

@@ -1,8 +1,9 @@
-// ProducerEntry: what a partition remembers of one producer, and what an append does to it.
+// ProducerEntry is a partition's state for one producer, and ProducerAppend is the effect of an append on it.
 //
-// The last five batches (so that a repeat is recognised and answered with its first offsets), the epoch, the epoch of
-// the coordinator that wrote its last marker, and the open transaction. Pure data and rules (KIP-98, KIP-360, KIP-890);
-// ProducerState keeps the entries. Kafka: ProducerStateEntry, ProducerAppendInfo.
+// An entry holds the last five batches (so that a duplicate is detected and acknowledged with its original offsets),
+// the producer epoch, the coordinator epoch of the last marker, and the open transaction. This file has only data and
+// validation rules (KIP-98, KIP-360, KIP-890); ProducerState owns the entries. Kafka: ProducerStateEntry,
+// ProducerAppendInfo.
 #pragma once
 
 #include <array>
@@ -17,13 +18,13 @@ namespace moldau::storage {
 
 inline constexpr int32_t no_sequence = -1;
 
-// Sequences count from 0 to 2^31-1 and start again at 0.
+// Sequence numbers run from 0 to 2^31-1, then wrap around to 0.
 [[nodiscard]] int32_t sequence_plus(int32_t sequence, int32_t count);
 [[nodiscard]] int32_t sequence_minus(int32_t sequence, int32_t count);
 
 struct ProducedBatch {
   int32_t last_sequence = no_sequence;
-  int32_t offset_delta = 0;  // last offset less first
+  int32_t offset_delta = 0;  // last offset minus first offset
   Offset last_offset = no_offset;
   int64_t timestamp_ms = -1;
 
@@ -33,17 +34,18 @@ struct ProducedBatch {
 };
 
 struct ProducerEntry {
+  // Matches the limit on max.in.flight.requests.per.connection for idempotent producers.
   static constexpr size_t batches_kept = 5;
 
   ProducerEpoch epoch = no_producer_epoch;
   int32_t coordinator_epoch = -1;
   int64_t last_timestamp_ms = -1;
-  int64_t last_seen_ms = -1;                    // when it last wrote; its records may be much older. Not stored
+  int64_t last_seen_ms = -1;                    // last append time (record timestamps may be older); not persisted
   Offset transaction_first_offset = no_offset;  // no_offset: no open transaction
   uint8_t batch_count = 0;
-  bool is_recalled = false;                           // the log was searched for the batches before these. Not stored
+  bool is_recalled = false;                           // the log was searched for earlier batches; not persisted
   std::array<ProducedBatch, batches_kept> batches{};  // oldest first
-  uint64_t inserted = 0;                              // a counter of ProducerState's, for the order in snapshots
+  uint64_t inserted = 0;                              // assigned by ProducerState; orders snapshot entries
 
   [[nodiscard]] bool has_batches() const { return batch_count > 0; }
   [[nodiscard]] const ProducedBatch& last_batch() const { return batches[batch_count - 1U]; }
@@ -51,7 +53,7 @@ struct ProducerEntry {
   [[nodiscard]] Offset last_data_offset() const { return has_batches() ? last_batch().last_offset : no_offset; }
   [[nodiscard]] int32_t last_offset_delta() const { return has_batches() ? last_batch().offset_delta : 0; }
 
-  // A new epoch forgets the batches.
+  // Changing the epoch clears the cached batches, because sequence numbers restart at 0.
   void set_epoch(ProducerEpoch to);
   void add_batch(const ProducedBatch& batch);
   [[nodiscard]] const ProducedBatch* find(ProducerEpoch of, int32_t first_sequence, int32_t last_sequence) const;
@@ -67,11 +69,11 @@ struct EndTransactionMarker {
 struct CompletedTransaction {
   ProducerId producer_id;
   Offset first_offset;
-  Offset last_offset;  // the marker's
+  Offset last_offset;  // offset of the marker
   bool is_aborted = false;
 };
 
-// What verification said of a producer that is about to start a transaction here (KIP-890).
+// Verification state of a producer that is about to start a transaction on this partition (KIP-890).
 struct Verification {
   uint64_t guard = 0;
   int64_t started_ms = 0;
@@ -89,12 +91,14 @@ struct ProducerAppend {
   std::optional<Verification> verification;
   std::vector<Offset> started_transactions;
 
-  // One batch of data. Fails with out_of_order_sequence_number, invalid_producer_epoch or invalid_txn_state.
+  // Validates and applies one data batch. Fails with out_of_order_sequence_number, invalid_producer_epoch or
+  // invalid_txn_state.
   [[nodiscard]] log_result<> append_data(ProducerEpoch epoch, int32_t first_sequence, int32_t last_sequence,
                                          int64_t max_timestamp_ms, Offset first_offset, Offset last_offset,
                                          bool is_transactional);
-  // A marker; null if no transaction was open. Fails with invalid_producer_epoch or transaction_coordinator_fenced.
-  // `transaction_version` is the feature's level at which a coordinator writes it; below 0: unknown.
+  // Applies a transaction marker. Returns the completed transaction, or null if none was open. Fails with
+  // invalid_producer_epoch or transaction_coordinator_fenced. `transaction_version` is the transaction.version feature
+  // level used by the coordinator, or negative if unknown.
   [[nodiscard]] log_result<std::optional<CompletedTransaction>> append_marker(EndTransactionMarker marker,
                                                                               ProducerEpoch epoch, Offset offset,
                                                                               int64_t timestamp_ms,

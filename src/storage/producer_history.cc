@@ -21,9 +21,11 @@ static constexpr uint64_t verify_block_bytes = 64 * 1024;
 
 task<log_result<>> ProducerHistory::write_snapshot(const Held& held, bool sync) {
   const Offset at = end_offset();
-  // Without a file the log start counts as one. It knows nothing of producers whose records have gone.
+  // Without a snapshot file, last_snapshot_ is the log start offset, which preserves no state for producers whose
+  // records were deleted.
   if (at <= last_snapshot_ && (!snapshots_.empty() || is_empty())) co_return log_result<>{};
-  // A start after a kill completes the transaction index from the snapshot on (log_kill.cc).
+  // Recovery after a process crash rebuilds the transaction index only from the snapshot offset (log_kill.cc), so
+  // earlier entries must be written first.
   if (!segments_.empty()) {
     Segment& active = *segments_.rbegin()->second;
     if (active.transactions().has_unwritten())
@@ -34,7 +36,7 @@ task<log_result<>> ProducerHistory::write_snapshot(const Held& held, bool sync) 
   const ByteView parts[] = {contents};
   MOLDAU_CO_TRY(const FilePtr file, co_await options_.open_files->open(path, runtime::OpenMode::truncate));
   if (const auto whole = co_await file->write_at(0, parts); !whole) {
-    (void)co_await files().remove(path);  // a torn snapshot is useless and takes room on a full disk
+    (void)co_await files().remove(path);  // a torn snapshot only wastes space on a full disk
     co_return fail(Error(whole.error()));
   }
   if (sync) MOLDAU_CO_CHECK(co_await file->sync());
@@ -54,7 +56,7 @@ void ProducerHistory::note_replay_cost(const protocol::RecordBatchHeader& batch)
   replay_cost_since_snapshot_ += std::min<uint64_t>(batch.size_bytes(), replay_block_bytes);
 }
 
-// The more producers there are, the larger a snapshot is, and the less often it is written.
+// Snapshots grow with the number of producers, so write them less often when there are many.
 bool ProducerHistory::is_far_from_snapshot() const {
   return replay_cost_since_snapshot_ >= std::max<uint64_t>(options_.replay_limit_bytes, producer_count() * 1024);
 }
@@ -63,10 +65,10 @@ task<> ProducerHistory::write_passing_snapshot(const Held& held) {
   const Offset before = last_snapshot_;
   const auto written = co_await write_snapshot(held, false);
   if (written && last_snapshot_ != before) passing_snapshot_ = last_snapshot_;
-  replay_cost_since_snapshot_ = 0;  // one that failed is tried again later
+  replay_cost_since_snapshot_ = 0;  // a failed snapshot is retried later
   if (written) co_return;
   options_.health->note(written.error());
-  log_warning("{}: cannot write a snapshot of the producers at offset {}: {}", options_.directory, end_offset(),
+  log_warning("{}: cannot write a producer snapshot at offset {}: {}", options_.directory, end_offset(),
               written.error().message);
 }
 
@@ -83,7 +85,7 @@ task<log_result<>> ProducerHistory::keep_producers(const Held& held, Offset firs
 }
 
 bool ProducerHistory::forget_snapshot(Offset offset) {
-  if (passing_snapshot_ == offset) passing_snapshot_ = no_offset;  // another one may be written there
+  if (passing_snapshot_ == offset) passing_snapshot_ = no_offset;  // a new snapshot may reuse the offset
   return std::erase(snapshots_, offset) > 0;
 }
 
@@ -131,9 +133,9 @@ task<log_result<>> ProducerHistory::take(const Held& held, const ProducerState& 
   co_return log_result<>{};
 }
 
-// Compaction never touches an open transaction. So if the last batch of one is missing, it ended behind the snapshot,
-// and its marker may be gone as well: nothing that is read from the log would end it, and readers of committed data
-// would wait for ever.
+// Compaction never touches an open transaction. If a transaction's last batch is missing, it therefore completed after
+// the snapshot, and its marker may be gone too. Replay would then never complete it, and read_committed consumers would
+// block forever.
 task<log_result<>> ProducerHistory::end_cleaned_transaction(ProducerEntry& entry) {
   if (entry.transaction_first_offset == no_offset || MOLDAU_MUTANT("cleaned-transaction-left-open"))
     co_return log_result<>{};
@@ -141,7 +143,7 @@ task<log_result<>> ProducerHistory::end_cleaned_transaction(ProducerEntry& entry
   std::optional<BatchPlace> last;
   if (segment != nullptr) {
     auto found = co_await segment->find(entry.last_data_offset());
-    // It is there, or was: only damage is in the way.
+    // Corruption hides the batch, which does not mean that it was compacted away.
     if (!found && found.error().code == protocol::ErrorCode::corrupt_message) co_return log_result<>{};
     if (!found) co_return fail(std::move(found.error()));
     last = *found;
@@ -152,8 +154,8 @@ task<log_result<>> ProducerHistory::end_cleaned_transaction(ProducerEntry& entry
 
 namespace {
 
-// Snapshots and batches hold only the timestamps of records, which may be far older than their append. The time when a
-// segment was last modified is an upper bound for the appends to it. Reads that time once for each segment.
+// Snapshots and batches store only record timestamps, which can be much older than the append. A segment's modification
+// time is an upper bound on its append times. This class caches it per segment.
 class AppendTimes {
  public:
   explicit AppendTimes(const SegmentMap& segments) : segments_(segments) {}
@@ -178,7 +180,7 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
   const int64_t now_ms = options_.expiry_now_ms();
   const SnapshotDigest sealed =
       options_.seal && !std::exchange(has_loaded_, true) ? options_.seal->snapshot : SnapshotDigest{};
-  bool is_replaced = false;  // then the older ones may be, too
+  bool is_replaced = false;  // if one snapshot was replaced, older ones may have been too
   while (!snapshots_.empty()) {
     const Offset newest = snapshots_.back();
     const std::string path = snapshot_path(newest);
@@ -191,7 +193,7 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
     } else if (is_replaced || (sealed.offset == newest && sealed.crc != crc32c(*contents) &&
                                !MOLDAU_MUTANT("foreign-snapshot-believed"))) {
       is_replaced = true;
-      problem = "it may not be the one that was written";
+      problem = "it may have been replaced since it was written";
     } else {
       AppendTimes append_times(segments_);
       for (SnapshotProducer producer : *decoded) {
@@ -206,7 +208,7 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
       set_end_offset(newest);
       co_return log_result<>{};
     }
-    log_warning("removing {}, which cannot be used: {}", path, problem);
+    log_warning("deleting unusable producer snapshot {}: {}", path, problem);
     MOLDAU_CO_CHECK(co_await remove_snapshot(held, newest));
   }
   last_snapshot_ = first;
@@ -214,26 +216,26 @@ task<log_result<>> ProducerHistory::load_snapshot(const Held& held, Offset first
   co_return log_result<>{};
 }
 
-// The producers of a snapshot whose records all lie below the first segment. Nothing has changed them since, so a
-// snapshot that is too new for the others is right about them. One is written that late after a full disk
-// (log_retention.cc).
+// Loads only those producers whose records are all below the first segment. Their state has not changed since, so a
+// snapshot that is too new for other producers is still correct for them. Such a late snapshot is written when the disk
+// was full (log_retention.cc).
 void ProducerHistory::load_gone_before(Offset first, ByteView snapshot) {
   const int64_t now_ms = options_.expiry_now_ms();
   const auto decoded = decode_snapshot(snapshot);
   if (!decoded) return;
   for (SnapshotProducer producer : *decoded) {
-    // A producer without batches got its epoch from a marker, which may lie anywhere.
+    // A producer without batches got its epoch from a marker, which could be at any offset.
     const bool is_gone = producer.entry.has_batches() && producer.entry.last_data_offset() < first;
     if (!is_gone || is_expired(producer.entry, now_ms)) continue;
-    producer.entry.transaction_first_offset = no_offset;  // there is nothing of it to hide
+    producer.entry.transaction_first_offset = no_offset;  // none of its records remain to be hidden
     load(producer.id, producer.entry);
   }
 }
 
-// Takes the state back to the newest snapshot between the first segment and `end`.
+// Resets the state to the latest snapshot between the first segment and `end`.
 task<log_result<>> ProducerHistory::reload(const Held& held, Offset first, Offset end) {
-  // Apache Kafka drops those up to the log start, and with them every producer whose records have all gone: a repeat of
-  // the last of them is then taken for new.
+  // Apache Kafka deletes snapshots up to the log start offset. That loses producers whose records were all deleted, so
+  // a retry of their last batch is appended again.
   const std::vector<Offset> all = snapshots_;
   const auto first_usable = std::ranges::lower_bound(all, first);
   Bytes later_snapshot;
@@ -252,9 +254,9 @@ task<log_result<>> ProducerHistory::reload(const Held& held, Offset first, Offse
   co_return log_result<>{};
 }
 
-// Verifies the batches of a segment from offset `from` on; none may reach `limit`. A replay reads only headers, and
-// what it misreads outlives the repair of the batch: a transaction that it never saw begin is not listed as aborted.
-// corrupt_message: they are damaged.
+// Verifies the segment's batches starting at offset `from`; all must end below `limit`. Replay reads only headers, and
+// a misread header has effects that outlast the batch's repair: a transaction whose start was missed is never indexed
+// as aborted. Fails with corrupt_message.
 static task<log_result<>> verify_from(SegmentPtr segment, Offset from, Offset limit) {
   const auto damaged = [&](const std::string& what) {
     return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("{}: {}", segment->path(FileKind::log), what)));
@@ -266,7 +268,7 @@ static task<log_result<>> verify_from(SegmentPtr segment, Offset from, Offset li
   MOLDAU_CO_TRY(const FilePtr file, co_await segment->log_file());
   const uint32_t size = segment->size_bytes();
   const bool is_dense = segment->layout().is_dense;
-  const LeaderEpochs any_epoch;  // producers do not depend on them
+  const LeaderEpochs any_epoch;  // producer state does not depend on leader epochs
   BatchCheck check({.begin = begin->position,
                     .stop = size,
                     .size = size,
@@ -294,7 +296,7 @@ task<log_result<>> ProducerHistory::rebuild(const Held& held, Offset end, bool a
   }
   worth_a_snapshot.push_back(end);
   if (snapshots_.empty() && after_clean_stop) {
-    // A clean stop without a snapshot: there were no producers (or an old Kafka that knew none).
+    // No snapshot after a clean shutdown means that there were no producers, or that the log predates idempotence.
     for (const Offset offset : worth_a_snapshot) {
       set_end_offset(offset);
       MOLDAU_CO_CHECK(co_await write_snapshot(held, true));
@@ -302,8 +304,8 @@ task<log_result<>> ProducerHistory::rebuild(const Held& held, Offset end, bool a
     co_return log_result<>{};
   }
   const bool knows_there_are_none = is_empty() && end_offset() >= end;
-  // From the first segment on, also below the log start, to know what was known while the log was open. (Apache Kafka
-  // reads from the log start on.)
+  // Replay from the first segment, even below the log start offset, to restore the same state as before. (Apache Kafka
+  // replays from the log start offset.)
   const Offset from_first = segments_.empty() ? end : segments_.begin()->first;
   MOLDAU_CO_CHECK(co_await reload(held, from_first, end));
   log_result<> verified;
@@ -318,7 +320,7 @@ task<log_result<>> ProducerHistory::rebuild(const Held& held, Offset end, bool a
         verified = co_await verify_from(segment, from, end);
         verified_end = from;
       }
-      // Also past damage: a partition's only replica serves with what can be known.
+      // Keep replaying after corruption, so that a partition's only replica can serve with best-effort state.
       if (auto replayed = co_await replay(held, segment, from, end); !replayed && verified) co_return replayed;
     }
   }

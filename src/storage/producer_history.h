@@ -1,8 +1,8 @@
-// ProducerHistory: what a log knows of its producers, with the snapshots that let a start know it again.
+// ProducerHistory is a log's producer state together with the snapshots that restore it at startup.
 //
-// ProducerState is the state itself. This adds the files `NNN.snapshot` in the log's directory, and the replay of
-// batches from the log where no snapshot says enough. Owned by the log, on its shard; what changes files or state takes
-// the log's mutex. docs/internals/producer-state.md.
+// It extends the in-memory ProducerState with the `NNN.snapshot` files in the partition directory, and with log replay
+// for batches that no snapshot covers. Owned by the log and used on its shard. Functions that modify files or state
+// require the log's mutex. See docs/internals/producer-state.md.
 #pragma once
 
 #include <string>
@@ -21,53 +21,54 @@ class ProducerHistory : public ProducerState {
  public:
   using Held = runtime::Mutex::Held;
 
-  // Both are the log's and outlive this.
+  // Both arguments are owned by the log and must outlive this object.
   ProducerHistory(const LogOptions& options, const SegmentMap& segments)
       : ProducerState(options.producers), options_(options), segments_(segments) {}
   ProducerHistory(const ProducerHistory&) = delete;
 
   // --- snapshots ---
-  // The offsets at which there is one, rising.
+  // Snapshot offsets in ascending order.
   [[nodiscard]] const std::vector<Offset>& snapshots() const { return snapshots_; }
-  // The one that was written or loaded last; for the seal.
+  // The most recently written or loaded snapshot, for the seal.
   [[nodiscard]] SnapshotDigest newest_snapshot() const { return newest_snapshot_; }
-  // A start found the file. To be called in the order of the offsets.
+  // Registers a snapshot file found at startup. Call in ascending offset order.
   void found_snapshot(Offset offset) { snapshots_.push_back(offset); }
-  // Writes the state as it is now, unless the newest snapshot says the same.
+  // Snapshots the current state, unless the latest snapshot is up to date.
   runtime::task<log_result<>> write_snapshot(const Held& held, bool sync);
-  // Writes one in passing, so that a start after a kill need not read the whole segment. Errors are logged.
+  // Writes an interim (mid-segment) snapshot, so that recovery after a process crash need not replay the whole segment.
+  // Errors are logged.
   runtime::task<> write_passing_snapshot(const Held& held);
   runtime::task<log_result<>> remove_snapshot(const Held& held, Offset offset);
-  // Renames the snapshots at the segments' base offsets to `.deleted`; gives their new paths.
+  // Renames the snapshots at the segments' base offsets to `.deleted`, and returns their new paths.
   runtime::task<log_result<std::vector<std::string>>> delete_snapshots_of(const Held& held,
                                                                           const std::vector<SegmentPtr>& segments);
-  // Called before the records below `first_kept` go: puts on stable storage what they said of their producers, because
-  // a repeat of one of them must be recognised after a power cut too.
+  // Makes the producer state durable before the records below `first_kept` are deleted, so that duplicates of those
+  // records are still detected after a power loss.
   runtime::task<log_result<>> keep_producers(const Held& held, Offset first_kept);
 
-  // After load_snapshot(): the snapshot was written in passing, unless a segment begins there.
+  // Call after load_snapshot(). Marks the snapshot as interim unless it is at a segment base offset.
   void note_passing_snapshot() {
     if (!segments_.contains(last_snapshot_)) passing_snapshot_ = last_snapshot_;
   }
-  // Counts what a start after a kill would read of this batch.
+  // Adds the bytes that replaying this batch after a process crash would read.
   void note_replay_cost(const protocol::RecordBatchHeader& batch);
   [[nodiscard]] bool is_far_from_snapshot() const;
 
-  // --- building the state again ---
-  // Takes the newest readable snapshot, and removes those that cannot be read. Without one the state begins at `first`.
+  // --- rebuilding ---
+  // Loads the latest readable snapshot and deletes unreadable ones. If there is none, the state starts at `first`.
   runtime::task<log_result<>> load_snapshot(const Held& held, Offset first);
-  // Makes the state that of a log which ends at `end`. corrupt_message: it can be trusted only up to end_offset().
+  // Rebuilds the state for the log end offset `end`. On corrupt_message, the state is reliable only up to end_offset().
   runtime::task<log_result<>> rebuild(const Held& held, Offset end, bool after_clean_stop);
-  // Feeds the batches of a segment in [from, end). `notes_aborted`: also completes the segment's transaction index.
+  // Replays the segment's batches in [from, end). If `indexes_aborted` is set, also updates its transaction index.
   runtime::task<log_result<>> replay(const Held& held, SegmentPtr segment, Offset from, Offset end,
                                      bool notes_aborted = false);
 
-  // --- what the log does ---
-  // The log begins at `offset` now.
+  // --- log events ---
+  // The log start offset has advanced to `offset`.
   void forget_below(const Held& held, Offset offset);
-  // The log is empty now and goes on at `offset`: forgets every producer and every snapshot.
+  // The log was truncated fully and restarts at `offset`. Drops all producers and snapshots.
   runtime::task<log_result<>> begin_anew(const Held& held, Offset offset);
-  // Takes over the state of another log of the same records, which ends at `end`, and writes it down.
+  // Copies the state from another log that has the same records up to `end`, and snapshots it.
   runtime::task<log_result<>> take(const Held& held, const ProducerState& other, Offset end);
 
  private:
@@ -75,7 +76,7 @@ class ProducerHistory : public ProducerState {
     return file_path(options_.directory, offset, FileKind::producer_snapshot);
   }
   [[nodiscard]] runtime::FileSystem& files() const { return options_.environment->files(); }
-  // False: there was none.
+  // Returns false if there was no snapshot at `offset`.
   bool forget_snapshot(Offset offset);
   runtime::task<log_result<>> end_cleaned_transaction(ProducerEntry& entry);
   runtime::task<log_result<>> reload(const Held& held, Offset first, Offset end);
@@ -83,11 +84,11 @@ class ProducerHistory : public ProducerState {
 
   const LogOptions& options_;
   const SegmentMap& segments_;
-  std::vector<Offset> snapshots_;  // rising
+  std::vector<Offset> snapshots_;  // ascending
   Offset last_snapshot_{0};
   SnapshotDigest newest_snapshot_;
-  bool has_loaded_ = false;                  // the seal speaks only of what the start has found
-  Offset passing_snapshot_ = no_offset;      // between the segments' base offsets; goes when the next one is written
+  bool has_loaded_ = false;                  // the seal applies only to the first load
+  Offset passing_snapshot_ = no_offset;      // mid-segment snapshot; deleted when the next one is written
   uint64_t replay_cost_since_snapshot_ = 0;  // bytes that a replay would read
 };
 

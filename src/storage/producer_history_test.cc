@@ -8,7 +8,7 @@
 namespace moldau::storage::test {
 namespace {
 
-// The producers of a log that has no segments, and their snapshots in /data/t-0.
+// Fixture for the producer state of a log without segments. Snapshots are stored in /data/t-0.
 struct HistoryWorld {
   MemoryEnvironment environment;
   OpenFiles open_files{environment.disk, 16};
@@ -30,7 +30,7 @@ struct HistoryWorld {
   }
 };
 
-// A batch of one record at the end of what the state covers.
+// Applies a single-record batch at the state's end offset.
 void produce(ProducerState& state, int64_t producer) {
   const Offset at = state.end_offset();
   ProducerAppend append = state.prepare(ProducerId(producer), AppendOrigin::client);
@@ -39,7 +39,7 @@ void produce(ProducerState& state, int64_t producer) {
   state.set_end_offset(at + 1);
 }
 
-TEST(ProducerHistory, a_snapshot_tells_the_next_start_what_it_knew) {
+TEST(ProducerHistory, snapshot_restores_state_at_startup) {
   HistoryWorld world;
   ProducerHistory before(world.options, world.segments);
   produce(before, 7);
@@ -52,7 +52,7 @@ TEST(ProducerHistory, a_snapshot_tells_the_next_start_what_it_knew) {
   EXPECT_EQ(after.end_offset(), Offset(1));
 }
 
-TEST(ProducerHistory, an_unreadable_snapshot_gives_way_to_the_one_before) {
+TEST(ProducerHistory, unreadable_snapshot_falls_back_to_previous_one) {
   HistoryWorld world;
   ProducerHistory before(world.options, world.segments);
   for (const int64_t producer : {7, 8}) {
@@ -69,7 +69,7 @@ TEST(ProducerHistory, an_unreadable_snapshot_gives_way_to_the_one_before) {
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000001.snapshot"});
 }
 
-TEST(ProducerHistory, a_snapshot_in_passing_goes_with_the_next_one) {
+TEST(ProducerHistory, interim_snapshot_is_deleted_when_next_is_written) {
   HistoryWorld world;
   ProducerHistory history(world.options, world.segments);
   for (const int64_t producer : {7, 8}) {
@@ -79,7 +79,7 @@ TEST(ProducerHistory, a_snapshot_in_passing_goes_with_the_next_one) {
   EXPECT_EQ(world.files(), std::vector<std::string>{"00000000000000000002.snapshot"});
 }
 
-TEST(ProducerHistory, an_empty_log_forgets_producers_and_snapshots) {
+TEST(ProducerHistory, full_truncation_drops_producers_and_snapshots) {
   HistoryWorld world;
   ProducerHistory history(world.options, world.segments);
   produce(history, 7);

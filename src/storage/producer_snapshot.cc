@@ -51,15 +51,16 @@ Bytes encode_snapshot(const ProducerState& state) {
 }
 
 result<SnapshotProducers, std::string> decode_snapshot(ByteView file) {
-  if (file.size() < header_size) return fail(std::string("it is shorter than its header"));
+  if (file.size() < header_size) return fail(std::string("the file is shorter than the snapshot header"));
   const auto version = load_be<int16_t>(file.data());
-  if (version != snapshot_version) return fail(fmt::format("its version is {}, not {}", version, snapshot_version));
+  if (version != snapshot_version)
+    return fail(fmt::format("unsupported snapshot version {}, expected {}", version, snapshot_version));
   const auto stored = load_be<uint32_t>(file.data() + 2);
   const uint32_t computed = crc32c(file.subspan(checked_from));
-  if (stored != computed) return fail(fmt::format("its checksum is {:08x}, its bytes give {:08x}", stored, computed));
+  if (stored != computed) return fail(fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", stored, computed));
   const auto count = load_be<int32_t>(file.data() + 6);
   if (count < 0 || static_cast<size_t>(count) > (file.size() - header_size) / producer_size)
-    return fail(fmt::format("it says that it holds {} producers, and has {} bytes", count, file.size()));
+    return fail(fmt::format("invalid producer count {} for a file of {} bytes", count, file.size()));
   return SnapshotProducers(
       {reinterpret_cast<const EncodedProducer*>(file.data() + header_size), static_cast<size_t>(count)},
       decode_producer);

@@ -1,8 +1,8 @@
-// The file `NNN.snapshot`: a partition's producers as they stood when the log ended at offset NNN.
+// The producer snapshot file `NNN.snapshot` holds a partition's producer state as of log end offset NNN.
 //
-// Version 1 (16 bits), CRC-32C of all that follows (32), the number of producers (32), and for each 46 bytes: id,
-// epoch, last sequence, last offset, last offset less first, timestamp, coordinator epoch, first offset of the open
-// transaction or -1. Only the last batch of a producer is kept. Kafka: ProducerSnapshot.
+// Layout: version 1 (16 bits), CRC-32C of the remainder (32 bits), producer count (32 bits), then 46 bytes per
+// producer: id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, and first offset of the
+// open transaction or -1. Only each producer's last batch is stored. Kafka: ProducerSnapshot.
 #pragma once
 
 #include <array>
@@ -21,12 +21,12 @@ struct SnapshotProducer {
 };
 
 using EncodedProducer = std::array<std::byte, 46>;
-// A view of the file that decodes one producer at a time: all at once would double the memory of a partition.
+// A lazily decoded view of the file. Decoding all producers up front would double a partition's memory use.
 using SnapshotProducers =
     std::ranges::transform_view<std::span<const EncodedProducer>, SnapshotProducer (*)(const EncodedProducer&)>;
 
 [[nodiscard]] Bytes encode_snapshot(const ProducerState& state);
-// The error says what is wrong with the file.
+// On failure, the error describes the problem with the file.
 [[nodiscard]] result<SnapshotProducers, std::string> decode_snapshot(ByteView file);
 
 }  // namespace moldau::storage

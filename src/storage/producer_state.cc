@@ -48,20 +48,20 @@ void ProducerState::apply(const ProducerAppend& append, int64_t now_ms) {
   }
   for (const Offset first : append.started_transactions) {
     ongoing_[first] = {append.producer_id};
-    // A verification that began while the batch was being written has no purpose any more. Later batches would have to
-    // have a sequence below its own.
+    // A verification started while the batch was being written is now obsolete. If kept, it would reject later batches
+    // with higher sequence numbers.
     clear_verification(append.producer_id);
   }
 }
 
 void ProducerState::complete(const CompletedTransaction& completed) {
   const auto open = ongoing_.find(completed.first_offset);
-  MOLDAU_ASSERT_MSG(open != ongoing_.end(), "a transaction that ends was open");
+  MOLDAU_ASSERT_MSG(open != ongoing_.end(), "a completed transaction must have been open");
   Transaction ended = open->second;
   ongoing_.erase(open);
   ended.last_offset = completed.last_offset;
-  // The marker may have been replicated while this node still noted it, and then nothing more might move the high
-  // watermark.
+  // The marker may have been replicated while this node was still processing it. The high watermark might then never
+  // advance again to release the transaction.
   if (completed.last_offset >= high_watermark_) unreplicated_[completed.first_offset] = ended;
 }
 
@@ -71,8 +71,8 @@ void ProducerState::high_watermark_moved(Offset to) {
 }
 
 Offset ProducerState::last_stable_offset(const CompletedTransaction& completed) const {
-  // A follower's append may hold what came behind the marker as well, which was not there yet. (Apache Kafka notes
-  // that, and a reader who finds it in the index looks no further.)
+  // A follower's append can include transactions that started after the marker, so cap the result. (Apache Kafka
+  // indexes the uncapped offset, which ends an index scan early.)
   for (const auto& [first, open] : ongoing_)
     if (open.producer_id != completed.producer_id) return std::min(first, completed.last_offset + 1);
   return completed.last_offset + 1;

@@ -1,8 +1,9 @@
-// ProducerState: all that one partition knows of its producers and their transactions.
+// ProducerState tracks the producers and transactions of one partition.
 //
-// Which sequences come next, which transactions are open, which ended but whose markers are not replicated yet, and so
-// where a reader of committed data must stop. It covers the log below end_offset(). Plain data and rules without I/O:
-// the Log feeds it batches and keeps the snapshot files. Kafka: ProducerStateManager (KIP-98, KIP-360, KIP-890).
+// It holds the expected sequence numbers, the open transactions, and the completed transactions whose markers are not
+// yet replicated. These transactions determine the last stable offset. The state covers the log below end_offset(). It
+// does no I/O: the Log applies batches and manages the snapshot files. Kafka: ProducerStateManager (KIP-98, KIP-360,
+// KIP-890).
 #pragma once
 
 #include <map>
@@ -27,25 +28,28 @@ class ProducerState {
   [[nodiscard]] const ProducerEntry* find(ProducerId id) const;
   [[nodiscard]] const std::map<ProducerId, ProducerEntry>& producers() const { return producers_; }
 
-  // The three steps of an append: prepare, feed the batches to what it gives, and apply it once they are in the log.
+  // An append has three steps: call prepare(), add the batches to its result, and call apply() once they are in the
+  // log.
   [[nodiscard]] ProducerAppend prepare(ProducerId id, AppendOrigin origin) const;
   void apply(const ProducerAppend& append, int64_t now_ms = -1);
-  // Ends a transaction that an applied marker completed; it must have been open.
+  // Completes an open transaction after its marker has been applied.
   void complete(const CompletedTransaction& completed);
-  // What the transaction index notes: where readers may go once `completed` has ended.
+  // Returns the last stable offset once `completed` has ended, for its transaction index entry.
   [[nodiscard]] Offset last_stable_offset(const CompletedTransaction& completed) const;
 
-  // The first offset that readers of committed data must not pass; null if nothing is open or unreplicated.
+  // Returns the first offset that read_committed consumers must not see, or null if no transaction is open or
+  // unreplicated. An unreplicated marker does not release its records because it could still be truncated.
   [[nodiscard]] std::optional<Offset> first_unstable_offset() const;
-  // The same for the transactions of one producer.
+  // Same, but considers only one producer's transactions.
   [[nodiscard]] std::optional<Offset> first_unstable_offset(ProducerId id) const;
   void high_watermark_moved(Offset to);
   void log_start_moved(Offset to);
   [[nodiscard]] bool has_ongoing_transaction(ProducerId id, ProducerEpoch epoch) const;
-  // The timestamp of the producer of the oldest open transaction; null without one.
+  // Returns the last timestamp of the producer with the oldest open transaction, or null if there is none.
   [[nodiscard]] std::optional<int64_t> oldest_transaction_timestamp_ms() const;
 
-  // Verification (KIP-890): a guard to hand in with the append; 0 if a transaction is open and none is needed.
+  // Starts transaction verification (KIP-890). Returns the guard to pass with the append, or 0 if a transaction is
+  // already open. The guard keeps a write that races with a marker from opening a hanging transaction.
   uint64_t start_verification(ProducerId id, int32_t sequence, ProducerEpoch epoch, bool supports_epoch_bump,
                               int64_t now_ms);
   [[nodiscard]] bool is_verified(ProducerId id, uint64_t guard) const;
@@ -55,13 +59,13 @@ class ProducerState {
   }
   void clear_verification(ProducerId id) { verifications_.erase(id); }
 
-  // Those that wrote at `since` or later are taken to have done so now.
+  // Sets the last-seen time to `now_ms` for producers that wrote at or after offset `since`.
   void seen_since(Offset since, int64_t now_ms);
-  // Forgets producers that were silent for producer.id.expiration.ms and have nothing open.
+  // Removes producers that have been idle for producer.id.expiration.ms and have no open transaction.
   void expire(int64_t now_ms);
-  // Forgets everything; the state covers what lies below `offset`.
+  // Removes all producers and transactions, and sets the end offset to `offset`.
   void clear(Offset offset);
-  // Takes an entry from a snapshot.
+  // Loads an entry from a snapshot.
   void load(ProducerId id, const ProducerEntry& entry);
   [[nodiscard]] bool is_expired(const ProducerEntry& entry, int64_t now_ms) const;
 
@@ -78,11 +82,11 @@ class ProducerState {
   void forget_replicated(Offset below);
 
   ProducerStateConfig config_;
-  // Not hashed: clients choose the ids, and could put all into one bucket.
+  // Not hash maps: clients choose the ids and could force collisions.
   std::map<ProducerId, ProducerEntry> producers_;
   std::map<ProducerId, Verification> verifications_;
   std::map<Offset, Transaction> ongoing_;       // by first offset
-  std::map<Offset, Transaction> unreplicated_;  // ended, with the marker at or above the high watermark
+  std::map<Offset, Transaction> unreplicated_;  // completed, but the marker is at or above the high watermark
   Offset end_offset_{0};
   Offset high_watermark_{0};
   uint64_t insertions_ = 0;

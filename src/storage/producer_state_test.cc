@@ -18,7 +18,7 @@ log_result<> add(ProducerState& state, int16_t epoch, int32_t first, int32_t cou
   return {};
 }
 
-TEST(ProducerState, sequences_follow_and_wrap) {
+TEST(ProducerState, sequences_must_be_consecutive_and_wrap_around) {
   EXPECT_EQ(sequence_plus(INT32_MAX, 1), 0);
   EXPECT_EQ(sequence_minus(1, 3), INT32_MAX - 1);
   ProducerState state{ProducerStateConfig{}};
@@ -28,7 +28,7 @@ TEST(ProducerState, sequences_follow_and_wrap) {
   ASSERT_NE(state.find(pid)->find(ProducerEpoch(0), INT32_MAX - 1, INT32_MAX), nullptr);
 }
 
-TEST(ProducerState, remembers_five_batches) {
+TEST(ProducerState, caches_last_five_batches) {
   ProducerState state{ProducerStateConfig{}};
   for (int i = 0; i < 6; ++i) ASSERT_TRUE(add(state, 0, i, 1, Offset(i)));
   EXPECT_EQ(state.find(pid)->find(ProducerEpoch(0), 0, 0), nullptr);
@@ -37,7 +37,7 @@ TEST(ProducerState, remembers_five_batches) {
   EXPECT_EQ(oldest->first_offset(), Offset(1));
 }
 
-TEST(ProducerState, a_new_epoch_begins_at_zero_and_fences_the_old) {
+TEST(ProducerState, new_epoch_starts_at_sequence_zero_and_fences_old_epoch) {
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 1, 4, 1, Offset(0)));
   EXPECT_EQ(add(state, 0, 5, 1, Offset(1)).error().code, protocol::ErrorCode::invalid_producer_epoch);
@@ -45,7 +45,7 @@ TEST(ProducerState, a_new_epoch_begins_at_zero_and_fences_the_old) {
   EXPECT_TRUE(add(state, 2, 0, 1, Offset(1)));
 }
 
-TEST(ProducerState, holds_readers_back_until_the_marker_is_replicated) {
+TEST(ProducerState, transaction_is_unstable_until_marker_is_replicated) {
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 0, 0, 2, Offset(5), true));
   EXPECT_EQ(state.first_unstable_offset(), Offset(5));
@@ -61,8 +61,8 @@ TEST(ProducerState, holds_readers_back_until_the_marker_is_replicated) {
   EXPECT_EQ(state.first_unstable_offset(), std::nullopt);
 }
 
-// Followers may copy a marker while the leader still writes its transaction index.
-TEST(ProducerState, holds_nobody_back_if_the_marker_was_replicated_before_it_was_noted) {
+// Followers can replicate a marker while the leader is still writing its transaction index.
+TEST(ProducerState, transaction_is_stable_if_marker_was_replicated_before_completion) {
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 0, 0, 2, Offset(5), true));
   ProducerAppend append = state.prepare(pid, AppendOrigin::coordinator);
@@ -74,20 +74,20 @@ TEST(ProducerState, holds_nobody_back_if_the_marker_was_replicated_before_it_was
   EXPECT_EQ(state.first_unstable_offset(), std::nullopt);
 }
 
-TEST(ProducerState, a_late_marker_does_not_end_the_next_transaction) {
+TEST(ProducerState, late_marker_does_not_end_next_transaction) {
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 1, 0, 1, Offset(0), true));
   const auto marker = [&state](int epoch) {
     ProducerAppend append = state.prepare(pid, AppendOrigin::coordinator);
     return append.append_marker({true, 0}, ProducerEpoch(static_cast<int16_t>(epoch)), Offset(1), 1000, 2);
   };
-  ASSERT_FALSE(marker(1)) << "it ended the transaction before";
+  ASSERT_FALSE(marker(1)) << "this marker belongs to the previous transaction";
   EXPECT_EQ(marker(1).error().code, protocol::ErrorCode::invalid_producer_epoch);
   EXPECT_TRUE(marker(2));
 }
 
-// The client repeats its first batch while the log still writes it.
-TEST(ProducerState, a_verification_ends_when_the_transaction_is_open) {
+// The client retries its first batch while the log is still writing it.
+TEST(ProducerState, verification_is_cleared_when_transaction_opens) {
   ProducerState state{ProducerStateConfig{}};
   ProducerAppend append = state.prepare(pid, AppendOrigin::client);
   ASSERT_TRUE(append.append_data(ProducerEpoch(0), 0, 0, 1000, Offset(0), Offset(0), true));
@@ -96,14 +96,14 @@ TEST(ProducerState, a_verification_ends_when_the_transaction_is_open) {
   EXPECT_TRUE(add(state, 0, 1, 1, Offset(1), true));
 }
 
-TEST(ProducerState, a_fenced_producer_does_not_disturb_its_successor) {
+TEST(ProducerState, verification_by_fenced_producer_does_not_affect_new_epoch) {
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 1, 0, 1, Offset(0), true));
   EXPECT_NE(state.start_verification(pid, 0, ProducerEpoch(0), true, 1000), 0U);
   EXPECT_TRUE(add(state, 1, 1, 1, Offset(1), true));
 }
 
-TEST(ProducerState, expires_the_idle_but_not_the_open) {
+TEST(ProducerState, expires_idle_producers_without_open_transaction) {
   ProducerState state{ProducerStateConfig{.producer_id_expiration_ms = 100}};
   ASSERT_TRUE(add(state, 0, 0, 1, Offset(0)));
   state.expire(1099);
@@ -115,7 +115,7 @@ TEST(ProducerState, expires_the_idle_but_not_the_open) {
   EXPECT_EQ(state.producer_count(), 1U);
 }
 
-TEST(ProducerSnapshot, survives_a_round_trip_and_no_broken_bit) {
+TEST(ProducerSnapshot, round_trips_and_detects_every_bit_flip) {
   ProducerState state{ProducerStateConfig{}};
   ASSERT_TRUE(add(state, 3, 0, 2, Offset(5), true));
   const Bytes file = encode_snapshot(state);
@@ -136,7 +136,7 @@ TEST(ProducerSnapshot, survives_a_round_trip_and_no_broken_bit) {
   EXPECT_FALSE(decode_snapshot(longer));
 }
 
-TEST(ProducerState, keeps_producers_in_a_tree_whatever_their_ids) {
+TEST(ProducerState, stores_producers_in_ordered_map) {
   ProducerState state{ProducerStateConfig{}};
   for (const int64_t id : {3, 1, 2}) state.load(ProducerId(id), {});
   EXPECT_TRUE(std::ranges::is_sorted(state.producers(), {}, [](const auto& one) { return one.first; }));

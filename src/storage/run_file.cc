@@ -22,7 +22,7 @@ namespace {
 constexpr std::string_view run_file = ".moldau_run";
 constexpr size_t flush_line_bytes = 256;
 constexpr std::string_view no_failed_flush = "flush=ok";
-constexpr int64_t change_is_writing_ms = 5'000;  // between asking for the time and the file's change
+constexpr int64_t change_is_writing_ms = 5'000;  // allowed difference between written.ms and the ctime
 
 std::string path_in(const std::string& log_dir) { return fmt::format("{}/{}", log_dir, run_file); }
 
@@ -82,7 +82,7 @@ task<io_result<LastRun>> read_run_file(runtime::Environment& environment, std::s
 task<io_result<>> write_run_file(runtime::Environment& environment, std::string log_dir, int64_t broker_epoch) {
   const std::string boot_id = environment.boot_id();
   if (boot_id.empty()) co_return io_result<>{};
-  // Written in its place: what a power cut leaves of it is of an older start of the machine either way.
+  // Overwriting in place is safe: whatever survives a power loss belongs to an earlier boot anyway.
   MOLDAU_CO_TRY(const FilePtr file, co_await environment.files().open(path_in(log_dir), OpenMode::truncate));
   MOLDAU_CO_CHECK(co_await write_in_place(
       file,
@@ -110,8 +110,8 @@ task<io_result<>> keep_run_file_open(runtime::FileSystem& files, DirectoryHealth
   co_return io_result<>{};
 }
 
-// The page cache is enough, whatever the medium says: the note is lost only together with the records that it warns of.
-// If even the page cache refuses it, the file is removed, and the next start at least reads everything.
+// Reaching the page cache is enough even if the disk fails: the marker can be lost only together with the records that
+// it warns about. If even that write fails, remove the file so that the next startup at least runs full recovery.
 task<io_result<>> write_failed_flush(runtime::FileSystem& files, std::string log_dir, std::string reason) {
   const auto file = co_await files.open(path_in(log_dir), OpenMode::create);
   if (!file) co_return fail(file.error());
@@ -129,8 +129,9 @@ task<void> record_failed_flush(runtime::FileSystem& files, DirectoryHealthPtr he
   const auto written =
       noted != nullptr ? co_await noted->sync() : co_await write_failed_flush(files, health->path(), std::move(reason));
   if (!written)
-    log_error("{}: cannot note on the disk that a flush has failed ({}); restart the machine, not only the process",
-              health->path(), written.error().message());
+    log_error(
+        "{}: cannot record the flush failure on disk ({}); reboot the machine instead of only restarting the process",
+        health->path(), written.error().message());
 }
 
 }  // namespace moldau::storage

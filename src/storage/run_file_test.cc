@@ -10,17 +10,17 @@ namespace {
 
 constexpr const char* run_file_path = "/data/.moldau_run";
 
-// A node that opens its directory, leads the metadata log in the next epoch, and opens its logs.
+// Simulates successive runs of a node. Each opens the log directory, gets the next broker epoch, and opens its logs.
 struct Runs {
   MemoryEnvironment environment;
-  int32_t epoch = 0;  // as the metadata log holds it
+  int32_t epoch = 0;  // the broker epoch in the metadata log
   std::unique_ptr<LogDirectory> directory;
 
   Runs() { environment.disk.clock_ms = environment.clock_ms; }
 
-  // What the directory says of its logs.
+  // Returns the log options that the directory supplies.
   LogOptions start() {
-    directory.reset();  // as a kill does
+    directory.reset();  // simulates a process crash
     auto opened = now(LogDirectory::open(environment, "/data"));
     MOLDAU_ASSERT(opened.has_value());
     directory = std::move(*opened);
@@ -39,41 +39,41 @@ struct Runs {
   }
 };
 
-TEST(RunFile, a_kill_in_the_same_start_of_the_machine_is_known) {
+TEST(RunFile, detects_process_crash_without_reboot) {
   Runs runs;
   EXPECT_FALSE(runs.start().was_only_killed);
   runs.finish_loading();
   EXPECT_TRUE(runs.start().was_only_killed);
-  EXPECT_TRUE(runs.start().was_only_killed) << "killed while it opened its logs";
+  EXPECT_TRUE(runs.start().was_only_killed) << "killed while loading logs";
   runs.finish_loading();
   EXPECT_TRUE(runs.start().was_only_killed);
 }
 
-TEST(RunFile, a_power_cut_is_no_kill) {
+TEST(RunFile, power_loss_requires_full_recovery) {
   Runs runs;
   runs.run();
   runs.environment.boot = "boot-2";
   EXPECT_FALSE(runs.start().was_only_killed);
-  EXPECT_FALSE(runs.start().was_only_killed) << "killed before everything was read";
+  EXPECT_FALSE(runs.start().was_only_killed) << "killed before recovery completed";
   runs.finish_loading();
   EXPECT_TRUE(runs.start().was_only_killed);
 }
 
-TEST(RunFile, without_a_name_of_the_machines_start_nothing_is_taken_on_trust) {
+TEST(RunFile, missing_boot_id_requires_full_recovery) {
   Runs runs;
   runs.environment.boot.clear();
   runs.run();
   EXPECT_FALSE(runs.start().was_only_killed);
 }
 
-TEST(RunFile, an_epoch_of_somebody_else_between_is_no_kill) {
+TEST(RunFile, intervening_broker_epoch_requires_full_recovery) {
   Runs runs;
   runs.run();
-  ++runs.epoch;  // Apache Kafka has led the metadata log, and may have been killed as well
+  ++runs.epoch;  // Apache Kafka ran in between, and may have crashed too
   EXPECT_FALSE(runs.start().was_only_killed);
 }
 
-TEST(RunFile, a_copy_is_no_kill) {
+TEST(RunFile, copied_run_file_requires_full_recovery) {
   Runs runs;
   runs.run();
   runs.environment.advance_ms(60'000);
@@ -81,7 +81,7 @@ TEST(RunFile, a_copy_is_no_kill) {
   EXPECT_FALSE(runs.start().was_only_killed);
 }
 
-TEST(RunFile, a_log_that_could_not_be_opened_is_read_next_time) {
+TEST(RunFile, log_that_failed_to_open_is_recovered_at_next_startup) {
   Runs runs;
   runs.start();
   runs.directory->health()->need_recovery();
@@ -89,7 +89,7 @@ TEST(RunFile, a_log_that_could_not_be_opened_is_read_next_time) {
   EXPECT_FALSE(runs.start().was_only_killed);
 }
 
-TEST(RunFile, a_clean_stop_takes_it_away) {
+TEST(RunFile, clean_shutdown_removes_run_file) {
   Runs runs;
   runs.run();
   ASSERT_TRUE(runs.environment.disk.files.contains(run_file_path));
@@ -98,10 +98,10 @@ TEST(RunFile, a_clean_stop_takes_it_away) {
   const LogOptions options = runs.start();
   EXPECT_TRUE(options.had_clean_shutdown);
   EXPECT_FALSE(options.was_only_killed);
-  EXPECT_FALSE(runs.start().was_only_killed) << "killed before it could say anything";
+  EXPECT_FALSE(runs.start().was_only_killed) << "killed before writing the run file";
 }
 
-TEST(RunFile, a_failed_flush_is_known_until_what_it_hid_was_written_again) {
+TEST(RunFile, flush_failure_persists_until_data_is_rewritten) {
   Runs runs;
   runs.run();
   now(record_failed_flush(runs.environment.disk, runs.directory->health(), "fsync: Input/output error"));
@@ -113,13 +113,13 @@ TEST(RunFile, a_failed_flush_is_known_until_what_it_hid_was_written_again) {
   }
   runs.finish_loading();
   EXPECT_FALSE(runs.start().had_failed_flush);
-  // A power cut takes the page cache away and with it what it hid.
+  // A power loss clears the page cache, including the data that never reached the disk.
   now(record_failed_flush(runs.environment.disk, runs.directory->health(), "fsync: Input/output error"));
   runs.environment.boot = "boot-2";
   EXPECT_FALSE(runs.start().had_failed_flush);
 }
 
-TEST(RunFile, a_failed_flush_is_known_though_the_disk_refuses_the_note) {
+TEST(RunFile, flush_failure_is_recorded_even_if_run_file_sync_fails) {
   Runs runs;
   runs.run();
   runs.environment.disk.fail_syncs_with = EIO;
@@ -128,7 +128,7 @@ TEST(RunFile, a_failed_flush_is_known_though_the_disk_refuses_the_note) {
   EXPECT_TRUE(runs.start().had_failed_flush);
 }
 
-TEST(RunFile, a_flush_that_fails_while_logs_are_opened_is_not_forgotten) {
+TEST(RunFile, flush_failure_during_log_loading_is_recorded) {
   Runs runs;
   runs.start();
   now(record_failed_flush(runs.environment.disk, runs.directory->health(), "fsync: Input/output error"));
@@ -136,8 +136,8 @@ TEST(RunFile, a_flush_that_fails_while_logs_are_opened_is_not_forgotten) {
   EXPECT_TRUE(runs.start().had_failed_flush);
 }
 
-// Nor where the machine went down before, so that the file is still that of another boot.
-TEST(RunFile, a_flush_that_fails_in_the_first_start_after_a_power_cut_is_not_forgotten) {
+// In this case the run file still dates from the previous boot.
+TEST(RunFile, flush_failure_during_first_startup_after_power_loss_is_recorded) {
   Runs runs;
   runs.run();
   runs.environment.boot = "boot-2";

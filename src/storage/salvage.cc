@@ -17,7 +17,7 @@ namespace {
 
 constexpr uint64_t salvage_block_bytes = 1 << 20;
 
-// Copies the sound stretches of `from` to the file at `path`, one behind the other.
+// Concatenates the intact ranges of `from` into the file at `path`.
 task<log_result<uint64_t>> copy_sound(runtime::FileSystem& files, SegmentPtr from, std::string path) {
   MOLDAU_CO_TRY(FilePtr source, co_await from->log_file());
   MOLDAU_CO_TRY(const FilePtr to, co_await files.open(path, runtime::OpenMode::create_new));
@@ -57,7 +57,7 @@ task<log_result<std::unique_ptr<runtime::FileLock>>> lock_of_partition(runtime::
   const size_t slash = partition.rfind('/');
   const std::string path = (slash == std::string::npos ? std::string(".") : partition.substr(0, slash)) + "/.lock";
   using Lock = std::unique_ptr<runtime::FileLock>;
-  if (!co_await files.status(path)) co_return Lock();  // nobody ever had it
+  if (!co_await files.status(path)) co_return Lock();  // no broker has ever used this directory
   auto locked = co_await files.lock(path);
   if (locked) co_return std::move(*locked);
   if (locked.error().error_number != EWOULDBLOCK) co_return fail(Error(locked.error()));
@@ -69,8 +69,7 @@ task<log_result<Salvaged>> salvage_partition(runtime::Environment& environment, 
                                              SalvageProgress progress) {
   runtime::FileSystem& files = environment.files();
   if (co_await files.status(to))
-    co_return fail(
-        Error(ErrorCode::invalid_request, fmt::format("{} is there already; name a directory that is not", to)));
+    co_return fail(Error(ErrorCode::invalid_request, fmt::format("{} already exists; specify a new directory", to)));
   StoppedPartition partition(environment, from, std::move(progress));
   MOLDAU_CO_CHECK(co_await partition.open());
   MOLDAU_CO_CHECK(co_await runtime::make_directories(files, to));
@@ -100,7 +99,7 @@ task<log_result<Salvaged>> salvage_partition(runtime::Environment& environment, 
   }
   for (const std::string_view name : {leader_epoch_file, partition_metadata_file})
     MOLDAU_CO_CHECK(co_await copy_small_file(files, fmt::format("{}/{}", from, name), fmt::format("{}/{}", to, name)));
-  // An empty manifest says that nothing is known, so that the gaps are not taken for damage.
+  // An empty manifest makes no claims about the segments, so the gaps are not mistaken for corruption.
   MOLDAU_CO_CHECK(co_await runtime::write_file_atomically(files, fmt::format("{}/{}", to, manifest_file),
                                                           to_bytes(encode_manifest({}))));
   MOLDAU_CO_CHECK(co_await files.sync_directory(to));
@@ -128,12 +127,12 @@ task<log_result<RepairedIndexes>> repair_indexes(runtime::Environment& environme
     const std::string path = segment->path(FileKind::transaction_index);
     std::string fault = found.transaction_index_fault;
     if (fault.empty()) {
-      // What it says beyond that may come from records that compaction or retention took.
+      // Keep extra index entries: they may refer to records removed by compaction or retention.
       MOLDAU_CO_TRY(const std::vector<AbortedTransaction> known, co_await segment->transactions().read_all(path));
       for (const AbortedTransaction& transaction : wanted)
         if (std::ranges::find(known, transaction.last_offset, &AbortedTransaction::last_offset) == known.end() &&
             fault.empty())
-          fault = fmt::format("the aborted transaction of offsets {} to {} is missing", transaction.first_offset,
+          fault = fmt::format("the aborted transaction at offsets {} to {} is missing", transaction.first_offset,
                               transaction.last_offset);
       for (const AbortedTransaction& transaction : known)
         if (std::ranges::find(wanted, transaction.last_offset, &AbortedTransaction::last_offset) == wanted.end())

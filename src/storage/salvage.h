@@ -1,7 +1,7 @@
-// Repairs for a damaged partition while no node uses its directory: copy the sound batches, or build its indexes again.
+// Offline repair of a corrupt partition: copies its intact batches, or rebuilds its indexes.
 //
-// For directories of Apache Kafka and of Moldau. Runs as a task on any shard; the caller makes sure that the directory
-// is not in use (see lock_of_partition). Segments are read whole and checked as the scrubber does it
+// Works on both Apache Kafka and Moldau directories. Runs as a task on any shard; the caller must ensure that the
+// directory is not in use (see lock_parent_log_dir). Segments are read in full and verified as by the scrubber
 // (segment_examination.h).
 #pragma once
 
@@ -12,39 +12,39 @@
 
 namespace moldau::storage {
 
-// Keeps a node from taking the log directory that holds `partition`; null where there is none to take. Fails where one
-// has it.
+// Locks the log directory that contains `partition`, so that no node can use it. Returns null if it has no lock file,
+// and fails if it is already locked.
 runtime::task<log_result<std::unique_ptr<runtime::FileLock>>> lock_of_partition(runtime::FileSystem& files,
                                                                                 std::string partition);
 
-// Called now and then with the file and the number of bytes read so far.
+// Called periodically with the current file and the number of bytes read so far.
 using SalvageProgress = std::function<void(const std::string& file, uint64_t bytes)>;
 
 struct Salvaged {
   uint64_t segments = 0;
   uint64_t bytes_copied = 0;
-  Offset first_offset = no_offset;  // of what was copied; no_offset: nothing was
+  Offset first_offset = no_offset;  // first offset copied, or no_offset if none
   Offset end_offset = no_offset;
   std::vector<QuarantinedRange> left_out;
 };
 
-// Copies every sound batch of the partition in `from` to `to`, which is made and must not exist, with fresh indexes,
-// the history of leader epochs and the topic's id. Nothing in `from` is changed.
+// Copies every intact batch from the partition directory `from` to the new directory `to`, which must not exist. Also
+// writes fresh indexes, the leader epoch checkpoint and the topic id. Does not modify `from`.
 runtime::task<log_result<Salvaged>> salvage_partition(runtime::Environment& environment, std::string from,
                                                       std::string to, SalvageProgress progress);
 
 struct RepairedIndex {
   std::string file;
-  std::string fault;  // what was wrong with it
+  std::string fault;  // why the index was rebuilt
 };
 
 struct RepairedIndexes {
   uint64_t segments = 0;
   std::vector<RepairedIndex> repaired;
-  std::vector<QuarantinedRange> damaged;  // of the logs, past which the indexes were built
+  std::vector<QuarantinedRange> damaged;  // corrupt ranges skipped while indexing
 };
 
-// Compares the indexes in `directory` with their segments and builds those again that are wrong. No log is changed.
+// Validates the indexes in `directory` against their segments and rebuilds invalid ones. Does not modify `.log` files.
 runtime::task<log_result<RepairedIndexes>> repair_indexes(runtime::Environment& environment, std::string directory,
                                                           SalvageProgress progress);
 

@@ -34,7 +34,7 @@ struct StoppedLog {
   [[nodiscard]] Bytes& saved(const std::string& name) { return world.environment.disk.bytes_of("/saved/t-0/" + name); }
 };
 
-TEST(Salvage, copies_all_but_the_damaged_batch_and_changes_nothing) {
+TEST(Salvage, copies_intact_batches_and_leaves_source_unchanged) {
   StoppedLog stopped;
   const size_t batch_bytes = stopped.file(first_log).size() / 20;
   Bytes expected = stopped.file(first_log);
@@ -57,7 +57,7 @@ TEST(Salvage, copies_all_but_the_damaged_batch_and_changes_nothing) {
   for (const auto& [path, bytes] : before)
     EXPECT_TRUE(equal(stopped.world.environment.disk.bytes_of(path), bytes)) << path;
 
-  // What was saved is a partition that opens.
+  // The salvaged partition can be opened.
   LogOptions options = stopped.world.options();
   options.directory = "/saved/t-0";
   options.had_clean_shutdown = true;
@@ -68,12 +68,12 @@ TEST(Salvage, copies_all_but_the_damaged_batch_and_changes_nothing) {
   EXPECT_EQ(read->first_batch_offset, Offset(12));
 }
 
-TEST(Salvage, takes_no_directory_that_is_there) {
+TEST(Salvage, rejects_existing_target_directory) {
   StoppedLog stopped;
   EXPECT_FALSE(now(salvage_partition(stopped.world.environment, "/data/t-0", "/data/t-0", {})));
 }
 
-TEST(Salvage, refuses_a_directory_that_a_node_has) {
+TEST(Salvage, rejects_locked_log_directory) {
   StoppedLog stopped;
   stopped.world.environment.disk.files["/data/.lock"] = std::make_shared<MemoryFileSystem::Node>();
   auto& files = stopped.world.environment.disk;
@@ -85,7 +85,7 @@ TEST(Salvage, refuses_a_directory_that_a_node_has) {
   EXPECT_TRUE(now(lock_of_partition(files, "/data/t-0")));
 }
 
-TEST(RepairIndexes, builds_what_is_wrong_or_missing_and_leaves_the_rest) {
+TEST(RepairIndexes, rebuilds_only_invalid_or_missing_indexes) {
   StoppedLog stopped;
   auto& disk = stopped.world.environment.disk;
   const auto untouched = now(repair_indexes(stopped.world.environment, "/data/t-0", {}));
@@ -105,7 +105,7 @@ TEST(RepairIndexes, builds_what_is_wrong_or_missing_and_leaves_the_rest) {
   EXPECT_TRUE(again->repaired.empty()) << again->repaired[0].file << ": " << again->repaired[0].fault;
 }
 
-TEST(RepairIndexes, finds_the_aborted_transactions_of_a_lost_transaction_index) {
+TEST(RepairIndexes, rebuilds_lost_transaction_index) {
   const LogLevel level = log_level();
   set_log_level(LogLevel::off);
   LogWorld world;
@@ -139,7 +139,7 @@ TEST(RepairIndexes, finds_the_aborted_transactions_of_a_lost_transaction_index) 
   EXPECT_EQ(load_be<int64_t>(written.data() + 2), 7);
   EXPECT_EQ(load_be<int64_t>(written.data() + 10), 0);
   EXPECT_EQ(load_be<int64_t>(written.data() + 18), 1);
-  world.environment.disk.bytes_of(index)[1] ^= std::byte{1};  // its version
+  world.environment.disk.bytes_of(index)[1] ^= std::byte{1};  // the version field
   EXPECT_EQ(now(repair_indexes(world.environment, "/data/t-0", {}))->repaired.size(), 1U);
   EXPECT_TRUE(now(repair_indexes(world.environment, "/data/t-0", {}))->repaired.empty());
   set_log_level(level);

@@ -37,7 +37,7 @@ task<log_result<FilePtr>> Segment::log_file() {
   if (opened) co_return std::move(*opened);
   Error error(std::move(opened.error()));
   if (error.io_error_number == ENOENT && !is_deleted_)
-    error.message += ". If it was removed by hand, start the node again: it then replicates what is missing";
+    error.message += ". If the file was deleted manually, restart the node to replicate the missing records";
   co_return fail(std::move(error));
 }
 
@@ -54,16 +54,16 @@ task<log_result<>> Segment::open_existing() {
   MOLDAU_CO_TRY(const FilePtr file, co_await log_file());
   MOLDAU_CO_TRY(const uint64_t size, co_await file->size());
   if (size > INT32_MAX)
-    co_return fail(Error(ErrorCode::kafka_storage_error, fmt::format("{} is longer than 2 GiB", file->path())));
+    co_return fail(Error(ErrorCode::kafka_storage_error, fmt::format("{} is larger than 2 GiB", file->path())));
   size_bytes_ = static_cast<uint32_t>(size);
   co_return log_result<>{};
 }
 
-// --- what is known of the file ---
+// --- verification state ---
 
 bool Segment::review_trust(int64_t now_ms) {
   constexpr int64_t review_interval_ms = 20;
-  constexpr int64_t trusted_ms = 300'000;  // after that the pages may come from the disk again
+  constexpr int64_t trusted_ms = 300'000;  // by then the pages may have been evicted and reread from disk
   if (MOLDAU_MUTANT("verified-once-trusted-for-ever")) return true;
   if (std::abs(now_ms - trusted_since_ms_) > trusted_ms) {
     trust_.forget_verified();
@@ -78,7 +78,7 @@ bool Segment::review_trust(int64_t now_ms) {
   const bool is_resized =
       stamp->size_bytes != size_bytes_ && std::exchange(wrong_size_bytes_, stamp->size_bytes) != stamp->size_bytes;
   if (trust_.is_judged()) is_suspect_ = false;
-  // A file server whose clock is ahead must not have the whole segment examined again and again.
+  // A file server whose clock runs ahead must not trigger repeated verification of the whole segment.
   if (is_resized || (is_modified && !std::exchange(was_modified_, true))) is_suspect_ = true;
   if (is_modified || is_resized) trust_.forget_verdict();
   return !is_resized;
@@ -134,7 +134,7 @@ task<log_result<std::optional<int64_t>>> Segment::first_batch_timestamp() {
 task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<const RecordBatchHeader> batches,
                                    const LogConfig& config) {
   MOLDAU_ASSERT(!batches.empty());
-  MOLDAU_ASSERT_MSG(can_hold(batches.back().last_offset()), "the log rolls before an offset is too far from the base");
+  MOLDAU_ASSERT_MSG(can_hold(batches.back().last_offset()), "the log must roll before the relative offset overflows");
   if (!offset_index_.file().is_loaded()) MOLDAU_CO_CHECK(co_await need_offset_index());
   if (!max_timestamp_) MOLDAU_CO_CHECK(co_await max_timestamp());
   FilePtr file = log_.if_open();
@@ -146,7 +146,7 @@ task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<co
     write_late(file, position, parts);
   } else if (auto written = co_await file->write_at(position, parts); !written) {
     Error error(written.error());
-    // Nothing of a failed append may stay: the next one must follow the acknowledged records.
+    // Remove any partial write, so that the next append directly follows the acknowledged records.
     if (const auto cut = co_await file->truncate(position); !cut) {
       error.message += "; " + cut.error().message();
       error.io_error_number = EIO;
@@ -164,13 +164,13 @@ task<log_result<>> Segment::append(std::span<const ByteView> parts, std::span<co
   }
   size_t written_bytes = 0;
   for (const ByteView& part : parts) written_bytes += part.size();
-  MOLDAU_ASSERT_MSG(at - position == written_bytes, "the batches are the bytes that were written");
+  MOLDAU_ASSERT_MSG(at - position == written_bytes, "batch sizes must add up to the bytes written");
   size_bytes_ = at;
   trust_.note_verified(position, at);
   if (offset_index_.file().should_write() || time_index_.file().should_write() || position == 0) {
     // The records are in the log. Entries that cannot be written now stay buffered.
     if (const auto kept = co_await write_indexes(config.segment_index_bytes); !kept)
-      log_warning("cannot write an index now, the next append tries again: {}", kept.error().message);
+      log_warning("cannot write index entries; retrying on the next append: {}", kept.error().message);
   }
   co_return log_result<>{};
 }
@@ -179,7 +179,7 @@ task<> Segment::append_aborted(AbortedTransaction aborted) {
   // The marker is in the log and readers see the entry. If it cannot be written now, it stays buffered.
   const auto written = co_await transaction_index_.append(path(FileKind::transaction_index), aborted);
   if (!written)
-    log_warning("cannot write a transaction index now, the next append tries again: {}", written.error().message());
+    log_warning("cannot write the transaction index; retrying on the next append: {}", written.error().message());
 }
 
 task<log_result<>> Segment::forget_aborted_from(Offset offset) {
@@ -191,9 +191,8 @@ task<log_result<std::vector<AbortedTransaction>>> Segment::read_aborted() {
   MOLDAU_CO_TRY(auto all, co_await transaction_index_.read_checked(path(FileKind::transaction_index)));
   if (all) co_return std::move(*all);
   co_return fail(
-      Error(ErrorCode::corrupt_message,
-            fmt::format("{} does not hold the aborted transactions that were written to it; a restart rebuilds it",
-                        path(FileKind::transaction_index))));
+      Error(ErrorCode::corrupt_message, fmt::format("transaction index {} is corrupt; restart the node to rebuild it",
+                                                    path(FileKind::transaction_index))));
 }
 
 task<log_result<bool>> Segment::collect_aborted(Offset from, Offset upper_bound,
@@ -221,8 +220,8 @@ task<log_result<>> Segment::truncate_file(uint32_t size_bytes) {
   co_return log_result<>{};
 }
 
-// Damage in the index must not leave records behind, and damage in the records must not keep the segment from being
-// emptied.
+// A corrupt index must not cause records to survive truncation, and corrupt records must not prevent emptying the
+// segment.
 task<log_result<std::optional<BatchPlace>>> Segment::find_to_truncate(Offset offset) {
   if (offset == base_offset_) {
     trust_ = SegmentTrust();
@@ -246,8 +245,8 @@ task<log_result<uint32_t>> Segment::truncate_to(Offset offset, int64_t now_ms) {
     MOLDAU_CO_CHECK(co_await time_index_.truncate_to(path(FileKind::time_index), offset));
   const uint32_t before = size_bytes_;
   if (place) MOLDAU_CO_CHECK(co_await truncate_file(place->position));
-  // Last: a marker whose entry is missing would show what it aborted; an entry whose marker has gone hides nothing and
-  // is removed at a start.
+  // Truncate the transaction index last. A marker without its entry would expose aborted records, whereas an entry
+  // without its marker is harmless and is removed at startup.
   MOLDAU_CO_CHECK(co_await transaction_index_.truncate_to(path(FileKind::transaction_index), offset));
   if (size_bytes_ == 0) {
     MOLDAU_CO_CHECK(co_await transaction_index_.reset(path(FileKind::transaction_index)));
@@ -255,7 +254,7 @@ task<log_result<uint32_t>> Segment::truncate_to(Offset offset, int64_t now_ms) {
     first_timestamp_ms_.reset();
   }
   bytes_since_index_entry_ = 0;
-  // What the time index no longer covers is read from the log.
+  // Recompute the largest timestamp by scanning the batches after the last time index entry.
   TimestampOffset newest = time_index_.last_entry();
   MOLDAU_CO_TRY(const OffsetPosition near, co_await offset_index_.lookup(path(FileKind::offset_index), newest.offset));
   MOLDAU_CO_TRY(FilePtr file, co_await log_file());

@@ -1,8 +1,8 @@
 // Segment: one file of a partition's log with its three indexes.
 //
-// The last segment of a log is active: it is appended to, and its indexes have room to grow. Reading needs no lock: it
-// sees what lay before size_bytes() when it began. Whoever changes a segment holds its log's mutex. Only batch headers
-// are parsed. Kafka: LogSegment.
+// The last segment of a log is the active segment: it receives appends, and its indexes are preallocated. Reads need no
+// lock, and see the data below size_bytes() at the time they start. Modifying a segment requires the log's mutex. Only
+// batch headers are parsed. Kafka: LogSegment.
 #pragma once
 
 #include <memory>
@@ -22,7 +22,7 @@
 
 namespace moldau::storage {
 
-// A batch in the file.
+// The location and metadata of a batch in the segment file.
 struct BatchPlace {
   Offset base_offset;
   Offset last_offset;
@@ -30,14 +30,14 @@ struct BatchPlace {
   uint32_t size_bytes = 0;
   LeaderEpoch leader_epoch;
   int64_t max_timestamp_ms = -1;
-  uint32_t sought_from = 0;  // the position of the first header that was looked at to find it
+  uint32_t sought_from = 0;  // file position at which the search for this batch started
 
   static BatchPlace of(const protocol::RecordBatchHeader& batch, uint32_t position, uint32_t sought_from);
 };
 
 class Segment {
  public:
-  // `directory` is the log's and outlives the segment.
+  // `directory` is owned by the log and must outlive the segment.
   Segment(OpenFiles& cache, const std::string& directory, Offset base_offset, int64_t created_ms,
           int64_t roll_jitter_ms, bool has_transaction_index, FileStage stage = FileStage::live);
 
@@ -45,140 +45,144 @@ class Segment {
   [[nodiscard]] uint32_t size_bytes() const { return size_bytes_; }
   [[nodiscard]] std::string path(FileKind kind) const { return file_path(directory_, base_offset_, kind, stage_); }
 
-  // Makes the file of a new segment.
+  // Creates an empty segment file.
   runtime::task<log_result<>> create();
-  // Takes the size from the file that is there.
+  // Opens an existing segment file and reads its size.
   runtime::task<log_result<>> open_existing();
 
-  // Writes `parts` behind what is there and notes them in the indexes. After an error the segment is as before.
+  // Appends `parts` and updates the indexes. On error, the segment is unchanged.
   runtime::task<log_result<>> append(std::span<const ByteView> parts,
                                      std::span<const protocol::RecordBatchHeader> batches, const LogConfig& config);
 
   struct RollQuestion {
     int64_t now_ms = 0;
-    int64_t max_timestamp_ms = 0;  // of the append
-    Offset last_offset;            // of the append
-    uint32_t size_bytes = 0;       // of the append
+    int64_t max_timestamp_ms = 0;  // largest timestamp in the append
+    Offset last_offset;            // last offset in the append
+    uint32_t size_bytes = 0;       // size of the append
   };
   // Whether the append needs a new segment.
   runtime::task<log_result<bool>> should_roll(RollQuestion question, const LogConfig& config);
 
-  // The first batch that ends at `offset` or later; null if there is none. corrupt_message if the offset is among those
-  // known to be damaged.
+  // Returns the first batch whose last offset is at least `offset`, or null if there is none. Fails with
+  // corrupt_message if the offset is quarantined.
   runtime::task<log_result<std::optional<BatchPlace>>> find(Offset offset) { return find(offset, false); }
-  // The same for readers: corrupt_message too if the index or the headers on the way to it cannot be right.
+  // Like find(), but also fails with corrupt_message if the index or a scanned header is inconsistent. Used for reads.
   runtime::task<log_result<std::optional<BatchPlace>>> find_strictly(Offset offset) { return find(offset, true); }
-  // Behind the last batch that was appended since the segment was opened or cut; the base offset without one.
+  // The offset after the last batch appended since the segment was opened or truncated, or the base offset if none.
   [[nodiscard]] Offset appended_end() const { return newest_batch_ ? newest_batch_->last_offset + 1 : base_offset_; }
   // The offset that follows the last batch; the base offset if there is none.
   runtime::task<log_result<Offset>> read_next_offset();
-  // The newest timestamp and an offset up to which it was reached; (-1, base) if no record has one.
+  // Returns the largest timestamp and the last offset of its batch, or (-1, base) if no record has a timestamp.
   runtime::task<log_result<TimestampOffset>> max_timestamp();
-  // Of the first batch; null without one.
+  // Returns the max timestamp of the first batch, or null if the segment is empty.
   runtime::task<log_result<std::optional<int64_t>>> first_batch_timestamp();
-  // For retention by time: the newest timestamp, or without one the time when the file was changed last.
+  // For time-based retention: the largest timestamp, or the file's modification time if there is none.
   runtime::task<log_result<int64_t>> largest_timestamp_ms();
-  // Where to begin reading so that nothing of `offset` or above is missed.
+  // Returns a file position at or before the first batch that contains or follows `offset`.
   runtime::task<log_result<uint32_t>> position_near(Offset offset);
   struct IndexSizes {
     uint64_t offset_bytes = 0;
     uint64_t time_bytes = 0;
   };
   runtime::task<log_result<IndexSizes>> index_sizes();
-  // An upper bound for the offsets in `size_bytes` bytes from `position`; null if they reach behind the last entry.
+  // Returns an upper bound on the offsets in the `size_bytes` bytes at `position`, or null if the range extends past
+  // the last index entry.
   runtime::task<log_result<std::optional<Offset>>> upper_bound_offset(uint32_t position, uint32_t size_bytes);
-  // Where to begin looking for records of `timestamp_ms` or newer, from `start` on.
+  // Returns the position from which to scan for records with timestamp >= `timestamp_ms` and offset >= `start`.
   runtime::task<log_result<uint32_t>> position_for_timestamp(int64_t timestamp_ms, Offset start);
 
-  // Which bytes of the file are verified or damaged.
+  // Tracks which bytes of the file are verified or corrupt.
   [[nodiscard]] SegmentTrust& trust() { return trust_; }
 
-  // Stops trusting what was verified minutes ago, or before another process wrote to the file. Looks at the file at
-  // most every few milliseconds, and only while it is open. False: the file no longer has the size that it was given.
+  // Invalidates verification results that are minutes old or predate an external write. Stats the file at most every
+  // few milliseconds, and only while it is open. Returns false if the file size changed unexpectedly.
   [[nodiscard]] bool review_trust(int64_t now_ms);
-  // Whether another process may have put other batches into the file, which no examination has ruled out since.
+  // Whether another process may have replaced batches in the file since it was last fully verified.
   [[nodiscard]] bool was_replaced() const { return is_suspect_; }
   void note_own_write(int64_t now_ms) { modified_until_ms_ = reviewed_ms_ = now_ms; }
-  // The same for an append that began at `position`.
+  // Like record_own_write(), for an append at `position`.
   void note_own_append(uint32_t position, int64_t now_ms);
-  // Then the file's modification time may not show that another process has written to it between two appends.
+  // If true, the modification time may not reveal an external write between two appends.
   [[nodiscard]] bool was_appended_to() const { return newest_appends_ms_ >= 0; }
-  // Whether the byte was appended in the last moments, as those are that followers and waiting consumers read.
+  // Whether the byte at `position` was appended very recently, like those that caught-up followers and consumers read.
   [[nodiscard]] bool is_recent(uint32_t position, int64_t now_ms) const;
 
-  // What the batches should look like, whatever the file holds.
+  // The expected batch layout, regardless of the actual file contents.
   [[nodiscard]] SegmentLayout& layout() { return layout_; }
   // For the manifest and the seal.
   [[nodiscard]] SegmentFacts facts() const;
-  // The time index is rebuilt if it names another one.
+  // The time index is rebuilt if its largest timestamp differs.
   void expect_max_timestamp(int64_t timestamp_ms) { expected_max_timestamp_ms_ = timestamp_ms; }
 
   [[nodiscard]] TransactionIndex& transactions() { return transaction_index_; }
   runtime::task<> append_aborted(AbortedTransaction aborted);
-  // Forgets the aborted transactions that ended at `offset` or later; the records stay.
+  // Removes transaction index entries whose marker is at or after `offset`. The records are not affected.
   runtime::task<log_result<>> forget_aborted_from(Offset offset);
-  // corrupt_message if the transaction index is damaged.
+  // Fails with corrupt_message if the transaction index is corrupt.
   runtime::task<log_result<std::vector<AbortedTransaction>>> read_aborted();
-  // Adds what overlaps [from, upper_bound). True: later segments hold no more of it. Errors as above.
+  // Collects the aborted transactions that overlap [from, upper_bound). Returns true if later segments cannot contain
+  // more. Fails like read_aborted().
   runtime::task<log_result<bool>> collect_aborted(Offset from, Offset upper_bound,
                                                   std::vector<AbortedTransaction>& into);
 
-  // Cuts everything from `offset` on; gives the bytes cut.
+  // Removes all batches with offsets at or above `offset`, and returns the number of bytes truncated.
   runtime::task<log_result<uint32_t>> truncate_to(Offset offset, int64_t now_ms);
-  // Cuts the file, not the indexes; for recovery.
+  // Truncates the log file but not the indexes. Used by recovery.
   runtime::task<log_result<>> truncate_file(uint32_t size_bytes);
 
-  // No longer active: notes the last timestamp, cuts the indexes to their entries.
+  // Called when the segment becomes inactive. Indexes the largest timestamp and trims the index files.
   runtime::task<log_result<>> finish();
-  // The same, but only for indexes that were used or are expected; then closes the files.
+  // Like finish(), but only for indexes that are loaded or expected. Then closes the files.
   runtime::task<log_result<>> close();
   void close_files();
   // Kafka creates the indexes of the active segment when it opens a log, so close() must leave them too.
   void expect_indexes() { expects_indexes_ = true; }
-  // The files to sync so that all up to now is on stable storage; what waits to be written to an index is written.
+  // Writes pending index entries, and returns the files to sync to make the segment durable.
   runtime::task<log_result<std::vector<runtime::FilePtr>>> settle(const LogConfig& config);
   runtime::task<log_result<runtime::FilePtr>> log_file();
 
-  // Builds both indexes again where one is missing or no index of this segment, past what is known to be damaged; the
-  // log itself stays as it is. False: they end before a batch that is too far from the base offset.
+  // Rebuilds the offset and time indexes, skipping quarantined ranges. Does not modify the log file. Returns false if
+  // indexing stopped at an offset overflow.
   runtime::task<log_result<bool>> rebuild_indexes(LogConfig config);
-  // For recovery: empties the indexes, then takes the batches of the file one by one.
+  // For recovery: clear the indexes, then index the batches one at a time.
   runtime::task<log_result<>> reset_indexes();
   runtime::task<log_result<>> index_recovered(const protocol::RecordBatchHeader& batch, uint32_t position,
                                               const LogConfig& config);
   runtime::task<log_result<>> finish_recovery();
-  // For the last segment of a process that was killed: takes the indexes as far as they were written and agree with the
-  // log. Gives the batch from which on the file is to be taken as in recovery; position 0 if there is no such entry.
+  // resume_indexes() loads the active segment's indexes after a process crash, as far as they were written and match
+  // the log. It returns the batch at which recovery must resume, or position 0 if there is no usable entry.
   struct IndexedTo {
-    Offset base_offset;  // of the batch
+    Offset base_offset;
     uint32_t position = 0;
   };
   runtime::task<log_result<IndexedTo>> resume_indexes();
-  // Loads both indexes, so that settle() gives them.
+  // Loads both indexes so that prepare_flush() includes them.
   runtime::task<log_result<>> load_indexes();
   [[nodiscard]] bool can_hold(Offset offset) const {
     return offset - base_offset_ >= 0 && offset - base_offset_ <= INT32_MAX;
   }
-  // Too far from the base for an index entry (KAFKA-6264: compaction in older Kafkas made such segments).
+  // Whether `offset` overflows the relative index offset. Compaction in old Kafka versions created such segments
+  // (KAFKA-6264).
   [[nodiscard]] bool is_overflown_by(Offset offset) const { return offset - base_offset_ > INT32_MAX; }
 
   // Renames the existing files to `stage`, the log first.
   runtime::task<log_result<>> change_stage(FileStage stage);
-  // Whether its files are being renamed to `.deleted`, or have been. A reader who still has it may not find them.
+  // Whether the files have been or are being renamed to `.deleted`. Readers that still hold the segment may fail to
+  // open them.
   [[nodiscard]] bool is_deleted() const { return is_deleted_; }
-  // To be called before another segment replaces this one: opens its files and keeps them open as long as the segment
-  // is held, so that tasks which still read it can go on.
+  // Call before replacing this segment. Keeps its files open for as long as it is referenced, so that in-flight reads
+  // can finish.
   runtime::task<log_result<>> keep_readable();
-  // When the file was last changed; for retention if no record has a timestamp.
+  // The file's modification time. Retention uses it if no record has a timestamp.
   runtime::task<log_result<int64_t>> modified_ms();
   runtime::task<log_result<>> set_modified_ms(int64_t modified_ms);
-  // Removes the files of an output of compaction that is not needed.
+  // Deletes the files of discarded compaction output.
   runtime::task<log_result<>> remove_files();
 
  private:
   runtime::task<log_result<>> need_offset_index();
   runtime::task<log_result<>> need_time_index();
-  // Null if no whole batch begins there.
+  // Returns null if no complete batch starts at `position`.
   runtime::task<log_result<std::optional<protocol::RecordBatchHeader>>> header_at(uint32_t position);
   runtime::task<log_result<std::optional<BatchPlace>>> find_to_truncate(Offset offset);
   runtime::task<log_result<std::optional<BatchPlace>>> find(Offset offset, bool is_strict);
@@ -199,23 +203,23 @@ class Segment {
   SegmentTrust trust_;
   SegmentLayout layout_;
   int64_t expected_max_timestamp_ms_ = SegmentFacts::unknown_timestamp;
-  int64_t modified_until_ms_;  // the file was not modified later, unless by another process
+  int64_t modified_until_ms_;  // a later modification time indicates an external write
   int64_t reviewed_ms_ = -1;
-  int64_t newest_appends_ms_ = -1;            // appends are grouped into periods: when the last one began,
-  uint32_t newest_appends_from_ = 0;          // at which position,
-  uint32_t recent_appends_from_ = 0;          // and where the one just before it began
-  std::optional<uint64_t> wrong_size_bytes_;  // that the file was last found with
+  int64_t newest_appends_ms_ = -1;            // appends are grouped into periods; start time of the latest
+  uint32_t newest_appends_from_ = 0;          // start position of the latest period
+  uint32_t recent_appends_from_ = 0;          // start position of the previous period
+  std::optional<uint64_t> wrong_size_bytes_;  // last unexpected file size observed
   bool is_suspect_ = false;
-  bool was_modified_ = false;  // by another process, or by a file server with a clock of its own
+  bool was_modified_ = false;  // by another process, or apparently so because of file server clock skew
   int64_t trusted_since_ms_;
   uint32_t size_bytes_ = 0;
   uint32_t bytes_since_index_entry_ = 0;
   int64_t created_ms_;
   int64_t roll_jitter_ms_;
   bool expects_indexes_ = false;
-  std::optional<int64_t> first_timestamp_ms_;     // of the first batch, once known
-  std::optional<TimestampOffset> max_timestamp_;  // once known
-  std::optional<BatchPlace> newest_batch_;        // that was appended, for the readers who wait for it
+  std::optional<int64_t> first_timestamp_ms_;     // cached timestamp of the first batch
+  std::optional<TimestampOffset> max_timestamp_;  // loaded lazily
+  std::optional<BatchPlace> newest_batch_;        // last appended batch; fast path for tail reads
 };
 
 using SegmentPtr = std::shared_ptr<Segment>;

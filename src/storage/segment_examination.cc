@@ -77,7 +77,7 @@ class Walk {
     found_.end_offset = next_;
     if (const auto lost = indexes.lost_offset(found_.size_bytes, next_, limit_))
       found_.damage.push_back({found_.size_bytes, found_.size_bytes, next_, limit_,
-                               fmt::format("the end of the file is missing: an index knows of offset {}", *lost)});
+                               fmt::format("the end of the file is missing: an index refers to offset {}", *lost)});
     compare_layout(is_active);
     if (!is_active) {
       indexes.finish(found_.damage, next_, limit_);
@@ -101,10 +101,10 @@ class Walk {
     const LeaderEpoch epoch = terms_.epochs.epoch_of(batch.last_offset()).value_or(batch.leader_epoch);
     if (epoch == batch.leader_epoch) return;
     found_.layout.is_dense = false;
-    // Older formats have no epoch, nor has a batch that was converted from one; no flipped bit makes an epoch -1.
+    // Legacy batches and batches up-converted from them have no leader epoch. A bit flip cannot turn an epoch into -1.
     if (batch.leader_epoch != no_leader_epoch && ++deviations_ == 1)
       first_deviation_ = {at, at + static_cast<uint32_t>(batch.size_bytes()), batch.base_offset, batch.next_offset(),
-                          fmt::format("a batch of leader epoch {} instead of {}", batch.leader_epoch, epoch)};
+                          fmt::format("a batch with leader epoch {} instead of {}", batch.leader_epoch, epoch)};
   }
 
   void compare_layout(bool is_active) {
@@ -112,20 +112,22 @@ class Walk {
     const bool has_its_end =
         next_ >= expected_.end_offset || (!found_.damage.empty() && found_.damage.back().end == size);
     const bool has_other_headers = expected_.header_crc != 0 && expected_.header_crc != found_.layout.header_crc;
-    // A file that another process has resized may be another one. Then the batches before the damage prove nothing.
+    // An externally resized file may have been replaced entirely, so even the batches before the corruption cannot be
+    // trusted.
     const std::optional<runtime::FileStamp> stamp = file_->stamp();
     if (segment_->was_replaced() && stamp && (stamp->size_bytes < size || (stamp->size_bytes > size && !is_active)) &&
         has_other_headers)
       found_.damage.clear();
-    // A history that is wrong, as that of a log which was copied into another cluster, is wrong about many batches.
+    // A single mismatch indicates a corrupt batch. A wrong epoch history, as in a log copied from another cluster,
+    // would cause many.
     if (found_.damage.empty() && expected_.header_crc == 0 && deviations_ == 1 &&
         !MOLDAU_MUTANT("epochs-believed-without-manifest"))
       found_.damage.push_back(first_deviation_);
-    // Between gaps nothing shows which batch has changed.
+    // With offset gaps, there is no way to tell which batch changed, so quarantine the whole segment.
     if (found_.damage.empty() && (has_its_end || !expected_.is_dense) && has_other_headers &&
         !MOLDAU_MUTANT("compacted-headers-believed"))
       found_.damage.push_back(
-          {0, size, segment_->base_offset(), limit_, "its batches are not those that were written"});
+          {0, size, segment_->base_offset(), limit_, "the batch headers differ from those originally written"});
     else if (!has_its_end && next_ < limit_)
       found_.damage.push_back({size, size, next_, std::min(expected_.end_offset, limit_), "the records are missing"});
   }
@@ -145,7 +147,7 @@ class Walk {
     co_return Bytes{};
   }
 
-  // False: the examination is to stop.
+  // Applies the throttle. Returns false if verification was canceled.
   task<bool> may_read(uint64_t bytes) {
     is_stopped_ = terms_.should_stop && terms_.should_stop();
     if (is_stopped_) co_return false;
@@ -154,7 +156,8 @@ class Walk {
     co_return true;
   }
 
-  // Reads into the block; of what the disk cannot read, what lies before it, in whole pages. 0: the end, or not a page.
+  // Reads into block_. On EIO, reads the pages before the unreadable one. Returns 0 at end of file or if no page is
+  // readable.
   task<log_result<size_t>> read_block(uint64_t at, uint64_t wanted) {
     block_.resize(wanted);
     is_unreadable_ = false;
@@ -172,7 +175,7 @@ class Walk {
     co_return done;
   }
 
-  // Reads until the check has seen all that it wants, or something that is wrong.
+  // Feeds `check` until it is done or detects corruption. Returns false if verification was canceled.
   task<log_result<bool>> feed(BatchCheck& check) {
     bool wants_more = true;
     while (wants_more) {
@@ -181,7 +184,7 @@ class Walk {
       if (wanted == 0) break;
       if (!co_await may_read(wanted)) co_return false;
       MOLDAU_CO_TRY(const size_t got, co_await read_block(at, wanted));
-      if (got == 0 && is_unreadable_) check.fail("the disk cannot read it");
+      if (got == 0 && is_unreadable_) check.fail("disk read error");
       if (got == 0) break;
       co_await environment_.run_off_shard([&] { wants_more = check.take(ByteView(block_).first(got)); });
     }
@@ -189,17 +192,17 @@ class Walk {
     co_return true;
   }
 
-  // Where records go on behind what is damaged; null: nowhere in this segment.
+  // Finds the first intact batch after the corruption. Returns null if the segment has none.
   task<log_result<std::optional<Place>>> find_next(const BatchCheck& check) {
     if (MOLDAU_MUTANT("quarantine-forgets-end")) co_return std::optional<Place>{};
     const uint64_t begin = check.sound_end();
-    // If no more than its contents are damaged, the batch still says rightly where the next one begins.
+    // If only the payload is corrupt, the batch length still points to the next batch.
     if (const auto& claimed = check.claimed(); claimed && begin + claimed->size_bytes() < found_.size_bytes) {
       const uint64_t end = begin + claimed->size_bytes();
       MOLDAU_CO_TRY(const auto following, co_await batch_at(end, false));
       if (following && (claimed->magic < 2 || following->first_offset == claimed->next_offset())) co_return following;
     }
-    // Bytes that look like batches, one inside the other, shall not keep it going for ever.
+    // Bound the search, so that nested batch-like byte patterns cannot keep it running indefinitely.
     const uint64_t most_bytes = found_.bytes_read + 8 * uint64_t{found_.size_bytes} + (64U << 20);
     for (uint64_t from = begin + 1; from < found_.size_bytes && found_.bytes_read < most_bytes;) {
       MOLDAU_CO_TRY(const std::optional<uint64_t> candidate, co_await find_front(from));
@@ -221,7 +224,7 @@ class Walk {
            position + protocol::batch_overhead_bytes + static_cast<uint32_t>(length) <= found_.size_bytes;
   }
 
-  // The first position from `from` on whose bytes could be the front of a batch.
+  // Returns the first position at or after `from` that could start a batch header.
   task<log_result<std::optional<uint64_t>>> find_front(uint64_t from) {
     while (from + protocol::batch_up_to_magic_bytes <= found_.size_bytes) {
       const uint64_t wanted = std::min<uint64_t>(terms_.block_bytes, found_.size_bytes - from);
@@ -244,7 +247,8 @@ class Walk {
     co_return std::optional<uint64_t>{};
   }
 
-  // Whether a sound batch begins there, and perhaps the front of another one, or the end of the file, behind it.
+  // Checks for an intact batch at `position`. With `needs_successor`, another batch header or the end of the file must
+  // follow it.
   task<log_result<std::optional<Place>>> batch_at(uint64_t position, bool needs_follower) {
     std::optional<RecordBatchHeader> batch;
     BatchCheck check(
@@ -271,9 +275,9 @@ class Walk {
   Offset next_;
   Bytes block_;
   bool is_stopped_ = false;
-  bool is_unreadable_ = false;  // what lies behind what read_block gave
+  bool is_unreadable_ = false;  // the last read_block() stopped at an unreadable page
   Examination found_;
-  size_t deviations_ = 0;  // batches whose leader epoch is not that of the history
+  size_t deviations_ = 0;  // batches that do not match the leader epoch history
   DamagedRange first_deviation_;
 };
 

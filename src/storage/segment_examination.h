@@ -1,8 +1,10 @@
-// Examination of a segment: reads every byte, checks every batch, and compares the indexes with them.
+// Full verification of a segment: reads every byte, verifies every batch, and validates the indexes against the
+// batches.
 //
-// After damage it goes on at the next sound batch: where the damaged one says that it ends, if a batch with the right
-// offset begins there; otherwise at the first batch whose offsets fit, whose checksum is right and which another batch
-// follows. Nothing is written. Runs on the log's shard, the work on bytes off it, a block at a time.
+// After a corrupt batch, the scan resumes at the next intact one. It first tries the end position in the corrupt
+// batch's header, and accepts it if a batch with the expected offset starts there. Otherwise it searches for the first
+// batch that has plausible offsets and a valid CRC, and is followed by another batch. Nothing is written. Runs on the
+// log's shard, and verifies one block at a time off the shard.
 #pragma once
 
 #include <functional>
@@ -16,28 +18,28 @@ namespace moldau::storage {
 
 struct ExaminationTerms {
   uint32_t block_bytes = 512 * 1024;
-  bool leaves_cache = false;       // does not keep in the page cache what it reads
-  bool indexes_have_room = false;  // of a segment that was active when its process died: zeros behind their entries
-  LeaderEpochs epochs;             // of the log
-  // Waits until so many bytes more may be read; none: no limit.
+  bool leaves_cache = false;       // do not keep the data in the page cache
+  bool indexes_have_room = false;  // indexes may be zero-padded, as in the active segment after a crash
+  LeaderEpochs epochs;             // the log's leader epoch history
+  // Waits until `bytes` more bytes may be read. If unset, reads are not throttled.
   std::function<runtime::task<void>(uint64_t bytes)> throttle;
-  // Asked between blocks; true ends the examination.
+  // Called between blocks. Returning true cancels the verification.
   std::function<bool()> should_stop;
 };
 
 struct Examination {
-  bool is_finished = false;  // else it was stopped, and the rest says nothing
-  uint32_t size_bytes = 0;   // of the segment when it began
+  bool is_finished = false;  // false if canceled, in which case the other fields are invalid
+  uint32_t size_bytes = 0;   // segment size when verification started
   uint64_t bytes_read = 0;
   std::vector<DamagedRange> damage;
-  Offset end_offset;     // behind the last sound batch
-  SegmentLayout layout;  // as it was found; means nothing if there is damage
+  Offset end_offset;     // the offset after the last intact batch
+  SegmentLayout layout;  // the observed layout; invalid if there is corruption
   std::string offset_index_fault;
   std::string time_index_fault;
   std::string transaction_index_fault;
 };
 
-// `limit`: no record of the segment is at or above. An active segment's indexes are not looked at.
+// `limit` is an exclusive upper bound on the segment's offsets. The indexes of an active segment are not validated.
 runtime::task<log_result<Examination>> examine_segment(runtime::Environment& environment, SegmentPtr segment,
                                                        Offset limit, bool is_active, const ExaminationTerms& terms);
 

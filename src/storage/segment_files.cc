@@ -1,4 +1,4 @@
-// Renaming, removing and keeping open a segment's files.
+// Renames, deletes and pins a segment's files.
 #include <cerrno>
 
 #include "storage/segment.h"

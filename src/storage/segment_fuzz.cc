@@ -1,5 +1,5 @@
-// A partition's directory full of hostile bytes: it is opened, read and closed, or refused; never a crash, never an
-// endless loop. The input is cut into the log, its indexes, a snapshot and the epochs.
+// Fuzzes a partition directory. The log must either open, serve reads and close, or be rejected; it must never crash or
+// hang. The input is split into the log file, its indexes, a producer snapshot and the leader epoch checkpoint.
 #include "base/log.h"
 #include "storage/log_for_test.h"
 

@@ -1,4 +1,4 @@
-// A segment's indexes: read when needed, extended by each append, built again from the log.
+// Segment index maintenance: lazy loading, updates on append, and rebuilding from the log.
 #include "base/log.h"
 #include "runtime/shard.h"
 #include "storage/segment.h"
@@ -24,7 +24,7 @@ task<log_result<>> Segment::need_time_index() {
 }
 
 task<log_result<bool>> Segment::rebuild_indexes(LogConfig config) {
-  log_warning("building the indexes of {} again: they are missing or damaged", path(FileKind::log));
+  log_warning("rebuilding missing or corrupt indexes of {}", path(FileKind::log));
   offset_index_.start_empty();
   time_index_.start_empty();
   max_timestamp_ = TimestampOffset{-1, base_offset_};
@@ -81,7 +81,7 @@ void Segment::note_batch(const RecordBatchHeader& batch, uint32_t position, uint
   bytes_since_index_entry_ += static_cast<uint32_t>(batch.size_bytes());
 }
 
-// The time index first: resume_indexes() relies on it being complete up to the last entry of the offset index.
+// Write the time index first: resume_indexes() requires it to be complete up to the last offset index entry.
 task<log_result<>> Segment::write_indexes(uint32_t full_size_bytes) {
   MOLDAU_CO_CHECK(co_await time_index_.file().write_pending(
       path(FileKind::time_index), full_size_bytes / TimeIndex::entry_size * TimeIndex::entry_size));
@@ -132,7 +132,7 @@ task<log_result<Segment::IndexedTo>> Segment::resume_indexes() {
   }
   bool is_right = batch && batch->last_offset() == last.offset;
   if (is_right) {
-    // Entries by time are written before those by offset: up to this batch none is missing.
+    // The time index is written before the offset index, so it is complete up to this batch.
     MOLDAU_CO_CHECK(co_await time_index_.load_after_kill(path(FileKind::time_index)));
     if (time_index_.last_entry().offset > last.offset)
       MOLDAU_CO_CHECK(co_await time_index_.truncate_to(path(FileKind::time_index), last.offset + 1));

@@ -1,4 +1,4 @@
-// Finding an offset or a timestamp in a segment.
+// Offset and timestamp lookup within a segment.
 #include "base/mutant.h"
 #include "storage/segment.h"
 
@@ -22,11 +22,11 @@ task<log_result<std::optional<BatchPlace>>> Segment::find(Offset offset, bool is
   MOLDAU_CO_TRY(const OffsetPosition near, co_await offset_index_.lookup(path(FileKind::offset_index), offset));
   const auto misled = [&](std::string what) {
     return fail(
-        Error(ErrorCode::corrupt_message, fmt::format("{} at {}, where it names offset {}: {}",
+        Error(ErrorCode::corrupt_message, fmt::format("{} has an invalid entry (position {}, offset {}): {}",
                                                       path(FileKind::offset_index), near.position, near.offset, what)));
   };
   uint32_t begin = near.position;
-  if (is_strict && begin > 0 && begin >= size_bytes_) co_return misled("the log ends before it");
+  if (is_strict && begin > 0 && begin >= size_bytes_) co_return misled("the position is past the end of the segment");
   if (trust_.has_damage()) {
     MOLDAU_CO_TRY(begin, begin_beside_damage(offset, begin));
   }
@@ -37,10 +37,10 @@ task<log_result<std::optional<BatchPlace>>> Segment::find(Offset offset, bool is
     switch (scanner.next()) {
       case ScanStep::batch: {
         const RecordBatchHeader& header = scanner.header();
-        // No batch before the one that an entry names may hold what lies above the entry's offset; else the index is
-        // wrong.
+        // The batch that an index entry points to must not end above the entry's offset. Otherwise the index is
+        // corrupt.
         if (is_strict && scanner.position() == near.position && near.position > 0 && header.last_offset() > near.offset)
-          co_return misled(fmt::format("a batch ends there at offset {}", header.last_offset()));
+          co_return misled(fmt::format("the batch at that position ends at offset {}", header.last_offset()));
         if (header.last_offset() < offset) break;
         co_return BatchPlace::of(header, static_cast<uint32_t>(scanner.position()), begin);
       }
@@ -49,20 +49,20 @@ task<log_result<std::optional<BatchPlace>>> Segment::find(Offset offset, bool is
         break;
       case ScanStep::end:
         if (is_strict && scanner.next_position() != end)
-          co_return misled(fmt::format("no batch at {}", scanner.next_position()));
+          co_return misled(fmt::format("no batch at position {}", scanner.next_position()));
         co_return std::optional<BatchPlace>{};
       case ScanStep::damaged:
         co_return fail(
-            Error(ErrorCode::corrupt_message, fmt::format("{} holds {}", path(FileKind::log), scanner.damage())));
+            Error(ErrorCode::corrupt_message, fmt::format("{} contains {}", path(FileKind::log), scanner.damage())));
     }
   }
 }
 
-// Where to look for an offset in a segment that is damaged elsewhere.
+// Returns the position from which to scan for `offset`, skipping earlier corrupt ranges.
 log_result<uint32_t> Segment::begin_beside_damage(Offset offset, uint32_t near) const {
   if (const DamagedRange* range = trust_.damage_at_offset(offset))
     return fail(Error(ErrorCode::corrupt_message,
-                      fmt::format("offsets {} to {} are damaged at position {} of {}: {}", range->first_offset,
+                      fmt::format("offsets {} to {} are corrupt at position {} of {}: {}", range->first_offset,
                                   range->end_offset - 1, range->begin, path(FileKind::log), range->reason)));
   for (const DamagedRange& range : trust_.damage())
     if (range.end_offset <= offset) near = std::max(near, range.end);
@@ -94,7 +94,7 @@ task<log_result<Offset>> Segment::read_next_offset() {
       MOLDAU_CO_CHECK(co_await scanner.fill());
       continue;
     }
-    // Records that were appended behind it would have offsets that it has.
+    // Fail on a batch in a newer format: records appended after it would reuse its offsets.
     if (const NewerBatch* newer = step == ScanStep::damaged ? scanner.newer_batch(next) : nullptr;
         newer != nullptr && can_hold(newer->offset))
       co_return fail(newer_format_error(path(FileKind::log), *newer));
@@ -106,7 +106,7 @@ task<log_result<Offset>> Segment::read_next_offset() {
 task<log_result<TimestampOffset>> Segment::max_timestamp() {
   if (!max_timestamp_) {
     MOLDAU_CO_CHECK(co_await need_time_index());
-    // Retention would delete the segment too early, and a lookup by time pass it over.
+    // With a wrong time index, retention would delete the segment too early and timestamp lookups would skip it.
     const TimestampOffset last = time_index_.last_entry();
     const bool is_beyond_end = size_bytes_ > 0 && layout_.end_offset != no_offset && last.offset >= layout_.end_offset;
     const bool is_wrong = !max_timestamp_ && expected_max_timestamp_ms_ != SegmentFacts::unknown_timestamp &&
@@ -149,7 +149,7 @@ task<log_result<uint32_t>> Segment::position_for_timestamp(int64_t timestamp_ms,
   MOLDAU_CO_CHECK(co_await need_time_index());
   MOLDAU_CO_CHECK(co_await need_offset_index());
   MOLDAU_CO_TRY(TimestampOffset before, co_await time_index_.lookup(path(FileKind::time_index), timestamp_ms - 1));
-  if (before.offset > start) {  // an entry counts only if its batch confirms it
+  if (before.offset > start) {  // trust the index entry only if its batch confirms it
     const auto batch = co_await find(before.offset);
     if (!batch || !*batch || (*batch)->max_timestamp_ms != before.timestamp_ms) before.offset = base_offset_;
   }

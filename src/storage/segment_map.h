@@ -1,7 +1,7 @@
-// SegmentMap: the segments of one log by base offset, and the usual questions to it.
+// SegmentMap holds a log's segments by base offset. This header adds the common lookups. Kafka: LogSegments.
 //
-// Owned by the log, on its shard. Whoever changes it holds the log's mutex; a reader keeps the SegmentPtr that it
-// found, because the map may change whenever it suspends.
+// Owned by the log and used on its shard. Modifying it requires the log's mutex. Readers must hold on to the
+// SegmentPtr, because the map can change at any suspension point.
 #pragma once
 
 #include <map>
@@ -13,14 +13,14 @@ namespace moldau::storage {
 
 using SegmentMap = std::map<Offset, SegmentPtr>;
 
-// The last segment that begins at `offset` or before; null if there is none.
+// Returns the segment with the greatest base offset <= `offset`, or null if there is none.
 [[nodiscard]] SegmentPtr floor_segment(const SegmentMap& segments, Offset offset);
-// The one behind the segment at `base_offset`; null if that is the last.
+// Returns the segment with the smallest base offset > `base_offset`, or null if there is none.
 [[nodiscard]] SegmentPtr higher_segment(const SegmentMap& segments, Offset base_offset);
-// Those that may hold offsets in [from, to), rising.
+// Returns the segments that may contain offsets in [from, to), in ascending order.
 [[nodiscard]] std::vector<SegmentPtr> segments_between(const SegmentMap& segments, Offset from, Offset to);
 [[nodiscard]] std::vector<SegmentPtr> all_segments(const SegmentMap& segments);
-// Whether the log still has this very segment: compaction may have put another one in its place.
+// Whether the map still contains this exact segment object. Compaction may have replaced it.
 [[nodiscard]] bool holds(const SegmentMap& segments, const SegmentPtr& segment);
 
 }  // namespace moldau::storage

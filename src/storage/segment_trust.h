@@ -1,7 +1,7 @@
-// SegmentTrust: which bytes of a segment this process has verified, and which it found damaged.
+// SegmentTrust tracks which bytes of a segment this process has verified, and which it found to be corrupt.
 //
-// Damaged bytes are quarantined: they stay in the file, and no reader gets them. This is kept in memory only; the next
-// process checks again. Plain data of a Segment, on its shard. docs/internals/scrubbing.md.
+// Corrupt bytes are quarantined: they stay in the file but are never served. This state is kept only in memory, so
+// bytes are verified again after a restart. Owned by a Segment and used on its shard. See docs/internals/scrubbing.md.
 #pragma once
 
 #include <memory>
@@ -13,12 +13,13 @@
 
 namespace moldau::storage {
 
-// Whole batches, or what was left of them. Where a file has lost its end, `begin` and `end` are its size.
+// Covers whole batches or their remnants. If the end of the file is missing, `begin` and `end` both equal the file
+// size.
 struct DamagedRange {
-  uint32_t begin = 0;  // positions in the file
+  uint32_t begin = 0;  // file positions
   uint32_t end = 0;
-  Offset first_offset;  // the offsets that cannot be read
-  Offset end_offset;    // behind the last of them
+  Offset first_offset;  // first unreadable offset
+  Offset end_offset;    // exclusive
   std::string reason;
   friend bool operator==(const DamagedRange&, const DamagedRange&) = default;
 };
@@ -26,30 +27,30 @@ struct DamagedRange {
 class SegmentTrust {
  public:
   [[nodiscard]] bool is_verified(uint32_t begin, uint32_t end) const { return verified_.contains(begin, end); }
-  // Whether each byte is verified or damaged.
+  // Whether every byte in [begin, end) is either verified or known to be corrupt.
   [[nodiscard]] bool is_known(uint32_t begin, uint32_t end) const;
-  // How far the bytes from `position` on are verified.
+  // Returns the end of the verified range that contains `position`, or `position` if it is unverified.
   [[nodiscard]] uint32_t reach_of(uint32_t position) const { return verified_.reach_of(position); }
   void note_verified(uint32_t begin, uint32_t end) { verified_.add(begin, end); }
 
   [[nodiscard]] bool has_damage() const { return damage_ != nullptr; }
-  // By position, which is by offset too.
+  // Sorted by position, and therefore by offset.
   [[nodiscard]] const std::vector<DamagedRange>& damage() const;
-  // Of the first `size` bytes of the file: damage is in `damage` alone, all else is sound.
+  // Records a full scan of the first `size` bytes: the given ranges are corrupt, and everything else is intact.
   void judge(uint32_t size, std::vector<DamagedRange> damage);
 
-  // Whether it was, since it was opened: then what the segment's indexes know has been compared with it too.
+  // Whether the segment has had a full scan since it was opened, which includes validating its indexes.
   [[nodiscard]] bool is_judged() const { return is_judged_; }
 
   [[nodiscard]] const DamagedRange* damage_at_offset(Offset offset) const;
-  // Where the sound bytes end that hold `position`: at the next damage, or at `size`.
+  // Returns the end of the intact range that contains `position`: the start of the next corrupt range, or `size`.
   [[nodiscard]] uint32_t sound_end(uint32_t position, uint32_t size) const;
-  // Where the damage ends that begins at `position`; `position` itself if none does.
+  // Returns the end of the corrupt range that starts at `position`, or `position` if there is none.
   [[nodiscard]] uint32_t damage_end(uint32_t position) const;
-  // All bytes that are not damaged must be checked again before they are read.
+  // Requires all bytes outside corrupt ranges to be verified again before they are read.
   void forget_verified() { verified_.truncate(0); }
   void forget_verified(uint32_t begin, uint32_t end) { verified_.remove(begin, end); }
-  // The same after a change of the file: what an examination has found may be out of date too.
+  // Also invalidates the last full scan. Call after the file was modified externally.
   void forget_verdict() {
     forget_verified();
     is_judged_ = false;
@@ -60,7 +61,7 @@ class SegmentTrust {
  private:
   VerifiedRanges verified_;
   bool is_judged_ = false;
-  std::unique_ptr<std::vector<DamagedRange>> damage_;  // null without any
+  std::unique_ptr<std::vector<DamagedRange>> damage_;  // null if empty
 };
 
 }  // namespace moldau::storage

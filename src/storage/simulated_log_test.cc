@@ -1,4 +1,4 @@
-// Logs on a simulated disk: what a power cut takes, and what happens while operations take their time.
+// Tests logs on a simulated disk, covering power loss and races with slow I/O.
 #include "base/metrics.h"
 #include "base/rounds_for_test.h"
 #include "protocol/batch_builder.h"
@@ -29,7 +29,7 @@ task<void> append_at(Log& log, int64_t timestamp_ms) {
   EXPECT_TRUE(co_await log.append_as_leader({.records = batch}));
 }
 
-// Of records a millisecond apart, from the first one on.
+// Checks timestamp lookups for the first `count` records, which are one millisecond apart.
 task<void> expect_times(Log& log, int count) {
   for (int i = 0; i < count; ++i) {
     const auto found = co_await log.offset_for_timestamp(first_ms + i);
@@ -41,7 +41,7 @@ struct FlushedLogWorld : SimulatedLogWorld {
   explicit FlushedLogWorld(uint64_t seed) : SimulatedLogWorld(seed) { options.config.flush_messages = 1; }
 };
 
-TEST(SimulatedLog, a_record_outlives_a_kill_right_after_its_acknowledgement) {
+TEST(SimulatedLog, acknowledged_record_survives_process_crash) {
   SimulatedLogWorld world(1);
   world.tell([](Log& log) { return append_at(log, first_ms); });
   world.kill();
@@ -51,8 +51,8 @@ TEST(SimulatedLog, a_record_outlives_a_kill_right_after_its_acknowledgement) {
   });
 }
 
-// A power cut may spare what was not synced, so this looks at the medium itself.
-TEST(SimulatedLog, with_flush_messages_an_acknowledged_record_and_its_file_are_on_the_medium) {
+// Unsynced data can survive a power loss by chance, so inspect the durable disk state directly.
+TEST(SimulatedLog, flush_messages_makes_record_and_directory_entry_durable_before_ack) {
   FlushedLogWorld world(1);
   world.node.disk_faults.later = 1;
   world.options.config.segment_bytes = 100;  // one batch
@@ -68,8 +68,8 @@ TEST(SimulatedLog, with_flush_messages_an_acknowledged_record_and_its_file_are_o
   });
 }
 
-// Five records a millisecond apart, flushed one by one, and a roll; then perhaps a sixth record.
-TEST(SimulatedLog, a_rolled_segment_is_found_by_time_after_a_power_cut) {
+// Flushes five records individually, one millisecond apart, then rolls and optionally appends a sixth.
+TEST(SimulatedLog, timestamp_lookup_finds_rolled_segment_after_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
@@ -92,8 +92,8 @@ TEST(SimulatedLog, a_rolled_segment_is_found_by_time_after_a_power_cut) {
   }
 }
 
-// What a roll writes to the indexes while a flush of the same records is under way belongs to that flush.
-TEST(SimulatedLog, a_segment_rolled_during_a_flush_is_found_by_time_after_a_power_cut) {
+// If a roll writes index entries while the same records are being flushed, that flush must cover them.
+TEST(SimulatedLog, timestamp_lookup_finds_segment_rolled_during_flush_after_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
@@ -116,8 +116,8 @@ TEST(SimulatedLog, a_segment_rolled_during_a_flush_is_found_by_time_after_a_powe
   }
 }
 
-// A read has bytes of the active segment verified again, and so takes them from under a search that has checked them.
-TEST(SimulatedLog, a_search_by_time_finds_its_record_beside_readers) {
+// A read triggers reverification in the active segment, invalidating bytes that a concurrent lookup has just verified.
+TEST(SimulatedLog, timestamp_lookup_succeeds_with_concurrent_reads) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
@@ -139,14 +139,14 @@ TEST(SimulatedLog, a_search_by_time_finds_its_record_beside_readers) {
   }
 }
 
-// An append that waits while another's flush fails must not flush again: that would succeed and put nothing on the
-// medium.
-TEST(SimulatedLog, nothing_is_acknowledged_behind_a_flush_that_failed) {
+// An append that is queued when another append's flush fails must not flush again. That would succeed without
+// persisting anything.
+TEST(SimulatedLog, nothing_is_acknowledged_after_failed_flush) {
   for (uint64_t seed = 0; seed < rounds_for_test(40); ++seed) {
     FlushedLogWorld world(seed);
     int acknowledged = 0;
     world.run([&](Log& log) -> task<void> {
-      co_await append_at(log, first_ms);  // notes the leader epoch, which is a flush of its own
+      co_await append_at(log, first_ms);  // checkpoints the leader epoch, which needs its own sync
       world.node.disk_faults.fail_next_syncs = 1;
       runtime::Scope appends;
       for (int i = 0; i < 3; ++i)
@@ -160,9 +160,9 @@ TEST(SimulatedLog, nothing_is_acknowledged_behind_a_flush_that_failed) {
   }
 }
 
-// A flush fails, the process is started again and shows what the page cache holds; then the power goes. What was shown,
-// and acknowledged since, is there.
-TEST(SimulatedLog, what_a_failed_flush_hid_is_on_the_medium_before_it_is_shown_again) {
+// A flush fails, the process restarts and serves data from the page cache, and then power is lost. Everything served or
+// acknowledged since the restart must survive.
+TEST(SimulatedLog, data_from_failed_flush_is_made_durable_before_being_served) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
@@ -174,8 +174,8 @@ TEST(SimulatedLog, what_a_failed_flush_hid_is_on_the_medium_before_it_is_shown_a
         if (i == 2) EXPECT_TRUE(co_await log.roll());
       }
       recovery_point = log.recovery_point();
-      world.node.disk_faults.sync_error = 0.5;      // of the log, of an index, or of the note that one has failed
-      Bytes lost = batch_at(first_ms + 5, 20'000);  // on pages of its own, that no later write makes dirty
+      world.node.disk_faults.sync_error = 0.5;      // affects the log, an index or the run file
+      Bytes lost = batch_at(first_ms + 5, 20'000);  // spans pages that no later write dirties
       has_failed = !co_await log.append_as_leader({.records = lost});
     });
     world.node.disk_faults.sync_error = 0;
@@ -201,8 +201,8 @@ TEST(SimulatedLog, what_a_failed_flush_hid_is_on_the_medium_before_it_is_shown_a
   }
 }
 
-// The process is killed as soon as it knows of it.
-TEST(SimulatedLog, the_next_start_knows_of_a_flush_that_failed_in_the_last_moment) {
+// The process is killed as soon as it detects the failure.
+TEST(SimulatedLog, flush_failure_just_before_crash_is_seen_at_next_startup) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
@@ -227,8 +227,8 @@ TEST(SimulatedLog, the_next_start_knows_of_a_flush_that_failed_in_the_last_momen
   }
 }
 
-// A log goes away while a round of commits has still to sync its directory: that is no fault of the disk.
-TEST(SimulatedLog, a_commit_of_a_log_that_goes_away_does_not_fail_the_directory) {
+// A log is deleted before a group commit round has synced its directory. This is not a disk failure.
+TEST(SimulatedLog, commit_of_deleted_log_does_not_take_directory_offline) {
   struct Member : CommitMember {
     explicit Member(Log& of) : log(of) {}
     [[nodiscard]] std::shared_ptr<Log> log_to_commit() override { return {std::shared_ptr<void>(), &log}; }
@@ -259,8 +259,9 @@ TEST(SimulatedLog, a_commit_of_a_log_that_goes_away_does_not_fail_the_directory)
   EXPECT_GT(renamed_meanwhile, 0);
 }
 
-// Closing writes what indexes and producers still lacked; the marker behind it promises that nobody need look.
-TEST(SimulatedLog, a_clean_stop_is_one_after_a_power_cut_as_well) {
+// Closing writes the remaining index entries and producer state. Both must be durable, because the clean shutdown
+// marker skips recovery.
+TEST(SimulatedLog, clean_shutdown_survives_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
@@ -295,7 +296,7 @@ TEST(SimulatedLog, a_clean_stop_is_one_after_a_power_cut_as_well) {
   }
 }
 
-// Reads the log from its start and looks times up until told to stop; what was removed meanwhile is out of range.
+// Reads from the log start offset and looks up timestamps until stopped. Concurrently deleted offsets are out of range.
 task<void> read_on(Log& log, const bool& stop) {
   while (!stop) {
     const auto read = co_await log.read(log.log_start_offset(), 1000, true, ReadIsolation::high_watermark);
@@ -306,7 +307,7 @@ task<void> read_on(Log& log, const bool& stop) {
   }
 }
 
-TEST(SimulatedLog, retention_takes_nothing_from_readers_but_what_it_removes) {
+TEST(SimulatedLog, retention_fails_concurrent_reads_only_for_deleted_offsets) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
@@ -329,7 +330,7 @@ TEST(SimulatedLog, retention_takes_nothing_from_readers_but_what_it_removes) {
   }
 }
 
-// A transaction of one record, and the marker that aborts it.
+// A single-record transaction followed by its abort marker.
 Bytes aborted_transaction(Offset at) {
   protocol::BatchOptions options{.base_offset = at,
                                  .leader_epoch = LeaderEpoch(0),
@@ -352,10 +353,10 @@ Bytes aborted_transaction(Offset at) {
 task<void> read_aborted(Log& log, Offset from, int64_t later_ms) {
   co_await runtime::sleep_ms(later_ms);
   const auto read = co_await log.read(from, 1000, true, ReadIsolation::committed);
-  if (read && read->size_bytes > 0) EXPECT_FALSE(read->aborted.empty()) << "the reader takes them for committed";
+  if (read && read->size_bytes > 0) EXPECT_FALSE(read->aborted.empty()) << "aborted records appear committed";
 }
 
-TEST(SimulatedLog, retention_shows_nobody_what_was_aborted) {
+TEST(SimulatedLog, retention_does_not_expose_aborted_records) {
   for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
@@ -370,7 +371,7 @@ TEST(SimulatedLog, retention_shows_nobody_what_was_aborted) {
     world.open_files_max = 4;
     world.options.config.retention_ms = -1;
     world.options.config.retention_bytes = 1;
-    world.node.disk_faults.slow = 0.2;  // so that the files of a segment go while it is read
+    world.node.disk_faults.slow = 0.2;  // so that segment files are deleted mid-read
     world.node.disk_faults.slow_us_max = 20'000;
     world.run([](Log& log) -> task<void> {
       runtime::Scope readers;
@@ -383,7 +384,7 @@ TEST(SimulatedLog, retention_shows_nobody_what_was_aborted) {
   }
 }
 
-// Twelve records a millisecond apart, two in a segment, are found by a run that has not looked at any of it.
+// Writes twelve records, one millisecond apart and two per segment, in a separate run, so that nothing is cached.
 void write_in_an_earlier_run(SimulatedLogWorld& world) {
   world.open_files_max = 4;
   world.run([](Log& log) -> task<void> {
@@ -396,13 +397,13 @@ void write_in_an_earlier_run(SimulatedLogWorld& world) {
   world.options.had_clean_shutdown = true;
 }
 
-// A lookup has an answer, whatever goes meanwhile.
+// A lookup must succeed regardless of concurrent deletion.
 task<void> expect_answer(Log& log, int64_t timestamp_ms) {
   const auto found = co_await log.offset_for_timestamp(timestamp_ms);
   EXPECT_TRUE(found) << found.error().message;
 }
 
-TEST(SimulatedLog, retention_takes_no_time_from_lookups_but_of_what_it_removes) {
+TEST(SimulatedLog, timestamp_lookups_succeed_during_retention) {
   for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
@@ -421,11 +422,11 @@ TEST(SimulatedLog, retention_takes_no_time_from_lookups_but_of_what_it_removes) 
   }
 }
 
-// The answer may be an error: the log is going away.
+// The lookup may fail because the log is being deleted.
 task<void> look_up(Log& log, int64_t timestamp_ms) { (void)co_await log.offset_for_timestamp(timestamp_ms); }
 
-// A topic is deleted, or a partition has moved: its directory has another name all of a sudden.
-TEST(SimulatedLog, whoever_reads_in_a_log_that_goes_away_does_not_fail_the_directory) {
+// Topic deletion or partition reassignment renames the partition directory during a read.
+TEST(SimulatedLog, read_of_deleted_log_does_not_take_directory_offline) {
   for (uint64_t seed = 0; seed < rounds_for_test(100); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
@@ -446,9 +447,9 @@ task<void> expect_at(Log& log, int64_t timestamp_ms, Offset offset) {
   EXPECT_TRUE(found && *found && (*found)->offset == offset);
 }
 
-// One of them has the index's size already and not its last entry, when the others ask for that. The files are older
-// than their records here, for without an entry the file's own time counts.
-TEST(SimulatedLog, lookups_at_one_time_learn_an_index_together) {
+// One lookup has loaded the index size but not yet the last entry when the others need it. The files are backdated
+// because the modification time is the fallback for an empty index, and would mask the bug.
+TEST(SimulatedLog, concurrent_lookups_load_index_consistently) {
   for (uint64_t seed = 0; seed < rounds_for_test(60); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     FlushedLogWorld world(seed);
@@ -471,8 +472,8 @@ TEST(SimulatedLog, lookups_at_one_time_learn_an_index_together) {
   }
 }
 
-// Its gaps are no sign of that, so the manifest must have outlived the power cut.
-TEST(SimulatedLog, a_compacted_log_ends_where_a_power_cut_took_the_rest_of_a_closed_segment) {
+// Gaps in a compacted log do not indicate loss, so the manifest must survive the power loss.
+TEST(SimulatedLog, compacted_log_ends_at_closed_segment_shortened_by_power_loss) {
   int dropped = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
@@ -499,7 +500,7 @@ TEST(SimulatedLog, a_compacted_log_ends_where_a_power_cut_took_the_rest_of_a_clo
   EXPECT_GT(dropped, 0);
 }
 
-TEST(SimulatedLog, a_kill_at_any_time_of_a_compaction_is_no_damage) {
+TEST(SimulatedLog, crash_during_compaction_is_not_corruption) {
   constexpr int records = 9;
   int interrupted = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
@@ -536,9 +537,8 @@ TEST(SimulatedLog, a_kill_at_any_time_of_a_compaction_is_no_damage) {
   EXPECT_GT(interrupted, 0);
 }
 
-// Recovery drops the segments behind a torn one. With the next power cut they must not come back behind what was
-// written since.
-TEST(SimulatedLog, segments_that_recovery_dropped_stay_away) {
+// Recovery drops the segments after a torn one. A second power loss must not bring them back after newer records.
+TEST(SimulatedLog, segments_dropped_by_recovery_do_not_reappear) {
   constexpr int64_t later_ms = first_ms + 1000;
   int dropped = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
@@ -562,13 +562,13 @@ TEST(SimulatedLog, segments_that_recovery_dropped_stay_away) {
     world.run([kept](Log& log) -> task<void> {
       const auto found = co_await log.offset_for_timestamp(first_ms + kept);
       EXPECT_TRUE(found && (!*found || (*found)->timestamp_ms == later_ms))
-          << "a record that had gone is back, behind " << kept;
+          << "a dropped record reappeared after offset " << kept;
     });
   }
   EXPECT_GT(dropped, 0);
 }
 
-// As GroupCommit does it: from now on all records are promised.
+// Commits as GroupCommit does. Afterwards, all records are guaranteed to be durable.
 task<void> commit(Log& log) {
   const auto begun = co_await log.begin_commit();
   EXPECT_TRUE(begun);
@@ -578,7 +578,7 @@ task<void> commit(Log& log) {
   log.end_commit(*begun);
 }
 
-// The flush that follows the roll comes too late to count.
+// Delays the background flush after the roll so that it has no effect.
 task<void> commit_in_new_segment(Log& log, runtime::simulated::DiskFaults& disk) {
   const auto usual_us = std::exchange(disk.latency_us_max, 60'000'000);
   EXPECT_TRUE(co_await log.roll());
@@ -588,8 +588,8 @@ task<void> commit_in_new_segment(Log& log, runtime::simulated::DiskFaults& disk)
   co_await commit(log);
 }
 
-// A torn tail that recovery has cut comes back: it is no reason to cut what was committed behind it since.
-TEST(SimulatedLog, what_is_committed_behind_a_cut_tail_outlives_the_next_power_cut) {
+// A torn tail that recovery truncated must not reappear and cause later committed records to be truncated.
+TEST(SimulatedLog, commit_after_truncated_tail_survives_next_power_loss) {
   int cut = 0;
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
@@ -617,8 +617,8 @@ TEST(SimulatedLog, what_is_committed_behind_a_cut_tail_outlives_the_next_power_c
   EXPECT_GT(cut, 0);
 }
 
-// A failed append takes back what it had written: that must not come back behind what is committed since.
-TEST(SimulatedLog, what_is_committed_behind_a_failed_append_outlives_the_next_power_cut) {
+// A failed append truncates its partial write, which must not reappear and invalidate later committed records.
+TEST(SimulatedLog, commit_after_failed_append_survives_next_power_loss) {
   for (uint64_t seed = 0; seed < rounds_for_test(300); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     SimulatedLogWorld world(seed);
@@ -649,7 +649,7 @@ struct SoleMember : CommitMember {
   Log& log;
 };
 
-TEST(SimulatedLog, a_commit_that_finds_no_descriptor_is_tried_again) {
+TEST(SimulatedLog, commit_is_retried_when_out_of_file_descriptors) {
   SimulatedLogWorld world(1);
   world.run([&world](Log& log) -> task<void> {
     MetricRegistry metrics;

@@ -1,6 +1,5 @@
-// For tests: a machine with a simulated disk, and the processes that run on it one after the other. Most of them have
-// the log /data/t-0 open, for as long as a story takes; then they end in order, or wait to be killed or for the power
-// to go.
+// Test fixture: a machine with a simulated disk that runs one process after another. Most processes keep the log
+// /data/t-0 open while a scenario runs, then either exit normally or wait for a kill or power loss.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -11,7 +10,7 @@
 
 namespace moldau::storage::test {
 
-// What only a process knows (environment, files, health) is still missing.
+// The per-process fields (environment, open files, health) are left unset.
 inline LogOptions simulated_log_options() {
   LogOptions options;
   options.directory = "/data/t-0";
@@ -28,17 +27,17 @@ struct SimulatedLogWorld {
 
   runtime::simulated::World world;
   runtime::simulated::Node& node;
-  LogOptions options = simulated_log_options();  // of the log in processes to come
+  LogOptions options = simulated_log_options();  // used by subsequent processes
   size_t open_files_max = 16;
-  LoadReport report;     // of the last one that was opened
-  bool is_told = false;  // the last process is at the end of its story
+  LoadReport report;     // from the most recently opened log
+  bool is_told = false;  // the latest process has finished its scenario
 
   explicit SimulatedLogWorld(uint64_t seed) : world(seed), node(world.add_node("node")) {}
 
-  // A process that ends by itself; its log is abandoned, the files are as they are.
+  // Runs a process until it exits. Its log is abandoned without being flushed or closed.
   void run(Process process) {
     world.boot(node, std::move(process));
-    EXPECT_TRUE(world.run_until([this] { return !node.is_running(); }, limit_us)) << "the story does not end";
+    EXPECT_TRUE(world.run_until([this] { return !node.is_running(); }, limit_us)) << "the scenario did not finish";
   }
   void run(Story story) {
     run([this, told = std::move(story)](runtime::Environment& environment) {
@@ -46,7 +45,7 @@ struct SimulatedLogWorld {
     });
   }
 
-  // One that waits at the end of its story; `start` does not wait for it to get there.
+  // Starts a process that idles after its scenario. Returns without waiting for the scenario to finish.
   void start(Process process) {
     is_told = false;
     world.boot(node, [this, told = std::move(process)](runtime::Environment& environment) {
@@ -62,7 +61,7 @@ struct SimulatedLogWorld {
   template <class Told>
   void tell(Told told) {
     start(std::move(told));
-    EXPECT_TRUE(world.run_until([this] { return is_told; }, limit_us)) << "the story does not end";
+    EXPECT_TRUE(world.run_until([this] { return is_told; }, limit_us)) << "the scenario did not finish";
   }
 
   void kill() { world.kill(node); }
@@ -77,7 +76,7 @@ struct SimulatedLogWorld {
 
   runtime::task<void> with_log(runtime::Environment& environment, Story story, bool waits) {
     EXPECT_TRUE(co_await runtime::make_directories(environment.files(), "/data"));
-    EXPECT_TRUE(co_await environment.files().sync_directory("/data"));  // as LogDirectory::begin_run
+    EXPECT_TRUE(co_await environment.files().sync_directory("/data"));  // as in LogDirectory::begin_run
     OpenFiles open_files(environment.files(), open_files_max);
     LogOptions wanted = options;
     wanted.environment = &environment;

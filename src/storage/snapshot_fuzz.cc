@@ -1,5 +1,5 @@
-// Producer snapshots and checkpoint files from hostile bytes: read or refused, never more; what is read is written
-// again.
+// Fuzzes the producer snapshot and checkpoint decoders. Input must be parsed or rejected, and parsed input must
+// round-trip.
 #include "base/assert.h"
 #include "storage/checkpoints.h"
 #include "storage/file_names.h"

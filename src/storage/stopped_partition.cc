@@ -33,7 +33,7 @@ task<log_result<>> StoppedPartition::open() {
       segments_.push_back(std::make_shared<Segment>(open_files_, directory_, name->base_offset, 0, 0, false));
   }
   if (segments_.empty())
-    co_return fail(Error(ErrorCode::invalid_request, fmt::format("{} holds no segment", directory_)));
+    co_return fail(Error(ErrorCode::invalid_request, fmt::format("{} contains no log segments", directory_)));
   std::ranges::sort(segments_, {}, [](const SegmentPtr& segment) { return segment->base_offset(); });
   for (const SegmentPtr& segment : segments_) {
     MOLDAU_CO_CHECK(co_await segment->open_existing());
@@ -66,7 +66,7 @@ task<log_result<Examination>> StoppedPartition::examine(size_t n, std::vector<Qu
     return runtime::ready();
   };
   MOLDAU_CO_TRY(Examination found, co_await examine_segment(environment_, segment, limit, false, terms));
-  // With what the last segment lost at its end nobody knows how far it went.
+  // If the tail of the last segment is lost, its end offset is unknown.
   if (is_last)
     for (DamagedRange& range : found.damage)
       if (range.end_offset == limit) range.end_offset = Offset(INT64_MAX);
@@ -100,7 +100,7 @@ task<log_result<std::vector<AbortedTransaction>>> StoppedPartition::aborted_in(S
       }
       ProducerAppend producer = producers_.prepare(batch.producer_id, AppendOrigin::replication);
       const auto completed = feed_producer(producer, batch, control, -1);
-      if (!completed) continue;  // behind a hole in the log a producer may do what it could not
+      if (!completed) continue;  // after a gap, a valid batch can fail producer validation
       producers_.apply(producer);
       if (!*completed) continue;
       if ((*completed)->is_aborted)

@@ -1,7 +1,6 @@
 // StoppedPartition: the segments of a partition that no node has open, for salvage.h.
 //
-// Used by one task on any shard. Go through the segments in their order, because transactions reach from one to the
-// next.
+// Used by a single task on any shard. Process the segments in order, because transactions can span segments.
 #pragma once
 
 #include "storage/open_files.h"
@@ -15,15 +14,16 @@ class StoppedPartition {
  public:
   StoppedPartition(runtime::Environment& environment, std::string directory, SalvageProgress progress);
 
-  // Opens the segments, and takes what a snapshot says of producers before the first of them. invalid_request without
-  // any.
+  // Opens the segments and loads the producer snapshot at the first base offset, if any. Fails with invalid_request if
+  // there are no segments.
   runtime::task<log_result<>> open();
   [[nodiscard]] const std::vector<SegmentPtr>& segments() const { return segments_; }
   [[nodiscard]] OpenFiles& open_files() { return open_files_; }
 
-  // Has the segment judged (Segment::trust) and names its damage. Nothing says where the last one ends but its file.
+  // Verifies segment `n`, updates its Segment::trust(), and reports its corrupt ranges. The end of the last segment is
+  // known only from its file.
   runtime::task<log_result<Examination>> examine(size_t n, std::vector<QuarantinedRange>& damage);
-  // The transactions whose abort markers lie in the sound part of the segment.
+  // Returns the transactions whose abort markers are in the intact parts of the segment.
   runtime::task<log_result<std::vector<AbortedTransaction>>> aborted_in(SegmentPtr segment);
 
  private:

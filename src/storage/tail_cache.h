@@ -1,8 +1,8 @@
-// TailCache: the small batches that the leaders on one shard have appended in the last moments.
+// TailCache holds small batches that were recently appended by the leaders on one shard.
 //
-// Followers and consumers that keep up all want these. Here they get them without a search in the index and without a
-// system call. It is one ring of bytes, in which each batch points to the one before it in its log, so an idle log
-// takes no memory. One per shard, used on that shard only.
+// It serves caught-up followers and consumers without an index lookup or a system call. All logs share one ring buffer,
+// in which each batch links to its predecessor in the same log, so an idle log uses no memory. Each shard has its own
+// instance, which is used only on that shard.
 #pragma once
 
 #include <cstdint>
@@ -15,18 +15,18 @@ namespace moldau::storage {
 
 class TailCache {
  public:
-  // Names a batch; remains safe to use after the batch was overwritten.
+  // Identifies a batch. Remains safe to use after the batch is overwritten.
   enum class Handle : uint64_t { none = 0 };
   static constexpr size_t capacity_bytes = 256 << 10;
   static constexpr size_t max_batch_bytes = 8 << 10;
-  // Older batches come from their file, where readers notice damage (Segment::review_trust).
+  // Older batches are read from the file, so that corruption is detected (Segment::refresh_trust).
   static constexpr int64_t max_age_ms = 20;
 
   // Adds the batch with the offsets [first, end), which directly follows `previous` in its log. Returns none if it is
   // too large.
   [[nodiscard]] Handle add(Handle previous, ByteView batch, Offset first, Offset end, int64_t now_ms);
-  // The batches with exactly the offsets [from, to), of the log whose last batch is `newest`. Empty unless all of them
-  // are here, and they are few and fit into `max_bytes`.
+  // Returns the batches that cover exactly [from, to) in the log whose last batch is `newest`. Returns an empty buffer
+  // unless all are cached, are among the log's last few batches, and fit in `max_bytes`.
   [[nodiscard]] Bytes read(Handle newest, Offset from, Offset to, size_t max_bytes, int64_t now_ms) const;
 
  private:
@@ -39,7 +39,8 @@ class TailCache {
   };
 
   std::unique_ptr<std::byte[]> ring_;  // allocated by the first add()
-  // Positions only grow; a handle is the position of its entry. They start so high that `none` is overwritten already.
+  // Positions only increase, and a handle is the position of its entry. The initial value makes `none` look
+  // overwritten.
   uint64_t head_ = 2 * capacity_bytes;
 };
 

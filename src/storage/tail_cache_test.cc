@@ -1,4 +1,4 @@
-// Whatever a log returns from the tail cache is what it would return from its files.
+// Reads from the tail cache must match reads from the segment files.
 #include "storage/tail_cache.h"
 
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 namespace moldau::storage::test {
 namespace {
 
-TEST(TailCache, agrees_with_the_files_through_rolls_truncations_and_overwriting) {
+TEST(TailCache, matches_files_across_rolls_truncations_and_wraparound) {
   TailCache cache;
   LogWorld world;
   world.config.segment_bytes = 50'000;
@@ -41,7 +41,7 @@ TEST(TailCache, agrees_with_the_files_through_rolls_truncations_and_overwriting)
   EXPECT_GT(hits, 500);
 }
 
-TEST(TailCache, serves_a_batch_only_for_a_moment) {
+TEST(TailCache, batches_expire_after_max_age) {
   TailCache cache;
   const Bytes batch = batch_of(1);
   const auto handle = cache.add(TailCache::Handle::none, batch, Offset(0), Offset(1), 0);

@@ -22,7 +22,7 @@ task<io_result<TimestampOffset>> TimeIndex::entry(std::string path, uint32_t n) 
 task<io_result<bool>> TimeIndex::load(std::string path) {
   MOLDAU_CO_TRY(const bool is_first, co_await file_.load(path));
   if (!is_first) co_return true;
-  const uint32_t count = entries();  // another task that loads may find the file gone
+  const uint32_t count = entries();  // read once: a concurrent load may find the file deleted
   TimestampOffset first{-1, base_offset_};
   TimestampOffset last = first;
   if (count > 0) {
@@ -40,7 +40,7 @@ task<io_result<>> TimeIndex::load_after_kill(std::string path) {
   MOLDAU_CO_TRY(uint32_t kept, co_await count_written<entry_size>(file_, path, [](const std::byte* at) {
                   return load_be<int64_t>(at) == 0 && time_entry_offset(at) == 0;
                 }));
-  // An entry can lie across two pages, and the process can have been killed between them.
+  // An entry can span two pages, and the process may have been killed between writing them.
   if (kept > 1) {
     MOLDAU_CO_TRY(const TimestampOffset before, co_await entry(path, kept - 2));
     MOLDAU_CO_TRY(const TimestampOffset last, co_await entry(path, kept - 1));
@@ -62,7 +62,7 @@ void TimeIndex::start_empty() {
 
 void TimeIndex::maybe_append(TimestampOffset entry) {
   if (entry.timestamp_ms <= last_.timestamp_ms) return;
-  if (entries() > 0 && entry.offset < last_.offset) return;  // the last entry is damaged; lookups check what they use
+  if (entries() > 0 && entry.offset < last_.offset) return;  // the last entry is corrupt; lookups validate entries
   MOLDAU_ASSERT(entry.offset - base_offset_ >= 0 && entry.offset - base_offset_ <= INT32_MAX);
   std::array<std::byte, entry_size> bytes;
   store_be(bytes.data(), entry.timestamp_ms);

@@ -1,8 +1,8 @@
-// The time index of a segment (`.timeindex`): which timestamps were reached up to which offset.
+// The time index of a segment (`.timeindex`): a sparse map from timestamps to offsets (KIP-33).
 //
-// An entry is twelve bytes: a timestamp (64 bits) and an offset less the segment's base (32 bits); it says that no
-// record before or at that offset is newer than the timestamp. Timestamps rise strictly, offsets never fall. One slot
-// stays free for the entry that is added when the segment is rolled or closed. Kafka: TimeIndex.
+// An entry has twelve bytes: a timestamp (64 bits) and an offset relative to the segment's base offset (32 bits). No
+// record at or before that offset has a larger timestamp. Timestamps strictly increase, and offsets never decrease. One
+// slot is reserved for the entry added when the segment is rolled or closed. Kafka: TimeIndex.
 #pragma once
 
 #include <string>
@@ -30,18 +30,17 @@ class TimeIndex {
   // (-1, base offset) when the index is empty.
   [[nodiscard]] TimestampOffset last_entry() const { return last_; }
 
-  // Learns the size and the last entry. False: what is there cannot be an index of this segment.
+  // Loads the entry count and the last entry. Returns false if the file fails the sanity check.
   runtime::task<runtime::io_result<bool>> load(std::string path);
-  // The same for an index whose process was killed: it ends before the zeros that the file was stretched with, and
-  // before an entry that was not written whole.
+  // Like load(), but after a process crash: ignores preallocated zeros and a torn last entry.
   runtime::task<runtime::io_result<>> load_after_kill(std::string path);
   void start_empty();
 
-  // Adds the pair if its timestamp is newer than the last one, and its offset not lower.
+  // Appends the entry if its timestamp is larger than the last entry's and its offset is not smaller.
   void maybe_append(TimestampOffset entry);
-  // The last entry that is not newer than `timestamp_ms`, or (-1, base offset).
+  // Returns the last entry with timestamp <= `timestamp_ms`, or (-1, base offset).
   runtime::task<runtime::io_result<TimestampOffset>> lookup(std::string path, int64_t timestamp_ms);
-  // Forgets what points at `offset` or beyond.
+  // Removes entries at or above `offset`.
   runtime::task<runtime::io_result<>> truncate_to(std::string path, Offset offset);
 
  private:

@@ -99,7 +99,7 @@ task<io_result<std::vector<AbortedTransaction>>> TransactionIndex::read_all(std:
 task<io_result<std::optional<std::vector<AbortedTransaction>>>> TransactionIndex::read_checked(std::string path) {
   MOLDAU_CO_TRY(std::vector<AbortedTransaction> all, co_await read_all(path));
   if (!digest_ || digest_of(all) == *digest_ || MOLDAU_MUTANT("transaction-index-believed")) co_return all;
-  const auto turn = co_await changing_.lock();  // perhaps it was being changed
+  const auto turn = co_await changing_.lock();  // the first read may have raced with a write
   MOLDAU_CO_TRY(all, co_await read_all(std::move(path)));
   if (digest_of(all) != *digest_) co_return std::nullopt;
   co_return all;
@@ -112,7 +112,7 @@ task<io_result<>> TransactionIndex::truncate_to(std::string path, Offset offset)
   std::erase_if(unwritten_, [offset](const AbortedTransaction& aborted) { return aborted.last_offset >= offset; });
   for (size_t kept = 0; kept < all.size(); ++kept) {
     if (all[kept].last_offset < offset) continue;
-    // A damaged file must go on differing from its digest.
+    // Update the digest only if it matched, so that a corrupt file is still detected.
     if (digest_ == digest_of(all)) digest_ = digest_of(std::span(all).first(kept));
     if (kept >= written) break;
     MOLDAU_CO_TRY(const FilePtr file, co_await existing(std::move(path)));

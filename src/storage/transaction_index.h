@@ -1,8 +1,9 @@
-// The transaction index of a segment (`.txnindex`): the aborted transactions whose marker lies in it.
+// The transaction index of a segment (`.txnindex`) lists the transactions whose abort marker is in that segment. Fetch
+// responses include them so that read_committed consumers can skip aborted records.
 //
-// Entries of 34 bytes: version 0 (16 bits), producer id, first offset, last offset (the marker's), and the last stable
-// offset when it ended, 64 bits each, big-endian. A segment without aborted transactions has no file. Owned by a
-// Segment, on its shard. Kafka: TransactionIndex, KIP-98.
+// An entry has 34 bytes: version 0 (16 bits), then producer id, first offset, last offset (that of the marker), and the
+// last stable offset at the time of the abort, each 64 bits, big-endian. A segment without aborted transactions has no
+// file. Owned by a Segment and used on its shard. Kafka: TransactionIndex, KIP-98.
 #pragma once
 
 #include <optional>
@@ -33,16 +34,16 @@ class TransactionIndex {
     if (!may_exist) digest_.emplace();
   }
 
-  // Reads one entry of a file.
+  // Decodes one on-disk entry.
   [[nodiscard]] static AbortedTransaction decode(const std::byte* entry);
   [[nodiscard]] static AbortedDigest digest_of(std::span<const AbortedTransaction> entries, AbortedDigest before = {});
 
-  // Of the entries that the file should have; null for a file that was found and not checked.
+  // The digest of the expected entries, or null for an existing file that has not been verified.
   [[nodiscard]] const std::optional<AbortedDigest>& digest() const { return digest_; }
   void set_digest(AbortedDigest digest) { digest_ = digest; }
   [[nodiscard]] bool may_have_entries() const { return !digest_ || digest_->count > 0; }
 
-  // Whether there is, or may be, a file.
+  // Whether the file may exist.
   [[nodiscard]] bool may_exist() const { return may_exist_; }
   [[nodiscard]] bool has_unwritten() const { return !unwritten_.empty(); }
   void set_may_exist() {
@@ -50,17 +51,18 @@ class TransactionIndex {
     digest_.reset();
   }
 
-  // Known to readers at once. What cannot be written (a full disk) is written with the next append or settle().
+  // The entry is visible to readers immediately. If the write fails, as on a full disk, the next append or
+  // prepare_flush() retries it.
   runtime::task<runtime::io_result<>> append(std::string path, AbortedTransaction aborted);
-  // All entries, up to a torn or unknown one.
+  // Returns all entries up to the first that is torn or has an unknown version.
   runtime::task<runtime::io_result<std::vector<AbortedTransaction>>> read_all(std::string path);
-  // The same, or null if they are not those that were written.
+  // Like read_all(), but returns null if the entries do not match the digest.
   runtime::task<runtime::io_result<std::optional<std::vector<AbortedTransaction>>>> read_checked(std::string path);
-  // Forgets transactions that ended at `offset` or later.
+  // Removes transactions whose marker is at or after `offset`.
   runtime::task<runtime::io_result<>> truncate_to(std::string path, Offset offset);
   // Empties the file, if there is one.
   runtime::task<runtime::io_result<>> reset(std::string path);
-  // Writes the buffered entries and gives the file, for the caller to sync; null if there is none.
+  // Writes the buffered entries and returns the file for the caller to sync, or null if there is no file.
   runtime::task<runtime::io_result<runtime::FilePtr>> settle(std::string path);
   // Opens the file, if there is one, and keeps it open (CachedFile::keep_open).
   runtime::task<runtime::io_result<>> keep_open(std::string path);
@@ -75,7 +77,7 @@ class TransactionIndex {
   bool may_exist_;
   std::vector<AbortedTransaction> unwritten_;
   std::optional<AbortedDigest> digest_;
-  runtime::Mutex changing_;  // held while the file is changed
+  runtime::Mutex changing_;  // held while modifying the file
 };
 
 }  // namespace moldau::storage

@@ -1,8 +1,8 @@
-// VerifiedRanges: the bytes of a file that this process has written itself or checked.
+// VerifiedRanges tracks the byte ranges of a file that this process has written or verified.
 //
-// Two numbers for a file that is read or written from one end on, a short list otherwise. Plain data of a Segment, on
-// its shard. Where ranges would become too many the smallest is forgotten: its bytes are checked again when they are
-// read.
+// Sequential access needs only one inline range; other access patterns use a short list. When there are too many
+// ranges, the smallest is evicted, and its bytes are verified again on the next read. Owned by a Segment and used on
+// its shard.
 #pragma once
 
 #include <cstdint>
@@ -22,22 +22,22 @@ class VerifiedRanges {
   [[nodiscard]] bool contains(uint32_t begin, uint32_t end) const {
     return (begin >= last_.begin && end <= last_.end) || reach_of(begin) >= end;
   }
-  // How far the bytes from `position` on are verified; `position` itself where it is not.
+  // Returns the end of the verified range that contains `position`, or `position` if it is unverified.
   [[nodiscard]] uint32_t reach_of(uint32_t position) const;
   void add(uint32_t begin, uint32_t end);
   void remove(uint32_t begin, uint32_t end);
-  // The file was cut to `size`.
+  // Call after the file is truncated to `size`.
   void truncate(uint32_t size) { remove(size, UINT32_MAX); }
-  [[nodiscard]] std::vector<Range> ranges() const;  // rising
+  [[nodiscard]] std::vector<Range> ranges() const;  // ascending
 
  private:
   static constexpr size_t most_ranges = 64;
 
-  // Of too many, the smallest goes that does not hold `kept`.
+  // If there are too many ranges, evicts the smallest that does not contain `kept`.
   void assign(std::vector<Range> rising, uint32_t kept);
 
-  Range last_;                                  // the highest
-  std::unique_ptr<std::vector<Range>> others_;  // below it, rising; null without any
+  Range last_;                                  // the highest range
+  std::unique_ptr<std::vector<Range>> others_;  // lower ranges, ascending; null if none
 };
 
 }  // namespace moldau::storage

@@ -8,7 +8,7 @@
 namespace moldau::storage {
 namespace {
 
-TEST(VerifiedRanges, is_one_range_for_who_reads_in_order) {
+TEST(VerifiedRanges, sequential_reads_merge_into_one_range) {
   VerifiedRanges verified;
   for (uint32_t at = 0; at < 1000; at += 10) verified.add(at, at + 10);
   EXPECT_EQ(verified.ranges(), (std::vector<VerifiedRanges::Range>{{0, 1000}}));
@@ -16,7 +16,7 @@ TEST(VerifiedRanges, is_one_range_for_who_reads_in_order) {
   EXPECT_FALSE(verified.contains(0, 1001));
 }
 
-TEST(VerifiedRanges, agrees_with_a_bit_for_each_byte) {
+TEST(VerifiedRanges, matches_bitset_model) {
   std::mt19937_64 random(1);
   for (int round = 0; round < 50; ++round) {
     VerifiedRanges verified;
@@ -36,7 +36,7 @@ TEST(VerifiedRanges, agrees_with_a_bit_for_each_byte) {
   }
 }
 
-TEST(VerifiedRanges, forgets_the_smallest_of_too_many_but_never_the_newest) {
+TEST(VerifiedRanges, evicts_smallest_range_but_never_newest) {
   VerifiedRanges verified;
   for (uint32_t i = 0; i < 500; ++i) {
     verified.add(i * 100, i * 100 + 1 + i % 50);

@@ -26,7 +26,7 @@ int64_t timestamp_of(const RecordBatchHeader& header, const WalkedRecord& record
              : protocol::wrapping_sum(header.base_timestamp_ms, record.timestamp_delta);
 }
 
-// Room for the header of a batch that is about to be added; gives where the batch begins.
+// Reserves space for a new batch header and returns the batch's start position.
 size_t begin_batch(FilteredBatches& kept) {
   const size_t begin = kept.bytes.size();
   kept.bytes.resize(begin + protocol::record_batch_header_bytes);
@@ -46,7 +46,7 @@ void end_batch(RecordBatchHeader header, size_t begin, FilteredBatches& kept) {
 
 Error corrupt_batch(const RecordBatchHeader& header, std::string_view what) {
   return Error(protocol::ErrorCode::corrupt_message,
-               fmt::format("the batch of offsets {} to {}: {}", header.base_offset, header.last_offset(), what));
+               fmt::format("batch at offsets {} to {}: {}", header.base_offset, header.last_offset(), what));
 }
 
 std::optional<int> CompressionLevels::of(Codec codec) const {
@@ -70,7 +70,7 @@ log_result<std::optional<ControlRecordType>> control_type_of(ByteView batch) {
   if (!first) return fail(corrupt_batch(records.header(), first.error().what));
   if (*first == nullptr) return std::optional<ControlRecordType>{};
   const auto type = (*first)->key ? protocol::control_record_type(*(*first)->key) : std::nullopt;
-  if (!type) return fail(corrupt_batch(records.header(), "a control record without a type"));
+  if (!type) return fail(corrupt_batch(records.header(), "control record without a type"));
   return type;
 }
 
@@ -78,7 +78,7 @@ log_result<ByteView> plain_records(const RecordBatchHeader& header, ByteView bat
                                    Bytes& decompressed) {
   const ByteView payload = batch.subspan(protocol::record_batch_header_bytes);
   const auto codec = header.codec();
-  if (!codec) return fail(corrupt_batch(header, "an unknown codec"));
+  if (!codec) return fail(corrupt_batch(header, "unknown compression codec"));
   if (*codec == Codec::none || header.count == 0) return payload;
   constexpr size_t first_bytes = 64U << 10;
   const size_t max_bytes = protocol::max_decompressed_bytes(header, memory_bytes);
@@ -86,7 +86,7 @@ log_result<ByteView> plain_records(const RecordBatchHeader& header, ByteView bat
   for (size_t size = 0; size <= max_bytes;) {
     if (size == decompressed.size()) {
       const size_t larger = std::min(std::max(first_bytes, size * 2), max_bytes + 1);
-      decompressed.reserve(larger);  // resize() alone would double it
+      decompressed.reserve(larger);  // resize() alone would double the capacity
       decompressed.resize(larger);
     }
     const auto got = source->read(MutableByteView(decompressed).subspan(size));
@@ -95,7 +95,7 @@ log_result<ByteView> plain_records(const RecordBatchHeader& header, ByteView bat
     size += *got;
   }
   return fail(corrupt_batch(
-      header, fmt::format("it decompresses to more than the {} bytes of memory for one batch", memory_bytes)));
+      header, fmt::format("decompressed size exceeds the per-batch memory limit of {} bytes", memory_bytes)));
 }
 
 log_result<WalkedRecord> next_record(const RecordBatchHeader& header, ByteView& rest, int32_t max_record_bytes) {
@@ -114,9 +114,9 @@ log_result<protocol::LegacyBatch> legacy_records(const RecordBatchHeader& header
   return std::move(*read);
 }
 
-// Messages of magic 0 and 1 become batches of magic 2, with a horizon for their tombstones, as in Apache Kafka 4.
-// (Where the last batch of a round would lose all its records, its round fails; here a header stays, as of any other
-// batch.)
+// Up-converts messages with magic 0 and 1 to magic 2 and sets a delete horizon for their tombstones, as Apache Kafka 4
+// does. (If a round's last batch loses all its records, Kafka fails the round; Moldau retains an empty batch, as for
+// magic 2.)
 log_result<> BatchFilter::filter_legacy(const RecordBatchHeader& header, ByteView batch, FilteredBatches& kept) {
   MOLDAU_TRY(const protocol::LegacyBatch read, legacy_records(header, batch, rules_.limits.batch_memory_bytes));
   counts_.records_read += read.records.size();
@@ -155,7 +155,7 @@ log_result<> BatchFilter::filter_legacy(const RecordBatchHeader& header, ByteVie
   return {};
 }
 
-// A horizon beyond all time is none.
+// A delete horizon that overflows is omitted.
 std::optional<int64_t> BatchFilter::new_horizon_ms() const {
   const int64_t horizon_ms = protocol::wrapping_sum(rules_.now_ms, rules_.delete_retention_ms);
   return horizon_ms < 0 ? std::nullopt : std::optional(horizon_ms);
@@ -184,7 +184,8 @@ log_result<> BatchFilter::filter(ByteView batch, FilteredBatches& kept) {
   }
 
   if (!staying_.empty()) {
-    // The horizon is set once, by the first pass that sees what is to go, and kept by all others.
+    // KIP-534: the first pass that sees a tombstone or removable marker sets the delete horizon. Later passes must keep
+    // it, or it would never expire.
     const bool sets_horizon = (has_tombstones || verdict.is_unneeded_marker) &&
                               (!header.delete_horizon_ms() || MOLDAU_MUTANT("delete-horizon-set-anew"));
     if (std::ssize(staying_) == header.count && !sets_horizon) {
@@ -201,7 +202,7 @@ log_result<> BatchFilter::filter(ByteView batch, FilteredBatches& kept) {
   return {};
 }
 
-// All records of a batch and the hashes of their keys.
+// Parses all records of a batch and hashes their keys.
 log_result<> BatchFilter::walk(const RecordBatchHeader& header, ByteView batch) {
   records_.clear();
   keys_.clear();
@@ -211,7 +212,8 @@ log_result<> BatchFilter::walk(const RecordBatchHeader& header, ByteView batch) 
     records_.push_back(record);
     keys_.push_back(record.key && !header.is_control() ? map_.hash(*record.key) : KeyHash());
   }
-  if (header.count < 0 || !rest.empty()) return fail(corrupt_batch(header, "its records are not as many as it counts"));
+  if (header.count < 0 || !rest.empty())
+    return fail(corrupt_batch(header, "record count does not match the batch header"));
   counts_.records_read += records_.size();
   return {};
 }
@@ -236,7 +238,7 @@ bool BatchFilter::is_last_of_producer(const RecordBatchHeader& header) const {
   const auto last = last_records_.find(header.producer_id);
   if (last == last_records_.end()) return false;
   if (last->second.last_data_offset >= Offset(0)) return header.last_offset() == last->second.last_data_offset;
-  // Of a producer that is known by a marker alone, the marker tells the epoch, which fences older ones.
+  // If the producer wrote only markers, a marker must preserve its epoch, which fences older epochs.
   return header.is_control() && header.producer_epoch == last->second.epoch;
 }
 

@@ -1,11 +1,12 @@
-// BatchFilter: what compaction leaves of one batch. The rules of a pass, without I/O.
+// BatchFilter: decides which records of a batch survive compaction. Implements the cleaning rules without I/O.
 //
-// A record stays if it is the newest of its key, and is no tombstone whose delete horizon has passed (KIP-534); records
-// beyond the offset map stay as they are. A batch that loses nothing is copied as it lies; one that loses some is
-// encoded again in its codec, with its offsets, its sequence and its last offset; one that loses all goes, unless it is
-// the last one of a producer that is still known (its sequence is needed) or the last one of the round: then its header
-// stays. Batches are given in log order. Used by one thread at a time. Kafka: Cleaner.cleanInto,
-// MemoryRecords.filterTo.
+// A record is retained if it is the latest for its key and is not a tombstone past its delete horizon (KIP-534).
+// Records past the end of the offset map are retained unchanged. A fully retained batch is copied verbatim. A partly
+// retained batch is re-encoded with the same codec, offsets, base sequence and last offset. A batch with no retained
+// records is dropped, unless it is the last batch of an active producer (whose sequence number is still needed) or of
+// the round; then an empty batch is retained.
+//
+// Pass batches in log order. Not thread-safe. Kafka's equivalents are Cleaner.cleanInto and MemoryRecords.filterTo.
 #pragma once
 
 #include <cstdint>
@@ -22,14 +23,14 @@
 
 namespace moldau::storage {
 
-// The last thing that a producer which is still known wrote.
+// The last write of an active producer.
 struct LastRecord {
-  Offset last_data_offset = no_offset;  // no_offset: only markers, of which the newest epoch stays
+  Offset last_data_offset = no_offset;  // no_offset if it wrote only markers; those of its latest epoch are retained
   ProducerEpoch epoch = no_producer_epoch;
 };
 using LastRecords = std::map<ProducerId, LastRecord>;
 
-// With which level a batch of a codec is compressed again; null: Kafka's default.
+// The recompression level for each codec; null means Kafka's default.
 struct CompressionLevels {
   std::optional<int> gzip;
   std::optional<int> lz4;
@@ -37,17 +38,17 @@ struct CompressionLevels {
   [[nodiscard]] std::optional<int> of(protocol::Codec codec) const;
 };
 
-// What a compressed batch may decompress to.
+// Limits on the decompressed size of a batch.
 struct DecompressionLimits {
   int32_t max_record_bytes = INT32_MAX;    // max.decompressed.message.bytes
-  size_t batch_memory_bytes = 256U << 20;  // MemoryPlan::max_batch_bytes; a batch is held whole
+  size_t batch_memory_bytes = 256U << 20;  // MemoryPlan::max_batch_bytes; the whole batch is buffered
 };
 
 struct CleaningRules {
-  int64_t now_ms = 0;                   // when the round began
+  int64_t now_ms = 0;                   // start time of the round
   int64_t delete_retention_ms = 0;      // delete.retention.ms
-  Offset upper_bound;                   // the batch that ends right before it stays, if only as a header
-  bool keeps_legacy_tombstones = true;  // of the segment at hand; batches before magic 2 have no delete horizon
+  Offset upper_bound;                   // the batch that ends just before it is retained, even if empty
+  bool keeps_legacy_tombstones = true;  // for the current segment; batches before magic 2 have no delete horizon
   CompressionLevels levels;
   DecompressionLimits limits;
 };
@@ -57,7 +58,7 @@ struct CleaningCounts {
   uint64_t bytes_written = 0;
   uint64_t records_read = 0;
   uint64_t records_written = 0;
-  uint64_t records_without_key = 0;  // dropped: a compacted log has no use for them
+  uint64_t records_without_key = 0;  // dropped, because they are invalid in a compacted log
 
   CleaningCounts& operator+=(const CleaningCounts& more) {
     bytes_read += more.bytes_read;
@@ -69,7 +70,7 @@ struct CleaningCounts {
   }
 };
 
-// What a run of batches became.
+// The filter's output for a sequence of batches.
 struct FilteredBatches {
   Bytes bytes;
   std::vector<protocol::RecordBatchHeader> headers;
@@ -81,18 +82,18 @@ struct FilteredBatches {
 
 class BatchFilter {
  public:
-  // All must outlive it.
+  // All arguments must outlive the filter.
   BatchFilter(const CleaningRules& rules, const OffsetMap& map, const LastRecords& last_records,
               CleanedTransactions& transactions)
       : rules_(rules), map_(map), last_records_(last_records), transactions_(transactions) {}
 
-  // Adds what stays of `batch`, which is whole, to `kept`. corrupt_message for one that cannot be read.
+  // Appends the retained part of a complete `batch` to `output`. Fails with corrupt_message if it cannot be parsed.
   [[nodiscard]] log_result<> filter(ByteView batch, FilteredBatches& kept);
   [[nodiscard]] const CleaningCounts& counts() const { return counts_; }
 
  private:
   struct Verdict {
-    bool drops_records = false;  // all of them, unread
+    bool drops_records = false;  // all records, without parsing them
     bool keeps_empty = false;
     bool is_unneeded_marker = false;  // to be dropped once its delete horizon has passed
   };
@@ -101,7 +102,7 @@ class BatchFilter {
   [[nodiscard]] log_result<> walk(const protocol::RecordBatchHeader& header, ByteView batch);
   struct Candidate {
     Offset offset;
-    const KeyHash* key;  // null: it has none
+    const KeyHash* key;  // null if the record has no key
     bool has_value;
     bool keeps_tombstones;
   };
@@ -118,27 +119,27 @@ class BatchFilter {
   const LastRecords& last_records_;
   CleanedTransactions& transactions_;
   CleaningCounts counts_;
-  // Of the batch at hand; kept for their memory.
+  // Scratch space for the current batch, reused to avoid allocations.
   Bytes decompressed_;
   Bytes rewritten_;
   std::vector<WalkedRecord> records_;
-  std::vector<KeyHash> keys_;  // of each record; without a key, anything
+  std::vector<KeyHash> keys_;  // one per record; unspecified for a record without a key
   std::vector<const WalkedRecord*> staying_;
 };
 
-// The type of the marker in a control batch; null if the batch is empty. corrupt_message if it cannot be read.
+// The marker type of a control batch; null if the batch is empty. Fails with corrupt_message if it cannot be parsed.
 [[nodiscard]] log_result<std::optional<protocol::ControlRecordType>> control_type_of(ByteView batch);
-// The records of a batch as plain bytes, in the batch or in `decompressed`, which only grows.
+// The uncompressed record bytes of a batch: a view into either `batch` or `decompressed`, which never shrinks.
 [[nodiscard]] log_result<ByteView> plain_records(const protocol::RecordBatchHeader& header, ByteView batch,
                                                  size_t memory_bytes, Bytes& decompressed);
-// Advances `rest`, the plain records of a batch, past its first one. corrupt_message if that cannot be read, or has
-// more than `max_record_bytes` and was compressed.
+// Parses the first record of `rest`, a batch's uncompressed records, and advances past it. Fails with corrupt_message
+// if the record is malformed, or was compressed and exceeds `max_record_bytes`.
 [[nodiscard]] log_result<WalkedRecord> next_record(const protocol::RecordBatchHeader& header, ByteView& rest,
                                                    int32_t max_record_bytes);
-// The same of a batch of magic 0 or 1.
+// The records of a batch with magic 0 or 1.
 [[nodiscard]] log_result<protocol::LegacyBatch> legacy_records(const protocol::RecordBatchHeader& header,
                                                                ByteView batch, size_t memory_bytes);
-// For an error message: which batch it is.
+// A corrupt_message error that identifies the batch.
 [[nodiscard]] Error corrupt_batch(const protocol::RecordBatchHeader& header, std::string_view what);
 
 }  // namespace moldau::storage

@@ -15,7 +15,7 @@ using protocol::RecordBatchHeader;
 constexpr int64_t now_ms = 1'000'000;
 constexpr int64_t retention_ms = 5'000;
 
-// A pass over batches, given one by one.
+// A cleaning pass that is fed one batch at a time.
 struct Pass {
   CleaningRules rules{.now_ms = now_ms, .delete_retention_ms = retention_ms, .upper_bound = Offset(1'000'000)};
   OffsetMap map{OffsetMapLimits(), 1000, KeyHasher(1, 2)};
@@ -24,7 +24,7 @@ struct Pass {
   BatchFilter filter{rules, map, last_records, transactions};
 
   void newest(std::string_view key, int64_t offset) { ASSERT_TRUE(map.put(map.hash(as_bytes(key)), Offset(offset))); }
-  // What stays of a batch; empty: nothing.
+  // The retained part of a batch; empty if the batch is dropped.
   Bytes operator()(const Bytes& batch) {
     FilteredBatches kept;
     const auto done = filter.filter(batch, kept);
@@ -53,7 +53,7 @@ Bytes batch_of(BatchOptions options, const std::vector<Row>& rows) {
   return builder.finish();
 }
 
-TEST(BatchFilter, refuses_a_compressed_record_that_is_larger_than_the_topic_allows) {
+TEST(BatchFilter, rejects_a_record_above_max_decompressed_message_bytes) {
   const std::vector<Row> rows = {{0, now_ms, "key", std::string(1000, 'v')}};
   for (const Codec codec : {Codec::none, Codec::zstd}) {
     Pass pass;
@@ -79,7 +79,7 @@ std::vector<Row> rows_of(const Bytes& batch) {
   }
 }
 
-TEST(BatchFilter, leaves_a_batch_that_loses_nothing_as_it_lies) {
+TEST(BatchFilter, copies_a_fully_retained_batch_verbatim) {
   Pass pass;
   pass.newest("a", 0);
   pass.newest("b", 1);
@@ -88,7 +88,7 @@ TEST(BatchFilter, leaves_a_batch_that_loses_nothing_as_it_lies) {
   EXPECT_EQ(pass.filter.counts().records_written, 2U);
 }
 
-TEST(BatchFilter, keeps_offsets_times_and_sequences_of_what_stays_in_every_codec) {
+TEST(BatchFilter, preserves_offsets_timestamps_and_sequences_for_every_codec) {
   for (const Codec codec : {Codec::none, Codec::gzip, Codec::snappy, Codec::lz4, Codec::zstd}) {
     Pass pass;
     pass.newest("b", 101);
@@ -114,7 +114,7 @@ TEST(BatchFilter, keeps_offsets_times_and_sequences_of_what_stays_in_every_codec
   }
 }
 
-TEST(BatchFilter, keeps_the_time_of_the_append) {
+TEST(BatchFilter, preserves_log_append_time) {
   Pass pass;
   pass.newest("a", 9);
   pass.newest("b", 9);
@@ -125,7 +125,7 @@ TEST(BatchFilter, keeps_the_time_of_the_append) {
   EXPECT_EQ(protocol::read_batch_header(kept).timestamp_type(), protocol::TimestampType::log_append_time);
 }
 
-TEST(BatchFilter, leaves_what_the_map_does_not_reach) {
+TEST(BatchFilter, retains_records_past_the_offset_map) {
   Pass pass;
   pass.newest("a", 5);
   const Bytes batch = batch_of({}, {{6, 10, "a", "x"}, {7, 20, "a", "y"}});
@@ -142,7 +142,7 @@ TEST(BatchFilter, drops_records_without_a_key) {
 }
 
 // KIP-534.
-TEST(BatchFilter, gives_tombstones_a_horizon_once_and_drops_them_behind_it) {
+TEST(BatchFilter, sets_the_delete_horizon_once_and_drops_expired_tombstones) {
   Pass first;
   first.newest("a", 0);
   first.newest("b", 1);
@@ -164,7 +164,7 @@ TEST(BatchFilter, gives_tombstones_a_horizon_once_and_drops_them_behind_it) {
   EXPECT_EQ(protocol::read_batch_header(left).delete_horizon_ms(), now_ms + retention_ms);
 }
 
-TEST(BatchFilter, a_horizon_beyond_all_time_is_none) {
+TEST(BatchFilter, omits_an_overflowing_delete_horizon) {
   Pass pass;
   pass.rules.delete_retention_ms = INT64_MAX;
   pass.newest("a", 0);
@@ -173,7 +173,7 @@ TEST(BatchFilter, a_horizon_beyond_all_time_is_none) {
   EXPECT_EQ(rows_of(kept), (std::vector<Row>{{0, 10, "a", std::nullopt}}));
 }
 
-TEST(BatchFilter, keeps_the_header_of_a_producers_last_batch) {
+TEST(BatchFilter, retains_the_last_batch_of_a_producer_as_an_empty_batch) {
   Pass pass;
   pass.newest("a", 900);
   pass.last_records[ProducerId(7)] = {Offset(3), ProducerEpoch(0)};
@@ -188,10 +188,10 @@ TEST(BatchFilter, keeps_the_header_of_a_producers_last_batch) {
   EXPECT_EQ(header.max_timestamp_ms, 30);
   EXPECT_EQ(header.codec(), Codec::none);
   EXPECT_EQ(pass(header_only), header_only);
-  EXPECT_TRUE(pass(batch_of(of_producer, {{4, 10, "a", "x"}})).empty());  // not its last one
+  EXPECT_TRUE(pass(batch_of(of_producer, {{4, 10, "a", "x"}})).empty());  // not the producer's last batch
 }
 
-TEST(BatchFilter, keeps_the_header_of_the_rounds_last_batch) {
+TEST(BatchFilter, retains_the_last_batch_of_a_round_as_an_empty_batch) {
   Pass pass;
   pass.rules.upper_bound = Offset(4);
   pass.newest("a", 900);
@@ -199,7 +199,7 @@ TEST(BatchFilter, keeps_the_header_of_the_rounds_last_batch) {
   EXPECT_TRUE(pass(batch_of({}, {{1, 10, "a", "x"}, {2, 30, "a", "y"}})).empty());
 }
 
-TEST(BatchFilter, refuses_batches_that_it_cannot_read) {
+TEST(BatchFilter, rejects_malformed_batches) {
   Pass pass;
   pass.newest("a", 9);
   FilteredBatches kept;
@@ -249,7 +249,7 @@ TEST(BatchFilter, drops_the_data_of_aborted_transactions_and_keeps_the_marker_fo
   EXPECT_EQ(pass(marker(3, 2, true)), marker(3, 2, true));
 }
 
-TEST(BatchFilter, gives_a_marker_without_a_transaction_a_horizon_and_drops_it_behind_it) {
+TEST(BatchFilter, drops_a_marker_without_data_after_its_delete_horizon) {
   Pass pass;
   pass.newest("a", 900);
   const Bytes marked = pass(marker(2, 1, false));
@@ -261,7 +261,7 @@ TEST(BatchFilter, gives_a_marker_without_a_transaction_a_horizon_and_drops_it_be
   EXPECT_TRUE(behind.transactions.take_kept_aborted().empty());
 }
 
-// A horizon that was set when the transaction seemed to be gone is nothing to go by while there are data (KAFKA-13727).
+// A delete horizon set when the transaction appeared empty must be ignored while its data remains (KAFKA-13727).
 TEST(BatchFilter, never_drops_a_marker_before_the_data_of_its_transaction) {
   Pass pass;
   pass.rules.now_ms = now_ms + 10 * retention_ms;
@@ -275,17 +275,17 @@ TEST(BatchFilter, never_drops_a_marker_before_the_data_of_its_transaction) {
   EXPECT_FALSE(pass(marker(4, 1, true, now_ms)).empty());
 }
 
-TEST(BatchFilter, keeps_a_marker_that_alone_tells_a_producers_epoch) {
+TEST(BatchFilter, retains_a_marker_that_preserves_the_producer_epoch) {
   Pass pass;
   pass.rules.now_ms = now_ms + 10 * retention_ms;
   pass.last_records[ProducerId(1)] = {no_offset, ProducerEpoch(0)};
   const Bytes kept = pass(marker(2, 1, false, now_ms));
   ASSERT_EQ(kept.size(), protocol::record_batch_header_bytes);
   EXPECT_TRUE(protocol::read_batch_header(kept).is_control());
-  EXPECT_EQ(pass(kept).size(), protocol::record_batch_header_bytes);  // emptied already
+  EXPECT_EQ(pass(kept).size(), protocol::record_batch_header_bytes);  // already empty
 }
 
-TEST(BatchFilter, keeps_the_transaction_index_as_long_as_an_emptied_batch_of_the_transaction) {
+TEST(BatchFilter, keeps_the_transaction_index_entry_while_an_empty_batch_remains) {
   Pass pass;
   pass.rules.now_ms = now_ms + 10 * retention_ms;
   pass.last_records[ProducerId(1)] = {Offset(0), ProducerEpoch(0)};

@@ -10,7 +10,7 @@ using runtime::task;
 
 namespace {
 
-// The segments from the one that holds `from` on, without the active one.
+// The inactive segments, starting with the segment that contains `from`.
 std::vector<SegmentPtr> closed_segments_from(const Log& log, Offset from) {
   return from < log.active_base_offset() ? log.segments_between(from, log.active_base_offset())
                                          : std::vector<SegmentPtr>();
@@ -22,7 +22,7 @@ uint64_t size_of(const std::vector<SegmentPtr>& segments) {
   return sum;
 }
 
-// The base of the first segment with a record newer than `newest_ms`; null if there is none.
+// The base offset of the first segment with a record newer than `newest_ms`; null if there is none.
 task<log_result<std::optional<Offset>>> first_newer(std::vector<SegmentPtr> segments, int64_t newest_ms) {
   for (const SegmentPtr& segment : segments) {
     MOLDAU_CO_TRY(const int64_t largest_ms, co_await segment->largest_timestamp_ms());
@@ -51,6 +51,8 @@ task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset>
   }
   found.range.first_dirty = first_dirty;
   const LogConfig config = log.config();
+  // Never clean past the last stable offset: a record there may still be aborted or truncated, so it must not supersede
+  // an older value.
   const Offset stable =
       MOLDAU_MUTANT("cleaner-passes-open-transactions") ? log.log_end_offset() : log.last_stable_offset();
   Offset uncleanable = std::min(stable, log.active_base_offset());
@@ -63,7 +65,7 @@ task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset>
   MOLDAU_CO_TRY(found.delay_ms, co_await delay_of(closed_segments_from(log, first_dirty),
                                                   now_ms - std::max<int64_t>(config.max_compaction_lag_ms, 0)));
 
-  // Nothing is awaited from here on: the segments are counted as they are now.
+  // There are no suspension points below, so the sizes are consistent.
   const std::vector<SegmentPtr> behind = closed_segments_from(log, uncleanable);
   const Offset end = behind.empty() ? log.active_base_offset() : behind.front()->base_offset();
   found.range.first_uncleanable = std::max(end, first_dirty);

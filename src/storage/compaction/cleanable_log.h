@@ -1,8 +1,8 @@
-// CleanableLog: what there is to clean in a log, and how urgently; by this the filthiest log is found.
+// CleanableLog: the cleanable range of a log and its cleaning priority, used to select the dirtiest log.
 //
-// The dirty part begins at the cleaner's checkpoint. It ends before the active segment, before the first segment that
-// holds something unstable, and before the first one that is younger than min.compaction.lag.ms. Kafka:
-// LogCleanerManager (cleanableOffsets, calculateCleanableBytes, maxCompactionDelay), LogToClean.
+// The dirty range starts at the cleaner checkpoint. It ends at the earliest of the active segment, the segment that
+// contains the last stable offset, and the first segment younger than min.compaction.lag.ms. Kafka's equivalents are
+// LogCleanerManager (cleanableOffsets, calculateCleanableBytes, maxCompactionDelay) and LogToClean.
 #pragma once
 
 #include <optional>
@@ -13,22 +13,22 @@ namespace moldau::storage {
 
 struct CleanableLog {
   CleaningRange range;
-  bool is_checkpoint_wrong = false;  // below the log start or beyond the log end; the range begins at the log start
+  bool is_checkpoint_wrong = false;  // out of range, so cleaning starts at the log start offset
   uint64_t clean_bytes = 0;          // in segments that begin below the range
   uint64_t cleanable_bytes = 0;      // in the range's segments
-  int64_t delay_ms = 0;              // since when max.compaction.lag.ms asks for a round; 0: not yet
+  int64_t delay_ms = 0;              // time by which max.compaction.lag.ms is exceeded, or 0
 
   [[nodiscard]] double dirty_ratio() const {
     const uint64_t total = clean_bytes + cleanable_bytes;
     return total == 0 ? 0.0 : static_cast<double>(cleanable_bytes) / static_cast<double>(total);
   }
-  // Whether a round is due. A range without bytes has nothing to clean.
+  // Whether the log needs cleaning. Always false for an empty range.
   [[nodiscard]] bool is_due(const LogConfig& config) const {
     return cleanable_bytes > 0 && (delay_ms > 0 || dirty_ratio() > config.min_cleanable_dirty_ratio);
   }
 };
 
-// `checkpoint` is where the last round ended; null: there was none.
+// `checkpoint` is the end offset of the last round; null if the log was never cleaned.
 runtime::task<log_result<CleanableLog>> measure_cleanable(Log& log, std::optional<Offset> checkpoint, int64_t now_ms);
 
 }  // namespace moldau::storage

@@ -1,10 +1,11 @@
-// CleanedTransactions: which batches of transactions a pass of compaction may drop, told batch by batch in log order.
+// CleanedTransactions: determines which transactional batches a cleaning pass may drop. Feed it the batches in log
+// order.
 //
-// The data of an aborted transaction go at once. A marker may go once the pass met nothing of its transaction; it then
-// still waits for its delete horizon, which is the caller's business. What remains of an aborted transaction needs its
-// entry in the transaction index of the output: those entries are collected here. One object serves a whole pass, over
-// all of its segments, because a transaction may begin in one and end in another. No I/O. Kafka:
-// CleanedTransactionMetadata.
+// Aborted data is dropped immediately. A marker becomes removable once a pass sees no data from its transaction; the
+// caller then retains it until its delete horizon, so that a consumer that read the data still sees the outcome. An
+// aborted transaction that is partly retained needs an entry in the cleaned segment's transaction index, and those
+// entries are collected here. One instance serves a whole pass, because a transaction may span segments. Does no I/O.
+// Kafka's equivalent is CleanedTransactionMetadata.
 #pragma once
 
 #include <map>
@@ -21,22 +22,23 @@ namespace moldau::storage {
 
 class CleanedTransactions {
  public:
-  // Aborted transactions that overlap what comes next. Those that are known already may be given again.
+  // Adds the aborted transactions that overlap the upcoming batches. Duplicates are allowed.
   void add_aborted(std::span<const AbortedTransaction> aborted);
 
-  // True: the batch belongs to an aborted transaction.
+  // Returns true if the batch belongs to an aborted transaction.
   [[nodiscard]] bool take_data(const protocol::RecordBatchHeader& batch);
-  // True: nothing of the marker's transaction was met. Null for a control batch that an earlier pass emptied.
+  // Returns true if no data from the marker's transaction was seen. `type` is null for a control batch that an earlier
+  // pass emptied.
   [[nodiscard]] bool take_control(const protocol::RecordBatchHeader& batch,
                                   std::optional<protocol::ControlRecordType> type);
 
-  // Entries for the transaction index of the output, of the markers since the last call.
+  // The cleaned segment's transaction index entries for the markers seen since the last call.
   [[nodiscard]] std::vector<AbortedTransaction> take_kept_aborted() { return std::exchange(kept_aborted_, {}); }
 
  private:
   struct Ongoing {
     AbortedTransaction transaction;
-    bool has_data = false;  // as far as this pass has come
+    bool has_data = false;  // so far in this pass
   };
 
   void begin_aborted_up_to(Offset offset);

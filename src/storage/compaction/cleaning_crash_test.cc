@@ -1,6 +1,6 @@
-// A power cut at every change of the disk in a round of compaction, on the simulated disk: of what was not synced any
-// part may be lost, of a directory's changes any tail. Afterwards the log opens without damage, readers find what was
-// committed, producers go on, and a whole round cleans it.
+// Simulates a power loss after every disk mutation of a cleaning round. Any unsynced data, and any suffix of a
+// directory's unsynced changes, may be lost. Afterward, the log must open without corruption, serve all committed
+// records, keep its producer state, and complete a cleaning round.
 #include "base/log.h"
 #include "base/rounds_for_test.h"
 #include "storage/changes_for_test.h"
@@ -17,10 +17,10 @@ struct CrashStory : SimulatedLogWorld {
     open_files_max = 64;
   }
   History history;
-  bool is_written = false;  // all of it, and on stable storage
+  bool is_written = false;  // the whole history is durable
 };
 
-// Writes the history, then cleans it twice: the second round meets delete horizons that have passed.
+// Writes the history, then cleans it twice so that the second round sees expired delete horizons.
 task<void> write_and_clean(Log& log, CrashStory& story) {
   for (int i = 0; i < 40; ++i) co_await story.history.append_something(log, log.environment().wall_clock_ms());
   EXPECT_TRUE(co_await log.roll());
@@ -43,7 +43,8 @@ task<void> check(Log& log, const CrashStory& story) {
   co_await story.history.check_readers(log);
 }
 
-// The power goes right after so many changes to the partition's directory. False: the story was over before.
+// Injects a power loss right after `changes` mutations of the partition directory. Returns false if the scenario
+// finished first.
 bool crash_after(uint64_t seed, int changes) {
   CrashStory story(seed);
   story.start([&story](Log& log) { return write_and_clean(log, story); });
@@ -54,7 +55,7 @@ bool crash_after(uint64_t seed, int changes) {
   return true;
 }
 
-TEST(CleaningCrash, nothing_committed_is_lost_wherever_the_power_goes) {
+TEST(CleaningCrash, committed_records_survive_a_power_loss_at_any_point) {
   const LogLevel level = log_level();
   set_log_level(LogLevel::off);
   uint64_t crashes = 0;

@@ -1,5 +1,5 @@
-// Compaction of hostile segments: they are cleaned or refused; never a crash, never an endless loop, and what is left
-// can be cleaned again. Checksums are made right, or nothing behind them would be reached.
+// Fuzzes compaction with malicious segments. They must be cleaned or rejected without a crash or an infinite loop, and
+// the output must be cleanable again. Checksums are fixed up so that the fuzzer gets past CRC validation.
 #include "base/log.h"
 #include "storage/compaction/cleanable_log.h"
 #include "storage/log_for_test.h"

@@ -1,5 +1,5 @@
-// Random histories that are cleaned again and again, with crashes and clean stops between: for every key the last
-// committed value stays the same, whatever was cleaned how often. Same seed, same story.
+// Repeatedly cleans random histories, with crashes and clean shutdowns in between. The last committed value of every
+// key must be preserved. Deterministic for a given seed.
 #include "base/log.h"
 #include "base/rounds_for_test.h"
 #include "storage/compaction/history_for_test.h"
@@ -68,7 +68,7 @@ class CleaningStory {
   void flush() { ASSERT_TRUE(now(world_.log->flush())); }
 
   void clean() {
-    // Now and then from further back than need be, as after a checkpoint that was lost.
+    // Occasionally clean from the log start offset, as if the checkpoint had been lost.
     const bool is_from_start = history_.pick(6) == 0;
     const Offset from = is_from_start ? world_.log->log_start_offset() : checkpoint_;
     const auto found = now(measure_cleanable(*world_.log, from, world_.environment.clock_ms));
@@ -90,7 +90,7 @@ class CleaningStory {
     check();
   }
 
-  // The process dies. What it had written is there, its checkpoints are old.
+  // A process crash: all writes survive, but the checkpoints are stale.
   void crash() {
     const Offset end = world_.log->log_end_offset();
     const Offset recovery_point = history_.pick(2) == 0 ? world_.log->recovery_point() : Offset(0);

@@ -1,5 +1,5 @@
-// Consumers that read while a log is cleaned under them, on the simulated disk: whatever is swapped between two of
-// their steps, they are given each committed value and nothing of an aborted transaction.
+// Consumers read concurrently with compaction, on the simulated disk. Regardless of when segments are swapped, they
+// must receive every committed value and no aborted record.
 #include "base/log.h"
 #include "base/rounds_for_test.h"
 #include "runtime/scope.h"
@@ -33,7 +33,7 @@ task<void> clean_under_readers(Log& log, uint64_t seed, int& reads) {
   co_await readers.join();
 }
 
-TEST(CleaningReader, is_given_what_was_committed_whatever_is_swapped_meanwhile) {
+TEST(CleaningReader, sees_committed_values_during_segment_swaps) {
   const LogLevel level = log_level();
   set_log_level(LogLevel::off);
   int reads = 0;
@@ -42,7 +42,7 @@ TEST(CleaningReader, is_given_what_was_committed_whatever_is_swapped_meanwhile) 
     SimulatedLogWorld world(seed);
     world.open_files_max = 8;
     world.options = compacted_log_options();
-    world.options.config.delete_retention_ms = 86'400'000;  // what a reader is promised holds for so long
+    world.options.config.delete_retention_ms = 86'400'000;  // consumer guarantees hold for this long
     world.run([&](Log& log) { return clean_under_readers(log, seed, reads); });
   }
   EXPECT_GT(reads, 100);

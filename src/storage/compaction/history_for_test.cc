@@ -14,7 +14,7 @@ constexpr int key_count = 12;
 constexpr int64_t first_idempotent = 100;
 constexpr int64_t first_transactional = 200;
 
-// The aborted transactions at work on what is read, as Kafka's consumer tracks them.
+// Filters aborted transactions out of fetched batches, as Kafka's consumer does.
 class AbortedInHistory {
  public:
   explicit AbortedInHistory(std::vector<AbortedRange> ranges) : ranges_(std::move(ranges)) {
@@ -136,7 +136,7 @@ task<> History::end_transaction(Log& log, ProducerId id, bool is_commit, int64_t
 
 void History::forget_from(Offset end) { written_.erase(written_.lower_bound(end), written_.end()); }
 
-// --- what has to be true ---
+// --- invariants ---
 
 History::State History::committed_state(Offset end) const {
   State state;
@@ -172,7 +172,7 @@ task<ConsumedRecords> History::consume(Log& log, ReadIsolation isolation) {
       protocol::RecordIterator iterator((*batch)->bytes);
       EXPECT_GE(iterator.header().last_offset(), next);
       next = iterator.header().next_offset();
-      // With isolation log_end nothing was aborted as far as `aborted` knows.
+      // With ReadIsolation::log_end, `aborted` lists no transactions.
       if (aborted.hides(iterator.header(), (*batch)->bytes)) continue;
       while (true) {
         const auto record = iterator.next();
@@ -233,7 +233,7 @@ void History::check_producers(const Log& log) const {
     const ProducerEntry* known = log.producers().find(id);
     if (state.last_sequence < 0) continue;
     ASSERT_NE(known, nullptr) << "producer " << id.value();
-    // A new epoch is known with its first batch.
+    // The log only learns a new producer epoch from its first batch.
     if (known->epoch != state.epoch && state.next_sequence == 0) continue;
     ASSERT_EQ(known->epoch, state.epoch) << "producer " << id.value();
     ASSERT_EQ(known->last_sequence(), state.last_sequence) << "producer " << id.value();

@@ -1,8 +1,8 @@
-// For tests of compaction: a log with a random history beside a plain list of what was appended to it, and what has to
-// be true of the log whatever was cleaned how often.
+// Compaction test model: appends a random history to a log, records it in a plain list, and checks the invariants that
+// must hold after any amount of cleaning.
 //
-// Writers: one without sequences, idempotent producers, transactional ones. The list knows of each record whether its
-// transaction is open, committed or aborted.
+// The writers are one non-idempotent producer and several idempotent and transactional producers. The list tracks
+// whether each record's transaction is open, committed or aborted.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -34,7 +34,7 @@ struct WriterState {
   bool is_in_transaction = false;
 };
 
-// What a read_committed consumer is given, by offset.
+// The records that a consumer receives, by offset.
 using ConsumedRecords = std::map<Offset, std::pair<std::string, std::optional<std::string>>>;
 
 class History {
@@ -48,23 +48,24 @@ class History {
   [[nodiscard]] const std::map<ProducerId, WriterState>& writers() const { return writers_; }
   int64_t pick(int64_t below) { return std::uniform_int_distribution<int64_t>(0, below - 1)(random_); }
 
-  // Appends something, or ends a transaction. Failures are gtest's.
+  // Appends a random batch or ends a transaction. Reports failures through gtest.
   runtime::task<> append_something(Log& log, int64_t now_ms);
   runtime::task<> end_transaction(Log& log, ProducerId id, bool is_commit, int64_t now_ms);
-  // Forgets what was cut off behind `end` by a crash.
+  // Drops the records at and above `end`, which a crash has truncated.
   void forget_from(Offset end);
 
-  // The last committed value of each key below `end`; a tombstone takes it away.
+  // The last committed value of each key below `end`. A tombstone deletes the key.
   [[nodiscard]] State committed_state(Offset end) const;
 
-  // Every record in the log is one that was written there, and read_committed readers see the state that was committed.
+  // Checks that every record matches what was written at its offset, and that read_committed consumers see the
+  // committed state.
   runtime::task<> check_readers(Log& log) const;
-  // Below `clean_end` there is no record of an aborted transaction, and of each key only the newest one.
+  // Checks that below `clean_end` there are no aborted records and only the latest record of each key.
   runtime::task<> check_is_clean(Log& log, Offset clean_end) const;
-  // The log knows of each writer what it must know to take its next batch.
+  // Checks that the log has the producer state needed to accept each writer's next batch.
   void check_producers(const Log& log) const;
 
-  // One round over all that can be cleaned, and check_is_clean() of it. False: it was not finished.
+  // Cleans the whole cleanable range, then calls check_is_clean(). Returns false if the round did not finish.
   runtime::task<bool> clean_all(Log& log) const;
 
   static runtime::task<ConsumedRecords> consume(Log& log, ReadIsolation isolation);
@@ -80,7 +81,7 @@ class History {
   int64_t values_ = 0;
 };
 
-// A compacted log of small segments.
+// Options for a compacted log with small segments.
 LogOptions compacted_log_options();
 
 }  // namespace moldau::storage::test

@@ -5,7 +5,7 @@
 namespace moldau::storage {
 namespace {
 
-// The state of SipHash; `round` is the one of the paper (Aumasson and Bernstein, 2012).
+// The SipHash state. `round` is SipRound from the paper (Aumasson and Bernstein, 2012).
 struct SipState {
   uint64_t v0, v1, v2, v3;
 
@@ -35,7 +35,7 @@ struct SipState {
 
 uint64_t little_endian(const std::byte* from, size_t count) {
   uint64_t word = 0;
-  if (count > 0) std::memcpy(&word, from, count);  // an empty key may have no address
+  if (count > 0) std::memcpy(&word, from, count);  // an empty key may have a null pointer
   if constexpr (std::endian::native == std::endian::big) word = std::byteswap(word);
   return word;
 }

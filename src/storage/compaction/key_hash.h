@@ -1,7 +1,7 @@
-// The hash by which compaction knows a key: SipHash-2-4 with 128 bits, keyed at random for each round.
+// The key hash used by compaction: 128-bit SipHash-2-4, with a random secret for each round.
 //
-// Two keys that hash alike would cost the older one its value, so the hash must be wide, and nobody who writes to the
-// log may be able to aim at it: hence the random key, where Kafka takes plain MD5. Nothing of it reaches the disk.
+// A collision would delete the older key's value, so the hash must be wide, and producers must not be able to craft
+// collisions. Hence the random secret, whereas Kafka uses plain MD5. Hashes are never persisted.
 #pragma once
 
 #include <cstdint>

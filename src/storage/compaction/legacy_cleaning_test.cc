@@ -1,5 +1,5 @@
-// Compaction of segments that hold messages of magic 0 and 1: what stays of them becomes batches of magic 2, as with
-// Apache Kafka 4's cleaner.
+// Compaction of segments with magic 0 and 1 messages. Retained messages are up-converted to magic 2, as by Apache Kafka
+// 4's cleaner.
 #include <gtest/gtest.h>
 
 #include "protocol/legacy_batch.h"
@@ -14,8 +14,8 @@ constexpr const char* first_segment = "00000000000000000000.log";
 
 class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
  protected:
-  // Offsets 0 and 1 of magic 0, 2 to 4 compressed; 5 and 6 of magic 1, 7 to 10 compressed; 11 of magic 2. Then an
-  // active segment.
+  // Magic 0: offsets 0 and 1, and 2 to 4 compressed. Magic 1: 5 and 6, and 7 to 10 compressed. Magic 2: 11. An active
+  // segment follows.
   void open() {
     const protocol::Codec codec = GetParam();
     add(old_, encode({.magic = 0, .offset = 0, .value = "a0", .key = "a"}));
@@ -77,7 +77,7 @@ class LegacyCleaning : public testing::TestWithParam<protocol::Codec> {
   LogWorld world_;
 };
 
-TEST_P(LegacyCleaning, keeps_the_newest_of_each_key_in_todays_form) {
+TEST_P(LegacyCleaning, retains_the_latest_record_per_key_as_magic_2) {
   open();
   EXPECT_EQ(clean(Offset(0)), Offset(12));
   const std::vector<std::string> expected = {"2 4 -1: 3=c3@-1 4=d4@-1", "2 5 1000 horizon +1000: 5=none@1000",
@@ -87,10 +87,10 @@ TEST_P(LegacyCleaning, keeps_the_newest_of_each_key_in_todays_form) {
   ASSERT_TRUE(found && *found);
   EXPECT_EQ((*found)->offset, Offset(8));
   EXPECT_EQ(clean(Offset(0)), Offset(12));
-  EXPECT_EQ(contents(), expected) << "what is clean stays as it is";
+  EXPECT_EQ(contents(), expected) << "cleaning must be idempotent";
 }
 
-TEST_P(LegacyCleaning, a_tombstone_goes_when_its_horizon_has_passed) {
+TEST_P(LegacyCleaning, tombstone_is_removed_after_its_delete_horizon) {
   open();
   EXPECT_EQ(clean(Offset(0)), Offset(12));
   EXPECT_EQ(contents()[1], "2 5 1000 horizon +1000: 5=none@1000");
@@ -102,9 +102,9 @@ TEST_P(LegacyCleaning, a_tombstone_goes_when_its_horizon_has_passed) {
   EXPECT_EQ(contents()[1], "2 9 1040: 8=a8@1040 9=e9@1030");
 }
 
-// Before they were compacted they have no horizon: what counts is how much older their segment is than the last one
-// that was clean already.
-TEST_P(LegacyCleaning, a_tombstone_of_an_old_segment_goes_at_once) {
+// Legacy tombstones have no delete horizon until they are compacted. They expire by the age of their segment relative
+// to the last clean segment.
+TEST_P(LegacyCleaning, tombstone_in_an_old_segment_is_removed_immediately) {
   open();
   world_.environment.advance_ms(5000);
   for (const char* key : {"g", "g"}) {
@@ -121,7 +121,7 @@ TEST_P(LegacyCleaning, a_tombstone_of_an_old_segment_goes_at_once) {
   EXPECT_TRUE(std::ranges::none_of(left, [](const std::string& batch) { return batch.contains("none"); }));
 }
 
-TEST_P(LegacyCleaning, is_gone_on_with_after_a_kill) {
+TEST_P(LegacyCleaning, cleaned_log_recovers_after_a_crash) {
   open();
   clean(Offset(0));
   const std::vector<std::string> cleaned = contents();
@@ -132,8 +132,8 @@ TEST_P(LegacyCleaning, is_gone_on_with_after_a_kill) {
   EXPECT_EQ(contents(), cleaned);
 }
 
-// Apache Kafka's cleaner gives up here, because it makes no empty batch of an old one.
-TEST_P(LegacyCleaning, what_is_left_of_the_last_batch_of_a_round_is_a_header) {
+// Apache Kafka's cleaner fails here, because it cannot create an empty batch from a legacy message.
+TEST_P(LegacyCleaning, last_batch_of_a_round_is_retained_as_an_empty_batch) {
   add(old_, encode({.magic = 1, .offset = 0, .timestamp_ms = 1000, .value = "nobody's"}));
   add(old_, encode({.magic = 1, .offset = 1, .timestamp_ms = 1001, .value = "nobody's"}));
   put_file(world_, first_segment, old_);

@@ -16,7 +16,7 @@ using runtime::task;
 
 namespace {
 
-constexpr size_t kept_bytes_enough = 512 << 10;  // what a turn leaves to be written; a shard does that in its own time
+constexpr size_t kept_bytes_enough = 512 << 10;  // output per chunk; bounded because the shard itself writes it
 
 LastRecords last_records_of(const ProducerState& producers) {
   LastRecords last;
@@ -25,8 +25,8 @@ LastRecords last_records_of(const ProducerState& producers) {
   return last;
 }
 
-// What a round goes by (a newer record of a key, the end of a transaction) must outlast a power cut, for what goes was
-// on stable storage.
+// The records that justify a deletion (a newer record for the key, a transaction marker) must be durable first.
+// Otherwise a power loss could lose them after the durable records they supersede were deleted.
 task<log_result<>> commit_records(Log& log) {
   if (MOLDAU_MUTANT("compaction-by-unsynced-records")) co_return log_result<>{};
   MOLDAU_CO_TRY(const Log::Commit commit, co_await log.begin_commit());
@@ -40,7 +40,7 @@ task<log_result<>> commit_records(Log& log) {
     co_return fail(Error(synced.error()));
   }
   if (log.is_offline())
-    co_return fail(log.health()->offline_error());  // another flush has failed meanwhile, so this one proves nothing
+    co_return fail(log.health()->offline_error());  // a concurrent flush failed, so this sync guarantees nothing
   log.end_commit(commit);
   co_return log_result<>{};
 }
@@ -48,7 +48,7 @@ task<log_result<>> commit_records(Log& log) {
 log_result<> check_sound(Segment& segment) {
   if (!segment.trust().has_damage()) return {};
   const DamagedRange& damage = segment.trust().damage().front();
-  return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("position {} of {} is damaged: {}", damage.begin,
+  return fail(Error(protocol::ErrorCode::corrupt_message, fmt::format("position {} of {} is corrupt: {}", damage.begin,
                                                                       segment.path(FileKind::log), damage.reason)));
 }
 
@@ -98,7 +98,7 @@ class Round {
     return rules;
   }
 
-  // Tombstones of magic 0 and 1 go by the age of their segment, against that of the last one which was clean already.
+  // Tombstones with magic 0 and 1 expire by the age of their segment relative to the last clean segment.
   task<log_result<int64_t>> find_legacy_horizon() {
     const std::vector<SegmentPtr> clean = log_.segments_between(Offset(0), range_.first_dirty);
     if (clean.empty() || clean.front()->base_offset() >= range_.first_dirty) co_return 0;
@@ -111,8 +111,8 @@ class Round {
     if (terms_.throttle && bytes > 0) co_await terms_.throttle(bytes);
   }
 
-  // Reads `segment` from `position` on and hands its batches to `use`, off the shard, in turns that end when they have
-  // read enough or `has_enough()`; behind each comes `after_turn(bytes)`, on the shard. False: the round is to stop.
+  // Reads `segment` from `position` and passes its batches to `visit`, off the shard. A chunk ends after chunk_bytes or
+  // when `should_yield()` is true; then `after_chunk(bytes)` runs on the shard. Returns false if the round must abort.
   template <class Use, class HasEnough, class AfterTurn>
   task<log_result<bool>> for_each_batch(SegmentPtr segment, uint32_t position, Use use, HasEnough has_enough,
                                         AfterTurn after_turn) {
@@ -169,11 +169,11 @@ class Round {
     co_return group_segments(measures, {config.segment_bytes, config.segment_index_bytes, range_.first_uncleanable});
   }
 
-  // False: the round is to stop, and nothing of the group has changed.
+  // Returns false if the round must abort, leaving the group unchanged.
   task<log_result<bool>> clean_group(std::vector<SegmentPtr> group, CleanedTransactions& transactions) {
     MOLDAU_CO_TRY(SegmentPtr output, co_await log_.make_cleaned_segment(group.front()->base_offset()));
     auto is_written = co_await write_output(group, *output, transactions);
-    // A reader or the scrubber may have found damage meanwhile, and the output would hide it.
+    // A reader or the scrubber may have found corruption in the meantime, which the cleaned segment would mask.
     for (const SegmentPtr& source : group)
       if (auto sound = check_sound(*source); !sound && !MOLDAU_MUTANT("compaction-hides-new-damage"))
         is_written = fail(std::move(sound.error()));
@@ -217,9 +217,9 @@ class Round {
     if (!kept.headers.empty()) {
       const Offset last = kept.headers.back().last_offset();
       if (!output.can_hold(last))
-        co_return fail(
-            Error(protocol::ErrorCode::corrupt_message,
-                  fmt::format("offset {} is too far from the base {} of its segment", last, output.base_offset())));
+        co_return fail(Error(protocol::ErrorCode::corrupt_message,
+                             fmt::format("index offset overflow: offset {} is too far from segment base offset {}",
+                                         last, output.base_offset())));
       const ByteView parts[] = {kept.bytes};
       MOLDAU_CO_CHECK(co_await output.append(parts, kept.headers, log_.config()));
       co_await throttle(kept.bytes.size());
@@ -240,13 +240,13 @@ class Round {
 
 }  // namespace
 
-// The output would make a wrong base offset or epoch look right for good.
+// Verify before cleaning: the cleaned segment would permanently make a corrupt base offset or leader epoch look valid.
 static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningTerms& terms) {
   for (const SegmentPtr& segment : log.segments_between(Offset(0), end)) {
     if (MOLDAU_MUTANT("compaction-believes-headers")) continue;
     MOLDAU_CO_CHECK(co_await segment->log_file());
     (void)segment->review_trust(log.environment().wall_clock_ms());
-    // An empty file has no byte to verify, and may have lost all of them.
+    // An empty file has no bytes to verify, but it may have lost its contents.
     const bool is_unexamined = segment->size_bytes() == 0 && !segment->trust().is_judged();
     if (is_unexamined || segment->was_appended_to() || !segment->trust().is_verified(0, segment->size_bytes()))
       MOLDAU_CO_CHECK(co_await log.examine(segment, {.throttle = terms.throttle, .should_stop = terms.should_stop}));
@@ -257,7 +257,7 @@ static task<log_result<>> verify_sources(Log& log, Offset end, const CleaningTer
 
 task<log_result<CleaningOutcome>> clean_log(Log& log, CleaningRange range, const CleaningTerms& terms) {
   MOLDAU_ASSERT(range.first_dirty <= range.first_uncleanable);
-  MOLDAU_ASSERT_MSG(terms.map.keys_max() >= 1, "an offset map without room for a key");
+  MOLDAU_ASSERT_MSG(terms.map.keys_max() >= 1, "the offset map must have capacity for at least one key");
   if (range.first_dirty == range.first_uncleanable)
     co_return CleaningOutcome{.is_finished = true, .next_dirty = range.first_dirty};
   MOLDAU_CO_CHECK(co_await commit_records(log));

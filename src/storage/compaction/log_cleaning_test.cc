@@ -10,7 +10,7 @@ namespace {
 
 constexpr int64_t start_ms = 1'750'000'000'000;
 
-// A compacted log whose every append is a segment of its own once `roll` is called.
+// A compacted log whose segments are rolled explicitly with `roll`.
 struct CompactedWorld : LogWorld {
   CompactedWorld() {
     config.is_compacted = true;
@@ -40,7 +40,7 @@ struct CompactedWorld : LogWorld {
     for (const auto& [path, node] : environment.disk.files) all[path] = node->bytes;
     return all;
   }
-  // Names in the partition's directory that compaction leaves only while it runs.
+  // The temporary compaction files in the partition directory.
   std::vector<std::string> leftovers() {
     std::vector<std::string> names;
     for (const auto& [path, node] : environment.disk.files)
@@ -49,7 +49,7 @@ struct CompactedWorld : LogWorld {
   }
 };
 
-TEST(LogCleaning, merges_small_segments_and_keeps_the_newest_of_each_key) {
+TEST(LogCleaning, merges_small_segments_and_retains_the_latest_record_per_key) {
   CompactedWorld world;
   world.open();
   for (int i = 0; i < 4; ++i) {
@@ -71,7 +71,7 @@ TEST(LogCleaning, merges_small_segments_and_keeps_the_newest_of_each_key) {
   EXPECT_TRUE(world.leftovers().empty());
 }
 
-// An old and a new record of one key in segments of their own, and another one in the active segment.
+// An old and a new record for one key in separate segments, plus a record in the active segment.
 struct OldAndNewWorld : CompactedWorld {
   OldAndNewWorld() {
     open();
@@ -83,8 +83,8 @@ struct OldAndNewWorld : CompactedWorld {
   }
 };
 
-// Else a power cut could take the newer record of a key when the older one has gone.
-TEST(LogCleaning, goes_by_what_is_on_stable_storage_alone) {
+// Otherwise a power loss could lose a key's newer record after its older record was deleted.
+TEST(LogCleaning, makes_records_durable_before_cleaning) {
   OldAndNewWorld world;
   ASSERT_LT(world.log->durable_end_offset(), Offset(3));
   const CleanableLog found = world.measure();
@@ -99,8 +99,8 @@ TEST(LogCleaning, goes_by_what_is_on_stable_storage_alone) {
   EXPECT_EQ(durable, Offset(3)) << "when the first block was read";
 }
 
-// The system takes the pages of a flush that failed for clean: a commit beside it succeeds and means nothing.
-TEST(LogCleaning, a_commit_beside_a_flush_that_fails_ends_the_round_before_anything_is_changed) {
+// After a failed flush the kernel marks the pages clean, so a concurrent commit succeeds without making them durable.
+TEST(LogCleaning, concurrent_flush_failure_aborts_the_round_without_changes) {
   OldAndNewWorld world;
   const CleaningRange range = world.measure().range;
   const Offset durable = world.log->durable_end_offset();
@@ -108,14 +108,14 @@ TEST(LogCleaning, a_commit_beside_a_flush_that_fails_ends_the_round_before_anyth
   const auto before = world.contents();
   world.environment.disk.while_syncing = [&] { world.health->set_offline("another flush has failed"); };
   const auto outcome = now(clean_log(*world.log, range, {}));
-  ASSERT_FALSE(outcome) << "the round went by what is on no stable storage";
+  ASSERT_FALSE(outcome) << "the round relied on records that are not durable";
   EXPECT_EQ(outcome.error().code, protocol::ErrorCode::kafka_storage_error);
   EXPECT_EQ(world.log->durable_end_offset(), durable);
   EXPECT_EQ(world.contents(), before);
 }
 
 // A fetch may hold a segment, or a file, while it is swapped out and even removed.
-TEST(LogCleaning, readers_of_a_replaced_segment_go_on_reading) {
+TEST(LogCleaning, readers_of_a_replaced_segment_can_continue) {
   for (const size_t open_files : {4U, 64U}) {
     CompactedWorld world;
     OpenFiles few(world.environment.disk, open_files);
@@ -146,7 +146,7 @@ TEST(LogCleaning, readers_of_a_replaced_segment_go_on_reading) {
   }
 }
 
-TEST(LogCleaning, leaves_the_log_alone_when_a_batch_is_damaged) {
+TEST(LogCleaning, corrupt_batch_leaves_the_log_unchanged) {
   CompactedWorld world;
   world.open();
   world.put("a", "1");
@@ -163,7 +163,7 @@ TEST(LogCleaning, leaves_the_log_alone_when_a_batch_is_damaged) {
   EXPECT_FALSE(world.log->is_offline());
 }
 
-TEST(LogCleaning, a_full_disk_ends_the_round_and_nothing_else) {
+TEST(LogCleaning, full_disk_only_aborts_the_round) {
   CompactedWorld world;
   world.open();
   for (int i = 0; i < 10; ++i) world.put(std::to_string(i), std::string(1000, 'v'));
@@ -180,7 +180,7 @@ TEST(LogCleaning, a_full_disk_ends_the_round_and_nothing_else) {
   EXPECT_TRUE(world.clean());
 }
 
-TEST(LogCleaning, a_sync_that_fails_takes_the_directory_offline_before_anything_is_replaced) {
+TEST(LogCleaning, failed_sync_takes_the_directory_offline_before_any_swap) {
   CompactedWorld world;
   world.open();
   world.put("a", "1");
@@ -194,7 +194,7 @@ TEST(LogCleaning, a_sync_that_fails_takes_the_directory_offline_before_anything_
   EXPECT_EQ(world.environment.disk.bytes_of(world.path("00000000000000000000.log")), before);
 }
 
-TEST(LogCleaning, is_dropped_when_retention_took_a_segment_meanwhile) {
+TEST(LogCleaning, output_is_discarded_if_retention_deleted_a_source_segment) {
   CompactedWorld world;
   world.config.is_deleted = true;
   world.open();
@@ -212,7 +212,7 @@ TEST(LogCleaning, is_dropped_when_retention_took_a_segment_meanwhile) {
   EXPECT_EQ(world.log->segments().front().base_offset, Offset(1));
 }
 
-TEST(LogCleaning, stops_between_blocks_when_asked) {
+TEST(LogCleaning, stops_between_blocks_on_request) {
   CompactedWorld world;
   world.open();
   for (int i = 0; i < 10; ++i) world.put("a", "value");
@@ -226,7 +226,7 @@ TEST(LogCleaning, stops_between_blocks_when_asked) {
   EXPECT_TRUE(world.leftovers().empty());
 }
 
-TEST(LogCleaning, goes_on_where_the_map_was_full) {
+TEST(LogCleaning, resumes_where_the_offset_map_filled_up) {
   CompactedWorld world;
   world.open();
   for (const char* key : {"a", "b", "c", "d", "a", "b"}) world.put(key, "v");
@@ -243,7 +243,7 @@ TEST(LogCleaning, goes_on_where_the_map_was_full) {
   EXPECT_EQ(second->counts.records_written, 4U);
 }
 
-TEST(LogCleaning, keeps_the_age_of_what_it_replaces) {
+TEST(LogCleaning, preserves_the_modification_time_of_replaced_segments) {
   CompactedWorld world;
   world.open();
   world.put("a", "1", -1);
@@ -255,9 +255,9 @@ TEST(LogCleaning, keeps_the_age_of_what_it_replaces) {
   EXPECT_EQ(now(world.log->segments_between(Offset(0), Offset(1)).front()->largest_timestamp_ms()), written_ms);
 }
 
-// --- what there is to clean ---
+// --- cleanable range ---
 
-TEST(CleanableLog, leaves_out_the_active_segment_and_what_is_not_replicated) {
+TEST(CleanableLog, excludes_the_active_segment_and_unreplicated_records) {
   CompactedWorld world;
   world.open();
   world.put("a", "1");
@@ -272,13 +272,13 @@ TEST(CleanableLog, leaves_out_the_active_segment_and_what_is_not_replicated) {
   EXPECT_TRUE(found.is_due(world.config));
   found = world.measure(Offset(1));
   EXPECT_DOUBLE_EQ(found.dirty_ratio(), 0.5);
-  EXPECT_FALSE(found.is_due(world.config));  // not more than the ratio
+  EXPECT_FALSE(found.is_due(world.config));  // does not exceed min.cleanable.dirty.ratio
   world.log->update_high_watermark(Offset(1));
   EXPECT_EQ(world.measure().range.first_uncleanable, Offset(1));
   EXPECT_EQ(world.measure(Offset(2)).cleanable_bytes, 0U);
 }
 
-TEST(CleanableLog, leaves_out_young_segments) {
+TEST(CleanableLog, excludes_segments_within_min_compaction_lag) {
   CompactedWorld world;
   world.config.min_compaction_lag_ms = 1000;
   world.open();
@@ -293,7 +293,7 @@ TEST(CleanableLog, leaves_out_young_segments) {
   EXPECT_EQ(world.measure().range.first_uncleanable, Offset(2));
 }
 
-TEST(CleanableLog, is_due_when_the_lag_is_over_however_little_is_dirty) {
+TEST(CleanableLog, max_compaction_lag_overrides_the_dirty_ratio) {
   CompactedWorld world;
   world.config.max_compaction_lag_ms = 1000;
   world.config.min_cleanable_dirty_ratio = 1.0;
@@ -307,7 +307,7 @@ TEST(CleanableLog, is_due_when_the_lag_is_over_however_little_is_dirty) {
   EXPECT_FALSE(world.measure(Offset(1)).is_due(world.config));
 }
 
-TEST(CleanableLog, begins_at_the_log_start_when_the_checkpoint_is_wrong) {
+TEST(CleanableLog, invalid_checkpoint_resets_to_the_log_start_offset) {
   CompactedWorld world;
   world.open();
   world.put("a", "1");

@@ -25,7 +25,7 @@ log_result<bool> MapBuilding::take(ByteView batch) {
     for (int32_t i = 0; i < header.count; ++i) {
       MOLDAU_TRY(const WalkedRecord record, next_record(header, rest, limits_.max_record_bytes));
       const Offset offset(protocol::wrapping_sum(header.base_offset.value(), record.offset_delta));
-      if (offset < Offset(0)) return fail(corrupt_batch(header, "a record with a negative offset"));
+      if (offset < Offset(0)) return fail(corrupt_batch(header, "record with a negative offset"));
       if (!record.key || offset < first_dirty_) continue;
       records_.push_back({map_.hash(*record.key), offset});
     }

@@ -1,7 +1,8 @@
-// MapBuilding: the first half of a round. The dirty part of a log, batch by batch, into the offset map.
+// OffsetMapBuilder: the first pass of a cleaning round. Adds the batches of the dirty range to the offset map.
 //
-// Markers and the data of aborted transactions are no records of their keys. When the map is full the round ends right
-// there: map.latest_offset() says where. No I/O; used by one thread at a time. Kafka: Cleaner.buildOffsetMapForSegment.
+// Markers and aborted records are skipped, because they must not supersede older values. If the map fills up, the round
+// ends at map.latest_offset(). Does no I/O and is not thread-safe. Kafka's equivalent is
+// Cleaner.buildOffsetMapForSegment.
 #pragma once
 
 #include "storage/compaction/batch_filter.h"
@@ -10,11 +11,12 @@ namespace moldau::storage {
 
 class MapBuilding {
  public:
-  // Both must outlive it. `transactions` knows the aborted ones that overlap the dirty part.
+  // `map` and `transactions` must outlive the builder. `transactions` must contain the aborted transactions that
+  // overlap the dirty range.
   MapBuilding(OffsetMap& map, CleanedTransactions& transactions, Offset first_dirty, DecompressionLimits limits = {})
       : map_(map), transactions_(transactions), first_dirty_(first_dirty), limits_(limits) {}
 
-  // Takes a batch, which may lie below the first dirty offset in part or whole. False: the map is full.
+  // Adds a batch, which may be partly or entirely below the first dirty offset. Returns false if the map is full.
   [[nodiscard]] log_result<bool> take(ByteView batch);
 
  private:
@@ -24,7 +26,7 @@ class MapBuilding {
   CleanedTransactions& transactions_;
   Offset first_dirty_;
   DecompressionLimits limits_;
-  // Of the batch at hand; kept for their memory.
+  // Scratch space for the current batch, reused to avoid allocations.
   Bytes decompressed_;
   struct Hashed {
     KeyHash key;

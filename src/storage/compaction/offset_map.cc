@@ -10,12 +10,12 @@
 
 namespace moldau::storage {
 
-// Slots of 24 bytes: what stays in a core's own cache.
+// At 24 bytes per slot, this fits in a core's private cache.
 static constexpr uint64_t first_slots_most = 32 * 1024;
 static constexpr uint64_t growth = 8;
 
 uint64_t OffsetMapLimits::keys_max() const {
-  // Room for one key is always made, or a round would come to nothing. (A factor may be no number at all.)
+  // Always allow at least one key, or a round could make no progress. (The load factor may be NaN.)
   const double factor = load_factor > 0 ? std::min(load_factor, 1.0) : 0.0;
   return std::max(static_cast<uint64_t>(static_cast<double>(slots()) * factor), uint64_t{1});
 }
@@ -25,11 +25,11 @@ void OffsetMap::Free::operator()(Slot* slots) const { std::free(slots); }
 OffsetMap::OffsetMap(const OffsetMapLimits& limits, uint64_t keys_expected, KeyHasher hasher)
     : hasher_(hasher), keys_allowed_(limits.keys_max()), keys_max_(keys_allowed_) {
   constexpr uint64_t fewest_slots = 16;
-  // No slot more than the budget has; where there is room, one in four stays empty.
+  // Stay within the budget and, if it permits, leave a quarter of the slots empty.
   const uint64_t wanted = std::min(keys_expected, keys_max_);
   slot_count_max_ = std::max(std::min(wanted + wanted / 3 + fewest_slots, limits.slots()), uint64_t{1});
   keys_max_ = std::min(keys_max_, slot_count_max_);
-  // From the last size backwards, so that no step is wasted on a little more room.
+  // Derive the initial size from the final size, so that no resize is wasted on a small increase.
   uint64_t first = slot_count_max_;
   while (first > first_slots_most) first = first / growth + 1;
   allocate(first);
@@ -37,7 +37,7 @@ OffsetMap::OffsetMap(const OffsetMapLimits& limits, uint64_t keys_expected, KeyH
 
 void OffsetMap::allocate(uint64_t slot_count) {
   slots_.reset(static_cast<Slot*>(std::calloc(slot_count, sizeof(Slot))));
-  MOLDAU_ASSERT_MSG(slots_ != nullptr, "out of memory for the offset map of a round of compaction");
+  MOLDAU_ASSERT_MSG(slots_ != nullptr, "out of memory for the log cleaner's offset map");
   prefer_huge_pages(slots_.get(), slot_count * sizeof(Slot));
   slot_count_ = slot_count;
   keys_now_ = slot_count == slot_count_max_ ? keys_max_ : slot_count - slot_count / 4;
@@ -48,7 +48,7 @@ void OffsetMap::grow() {
   const std::unique_ptr<Slot[], Free> before = std::move(slots_);
   const uint64_t count_before = slot_count_;
   allocate(std::min(slot_count_ * growth, slot_count_max_));
-  // In the order of their hashes: both tables are gone through from front to back.
+  // Slots are in hash order, so both tables are traversed sequentially.
   for (uint64_t at = 0; at < count_before; ++at)
     if (before[at].next_offset != 0) place(before[at]);
 }
@@ -82,7 +82,7 @@ bool OffsetMap::put(const KeyHash& key, Offset offset) {
 void OffsetMap::place(Slot coming) {
   const uint64_t high = coming.high;
   const uint64_t low = coming.low;
-  bool is_placed = false;  // the record itself; from then on `coming` is one that it pushed on
+  bool is_placed = false;  // once true, `incoming` holds a displaced entry
   uint64_t distance = 0;
   for (uint64_t at = home_of(high);; at = next(at), ++distance) {
     Slot& here = slots_[at];

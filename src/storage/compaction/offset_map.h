@@ -1,11 +1,10 @@
-// OffsetMap: for each key of the dirty part of a log the offset of its newest record; what a round of compaction goes
-// by.
+// OffsetMap: maps each key in a log's dirty range to the offset of its latest record, for one cleaning round.
 //
-// Of a key only its hash is held, 24 bytes with the offset, as in Kafka, so that the same budget ends a round at the
-// same record. It grows with the keys that come, eightfold each time, up to what the round can need and at most to the
-// budget (and an eighth more for the moment of the last step): few keys stay in the processor's cache, and little
-// memory is cleared for them. Open addressing in the order of the hashes (Robin Hood), which stays quick when it is
-// nearly full. Plain data; made by a round and used by one thread at a time. Kafka: SkimpyOffsetMap.
+// An entry holds only the key's hash and the offset. It takes 24 bytes, as in Kafka, so the same memory budget ends a
+// round at the same record. The table grows eightfold on demand, up to the round's needs and at most to the budget
+// (plus an eighth during the last resize), so a small key set stays in the CPU cache and little memory is zeroed. It
+// uses open addressing in hash order (Robin Hood hashing), which stays fast at high load factors. Not thread-safe.
+// Kafka's equivalent is SkimpyOffsetMap.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +16,7 @@
 
 namespace moldau::storage {
 
-// What a round may use: its worker's share of log.cleaner.dedupe.buffer.size, and log.cleaner.io.buffer.load.factor.
+// A round's limits: its worker's share of log.cleaner.dedupe.buffer.size, and log.cleaner.io.buffer.load.factor.
 struct OffsetMapLimits {
   static constexpr uint64_t slot_bytes = 24;
 
@@ -30,24 +29,25 @@ struct OffsetMapLimits {
 
 class OffsetMap {
  public:
-  // `keys_expected` is no fewer than the keys that can come; where the limits allow fewer, put() says when it is full.
+  // `expected_keys` is an upper bound on the number of keys. If the limits allow fewer, put() reports when the map is
+  // full.
   OffsetMap(const OffsetMapLimits& limits, uint64_t keys_expected, KeyHasher hasher);
 
-  // By which put() and find() know a key; its place in the map is on its way into the cache afterwards. Hash the keys
-  // of a whole batch before the first is looked up: waiting for memory is most of what the map costs.
+  // Hashes a key for put() and find(), and prefetches its slot. Hash all keys of a batch before the first lookup,
+  // because cache misses dominate the map's cost.
   [[nodiscard]] KeyHash hash(ByteView key) const;
-  // Takes note of a record, which is newer than all before it. False: there is room for no other record, whatever its
-  // key (as in Kafka), and nothing was noted.
+  // Adds a record, which must be newer than all earlier records. If the map is full, changes nothing and returns false,
+  // even for an existing key (as in Kafka).
   [[nodiscard]] bool put(const KeyHash& key, Offset offset);
-  // Null: no record of this key was put.
+  // Null if the key is not in the map.
   [[nodiscard]] std::optional<Offset> find(const KeyHash& key) const;
 
-  // Up to here, inclusive, all records are known; those behind it are nobody's business yet.
+  // The map covers all records up to and including this offset. Later records must not be cleaned yet.
   [[nodiscard]] Offset latest_offset() const { return latest_offset_; }
   void set_latest_offset(Offset offset) { latest_offset_ = offset; }
 
   [[nodiscard]] uint64_t size() const { return size_; }
-  [[nodiscard]] double utilization() const;  // of what the limits allow
+  [[nodiscard]] double utilization() const;  // as a fraction of the key limit
 
  private:
   struct Slot {
@@ -60,21 +60,21 @@ class OffsetMap {
     void operator()(Slot* slots) const;
   };
 
-  // Makes the table of that many slots, empty.
+  // Allocates an empty table of `slot_count` slots.
   void allocate(uint64_t slot_count);
   void grow();
-  // Puts a slot where it belongs, or renews the offset of its key.
+  // Inserts an entry, or updates the offset if its key exists.
   void place(Slot coming);
   [[nodiscard]] uint64_t home_of(uint64_t high) const;
   [[nodiscard]] uint64_t distance_from_home(uint64_t at) const;
   [[nodiscard]] uint64_t next(uint64_t at) const { return at + 1 == slot_count_ ? 0 : at + 1; }
 
   KeyHasher hasher_;
-  uint64_t keys_allowed_;    // by the limits
-  uint64_t keys_max_;        // by them and by what was expected
-  uint64_t slot_count_max_;  // which it may grow to
+  uint64_t keys_allowed_;    // from OffsetMapLimits
+  uint64_t keys_max_;        // also capped by the expected key count
+  uint64_t slot_count_max_;  // growth limit
   uint64_t slot_count_ = 0;
-  uint64_t keys_now_ = 0;  // so many have room in the table as it is
+  uint64_t keys_now_ = 0;  // key capacity of the current table
   std::unique_ptr<Slot[], Free> slots_;
   uint64_t size_ = 0;
   Offset latest_offset_ = no_offset;

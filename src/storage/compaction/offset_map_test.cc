@@ -18,8 +18,8 @@ OffsetMapLimits limits_of(uint64_t slots, double load_factor) {
   return {slots * OffsetMapLimits::slot_bytes, load_factor};
 }
 
-// The reference vectors of SipHash-2-4 with 128 bits: key 00..0f, input 00, 01, 02, ...
-TEST(KeyHasher, is_sip_hash) {
+// The 128-bit SipHash-2-4 reference vectors: key 00..0f, input 00, 01, 02, ...
+TEST(KeyHasher, matches_the_siphash_reference_vectors) {
   const auto bytes = [](const KeyHash& hash) {
     std::array<std::byte, 16> out;
     std::memcpy(out.data(), &hash.high, 8);
@@ -48,7 +48,8 @@ TEST(OffsetMap, keeps_the_newest_offset_of_each_key) {
   EXPECT_EQ(map.latest_offset(), Offset(8));
 }
 
-// As Kafka counts: slots of 24 bytes, the load factor of them, and then not even a key that is known.
+// As in Kafka, the capacity is the number of 24-byte slots times the load factor, and a full map rejects even an
+// existing key.
 TEST(OffsetMap, is_full_at_its_load_factor) {
   OffsetMap map(limits_of(10, 0.75), 1'000'000, hasher);
   for (int i = 0; i < 7; ++i) ASSERT_TRUE(map.put(map.hash(as_bytes(std::to_string(i))), Offset(i)));
@@ -59,7 +60,7 @@ TEST(OffsetMap, is_full_at_its_load_factor) {
   EXPECT_DOUBLE_EQ(map.utilization(), 1.0);
 }
 
-TEST(OffsetMap, takes_as_many_keys_as_were_expected) {
+TEST(OffsetMap, holds_the_expected_number_of_keys) {
   for (const uint64_t expected : {0, 1, 2, 15, 16, 17, 100}) {
     OffsetMap map(limits_of(1 << 20, 0.9), expected, hasher);
     for (uint64_t i = 0; i < expected; ++i)
@@ -69,15 +70,15 @@ TEST(OffsetMap, takes_as_many_keys_as_were_expected) {
   }
 }
 
-// Through every step of its growth, to the last key of the budget.
-TEST(OffsetMap, loses_nothing_when_it_grows) {
+// Fills the map through every resize, up to the budget.
+TEST(OffsetMap, keeps_all_entries_when_resized) {
   constexpr uint64_t keys = rounds_for_test(900'000);
   OffsetMap map(limits_of(keys / 9 * 10, 0.9), 5'000'000, hasher);
   const auto hash_of = [&](uint64_t number) { return map.hash(as_bytes(std::to_string(number))); };
   uint64_t number = 0;
   for (; number < keys; ++number) {
     ASSERT_TRUE(map.put(hash_of(number), Offset(static_cast<int64_t>(number))));
-    // One of those before it, again.
+    // Update an earlier key.
     if (number % 7 == 0 && number + 1 < keys)
       ASSERT_TRUE(map.put(hash_of(number / 2), Offset(static_cast<int64_t>(number))));
     ASSERT_EQ(map.size(), number + 1);
@@ -92,7 +93,7 @@ TEST(OffsetMap, loses_nothing_when_it_grows) {
   EXPECT_FALSE(map.find(hash_of(keys)));
 }
 
-TEST(OffsetMap, agrees_with_an_ordered_map_when_every_slot_is_taken) {
+TEST(OffsetMap, matches_std_map_at_full_load) {
   for (uint64_t seed = 0; seed < 50; ++seed) {
     std::mt19937_64 random(seed);
     const uint64_t slots = 1 + random() % 300;

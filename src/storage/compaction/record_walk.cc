@@ -14,7 +14,7 @@ namespace {
 
 BatchError malformed(std::string_view what) { return {BatchError::Reason::malformed, std::string(what)}; }
 
-// A number as records hold it: zigzag, seven bits a byte. Gives the bytes used.
+// Encodes a zigzag varint, as used in records. Returns the number of bytes written.
 size_t encode_varlong(int64_t value, std::byte* to) {
   uint64_t raw = (static_cast<uint64_t>(value) << 1) ^ static_cast<uint64_t>(value >> 63);
   size_t size = 0;
@@ -29,7 +29,7 @@ result<WalkedRecord, BatchError> walk_record(ByteView& rest) {
   Reader prefix(rest);
   const int32_t length = prefix.varint();
   if (prefix.failed() || length < 0 || static_cast<size_t>(length) > prefix.remaining())
-    return fail(malformed("a record's length reaches beyond the batch"));
+    return fail(malformed("record length exceeds the batch size"));
   Reader in(prefix.take(static_cast<size_t>(length)));
   WalkedRecord record;
   in.int8();  // attributes: none are defined
@@ -43,7 +43,7 @@ result<WalkedRecord, BatchError> walk_record(ByteView& rest) {
     record.has_value = true;
     in.take(static_cast<size_t>(value_length));
   }
-  if (in.failed()) return fail(malformed("a record's fields reach beyond its length"));
+  if (in.failed()) return fail(malformed("record fields exceed the record length"));
   record.whole = rest.first(prefix.position());
   rest = rest.subspan(prefix.position());
   return record;

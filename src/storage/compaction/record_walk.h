@@ -1,8 +1,9 @@
-// Walks the records of a batch for compaction: of each what decides whether it stays, and the bytes to copy if it does.
+// Lightweight record parsing for compaction: extracts the fields that determine whether a record is retained, and the
+// bytes to copy if it is.
 //
-// A record that stays in a rewritten batch differs in its timestamp delta alone, so the rest of it is copied as it
-// lies. Pure, over plain bytes; compressed batches are decompressed before. Keys and values are bounded by their
-// record, headers are copied unread.
+// In a rewritten batch, only a record's timestamp delta changes, so the rest is copied verbatim. These are pure
+// functions over uncompressed bytes. Keys and values are bounds-checked against their record; headers are copied
+// without parsing.
 #pragma once
 
 #include <cstdint>
@@ -19,13 +20,13 @@ struct WalkedRecord {
   int32_t offset_delta = 0;
   std::optional<ByteView> key;
   bool has_value = false;
-  ByteView whole;             // with its length
+  ByteView whole;             // including the length prefix
   ByteView behind_timestamp;  // from the offset delta to the end
 };
 
-// Takes the record at the front of `rest`.
+// Parses and consumes the first record of `rest`.
 [[nodiscard]] result<WalkedRecord, protocol::BatchError> walk_record(ByteView& rest);
-// Adds the record with another timestamp delta.
+// Appends the record with a new timestamp delta.
 void append_walked(Bytes& to, const WalkedRecord& record, int64_t timestamp_delta);
 
 }  // namespace moldau::storage

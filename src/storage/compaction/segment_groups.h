@@ -1,5 +1,5 @@
-// Which neighbouring segments a round of compaction writes into one: as many as still make a segment of the usual size.
-// Pure numbers. Kafka: Cleaner.groupSegmentsBySize.
+// Groups adjacent segments for compaction to merge, within the segment and index size limits. Does no I/O. Kafka's
+// equivalent is Cleaner.groupSegmentsBySize.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +20,10 @@ struct SegmentMeasure {
 struct GroupLimits {
   uint64_t segment_bytes = 0;
   uint64_t index_bytes = 0;
-  Offset first_uncleanable;  // nothing of the last segment reaches it
+  Offset first_uncleanable;  // exclusive upper bound on the last segment's offsets
 };
 
-// The number of segments in each group; `segments` are in order.
+// Returns the number of segments in each group. `segments` must be sorted by base offset.
 [[nodiscard]] std::vector<size_t> group_segments(std::span<const SegmentMeasure> segments, const GroupLimits& limits);
 
 }  // namespace moldau::storage

@@ -1,7 +1,7 @@
-// SegmentReader: the whole batches of a part of a log file, in blocks, for compaction.
+// SegmentReader: reads the complete batches in a byte range of a log file, block by block, for compaction.
 //
-// Every batch, of whatever magic, is checked before it is handed out: framing, that offsets rise, CRC. corrupt_message
-// names the position of what is wrong.
+// Every batch, of any magic, is validated first: framing, increasing offsets, and CRC. A corrupt_message error includes
+// the file position.
 #pragma once
 
 #include "protocol/record_batch.h"
@@ -12,21 +12,21 @@ namespace moldau::storage {
 
 class SegmentReader {
  public:
-  // Reads [position, end) in blocks of about `block_bytes`; a batch that is longer comes whole, alone.
+  // Reads [position, end) in blocks of about `block_bytes`. A larger batch is read as a block of its own.
   SegmentReader(runtime::FilePtr file, uint64_t position, uint64_t end, uint32_t block_bytes);
 
-  // Reads on and calls `use(batch)` for each whole batch, which says whether to go on; between two blocks
-  // `has_enough(bytes)` is asked whether the bytes that were read in this turn are enough. Gives these bytes; 0: the
-  // end. The calling thread waits for the disk, so this is for work off the shard: a turn of several blocks costs one
-  // hand-over, and a block is used while it is in the processor's cache.
+  // Calls `visit(batch)` for each batch until it returns false, or until `should_yield(bytes)`, called between blocks
+  // with the bytes read in this call, returns true. Returns the bytes read, or 0 at the end. Blocks on disk I/O, so
+  // call it off the shard: several blocks then cost a single thread handoff, and each is processed while it is in the
+  // CPU cache.
   template <class Use, class HasEnough>
   log_result<uint64_t> take(Use use, HasEnough has_enough);
 
  private:
-  // The next block, which begins with a batch and holds at least one whole one; empty at the end. Valid until the next
-  // call. What lies behind its last whole batch comes with the next block.
+  // The next block of one or more complete batches; empty at the end. Valid until the next call. A trailing partial
+  // batch is deferred to the next block.
   [[nodiscard]] log_result<ByteView> next();
-  // The batch at `at` of the block; null where it is cut off.
+  // The batch at position `at` in the block; null if it is incomplete.
   [[nodiscard]] log_result<std::optional<ByteView>> batch_at(ByteView block, size_t at);
 
   runtime::FilePtr file_;

@@ -1,4 +1,4 @@
-// What must be true of the log after each step.
+// Invariants that are checked after each step.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -11,7 +11,7 @@ namespace moldau::storage::test {
 
 namespace {
 
-// The aborted transactions at work on what is read, as Kafka's consumer tracks them.
+// Filters aborted transactions from fetched batches, as Kafka's consumer does.
 class AbortedAtRead {
  public:
   explicit AbortedAtRead(std::vector<AbortedRange> ranges) : ranges_(std::move(ranges)) {
@@ -36,13 +36,14 @@ bool LogStory::is_known_as(const NaiveProducer& producer, const ProducerEntry* e
   if (entry == nullptr || entry->epoch != producer.epoch || entry->last_sequence() != producer.last_sequence)
     return false;
   const Offset first = entry->transaction_first_offset;
-  // Below the log start, where nobody reads, the log may remember an earlier one of the transaction's batches than is
-  // there.
+  // Below the log start offset, which is unreadable anyway, the log may track a first offset whose batch no longer
+  // exists.
   return first == producer.open_from ||
          (first != no_offset && first < producer.open_from && producer.open_from < naive_.start);
 }
 
-// What lies in the segments' files, also below the log start, where no reader comes and compaction does.
+// Returns all batches in the segment files. This includes those below the log start offset, which compaction still
+// processes.
 task<std::vector<NaiveBatch>> LogStory::everything() {
   std::vector<NaiveBatch> all;
   for (const SegmentInfo& segment : log_->segments()) {
@@ -94,7 +95,7 @@ void LogStory::check_offsets() {
   EXPECT_LE(log_->recovery_point(), log_->durable_end_offset());
   EXPECT_LE(log_->durable_end_offset(), naive_.end);
   durable_ = std::max(durable_, log_->durable_end_offset());
-  // Where the log start once was, the epochs below it are forgotten for good.
+  // Epochs below any previous log start offset are permanently discarded.
   epochs_known_from_ = std::max(epochs_known_from_, naive_.start);
   if (naive_.batches.empty()) return;
   const NaiveBatch& batch = naive_.batches[static_cast<size_t>(pick(std::ssize(naive_.batches)))];
@@ -102,19 +103,19 @@ void LogStory::check_offsets() {
     EXPECT_EQ(log_->leader_epochs().epoch_of(batch.base_offset), batch.leader_epoch) << test::describe(batch);
 }
 
-// Everything that the log must know to take a producer's next batch.
+// Checks the state that the log needs to accept each producer's next batch.
 void LogStory::check_producers() {
   const auto producers = naive_.producers();
   for (const auto& [id, entry] : log_->producers().producers())
     EXPECT_TRUE(producers.contains(id) || retired_.contains(id))
-        << "producer " << id.value() << " is known, and should be forgotten";
+        << "producer " << id.value() << " should have been removed";
   for (const auto& [id, producer] : producers) {
     const ProducerEntry* entry = log_->producers().find(id);
     if (retired_.contains(id) || is_known_as(producer, entry)) continue;
-    ADD_FAILURE() << fmt::format("producer {} is known as {}, and is at epoch {}, sequence {}, open from {}", id,
+    ADD_FAILURE() << fmt::format("producer {} has state: {}; expected: epoch {}, sequence {}, open from {}", id,
                                  entry == nullptr
                                      ? "none"
-                                     : fmt::format("at epoch {}, sequence {}, open from {}", entry->epoch,
+                                     : fmt::format("epoch {}, sequence {}, open from {}", entry->epoch,
                                                    entry->last_sequence(), entry->transaction_first_offset),
                                  producer.epoch, producer.last_sequence, producer.open_from);
   }
@@ -128,7 +129,7 @@ task<void> LogStory::check_read() {
   const auto read = co_await log_->read(from, max_bytes, true, isolation);
   EXPECT_TRUE(read) << read.error().message;
   if (!read) co_return;
-  // Markers and aborted batches are among the bytes, whatever the isolation.
+  // Markers and aborted batches are returned at every isolation level.
   std::vector<NaiveBatch> expected;
   for (const NaiveBatch& batch : naive_.batches)
     if (batch.last_offset >= from && batch.base_offset < naive_.limit(isolation)) expected.push_back(batch);
@@ -153,9 +154,9 @@ task<void> LogStory::check_time() {
   EXPECT_TRUE(found) << found.error().message;
   if (!found) co_return;
   const auto expected = naive_.first_of_time(wanted_ms);
-  EXPECT_EQ(found->has_value(), expected.has_value()) << "the first record of " << wanted_ms;
+  EXPECT_EQ(found->has_value(), expected.has_value()) << "lookup of timestamp " << wanted_ms;
   if (!*found || !expected) co_return;
-  EXPECT_EQ((*found)->offset, expected->offset) << "the first record of " << wanted_ms;
+  EXPECT_EQ((*found)->offset, expected->offset) << "lookup of timestamp " << wanted_ms;
   EXPECT_EQ((*found)->timestamp_ms, expected->timestamp_ms);
   EXPECT_EQ((*found)->leader_epoch, expected->leader_epoch);
 }

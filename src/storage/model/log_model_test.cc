@@ -1,6 +1,7 @@
-// A log and a list in lockstep through everything that a log lives through. Same seed, same story.
+// Model-based test that runs a log and a reference model in lockstep through random operations and crashes. The seed
+// determines the scenario.
 //
-// MOLDAU_LOG_MODEL=SEED, or FIRST..LAST, runs these seeds instead; tests/CMakeLists.txt sets it.
+// Set MOLDAU_LOG_MODEL=SEED or FIRST..LAST to override the default seeds, as tests/CMakeLists.txt does.
 #include <gtest/gtest.h>
 
 #include <charconv>
@@ -29,7 +30,7 @@ Seeds seeds_to_tell() {
   return seeds;
 }
 
-TEST(LogModel, a_log_is_a_list_of_batches) {
+TEST(LogModel, log_matches_reference_model) {
   const LogLevel level = log_level();
   set_log_level(LogLevel::off);
   const auto [first, last] = seeds_to_tell();
@@ -40,7 +41,7 @@ TEST(LogModel, a_log_is_a_list_of_batches) {
     steps += story.steps();
   }
   RecordProperty("steps", steps);
-  fmt::print("{} steps of {} stories\n", steps, last - first + 1);
+  fmt::print("{} steps in {} scenarios\n", steps, last - first + 1);
   set_log_level(level);
 }
 

@@ -1,4 +1,4 @@
-// What a start finds, beside what it may find after a life that ended so.
+// Opens the log and checks that its state is consistent with how the previous run ended.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -13,11 +13,12 @@ namespace moldau::storage::test {
 
 static constexpr std::array directories = {"/a", "/b"};
 
-// As broker/directory_logs.cc: under its own name in two directories after a stop in the middle of a swap.
+// Mirrors broker/directory_logs.cc: a crash during future log promotion can leave the partition in both log
+// directories.
 task<void> LogStory::open() {
   std::array<std::shared_ptr<Log>, 2> found;
   const bool is_first = life_ == 1;
-  // As LogDirectory::begin_run(): what a killed process renamed stays so, also in a power cut.
+  // Mirrors LogDirectory::begin_run(): make the crashed process's renames durable.
   if (last_end_ != End::stop || is_first)
     for (const char* directory : directories) EXPECT_TRUE(co_await environment_->files().sync_directory(directory));
   for (int i = 0; i < 2; ++i) {
@@ -26,7 +27,8 @@ task<void> LogStory::open() {
     auto opened = co_await Log::open(options_of(i, "t-0"), &report);
     EXPECT_TRUE(opened) << opened.error().message;
     if (!opened) co_return;
-    // The checkpoint of a truncation that was not over may lie behind what is left of the log, and below its start.
+    // After an interrupted truncation, the checkpoint can be past the remaining records, and below the log start
+    // offset.
     EXPECT_TRUE(report.damage.empty() || under_way_.cut_to) << report.damage.front();
     if (last_end_ == End::stop) EXPECT_EQ(report.segments_recovered, 0U);
     found[i] = std::move(*opened);
@@ -36,7 +38,7 @@ task<void> LogStory::open() {
   home_ = found[0] ? 0 : 1;
   if (found[0] && found[1]) {
     const ChoiceOfTwo choice = choose_of_two(*found[0], *found[1], pick(2) != 0);
-    EXPECT_FALSE(choice.loses_records) << "the log and its copy have parted";
+    EXPECT_FALSE(choice.loses_records) << "the log and its future log have diverged";
     home_ = choice.takes_other ? 1 : 0;
     co_await discard(found[1 - home_]);
   }
@@ -45,7 +47,7 @@ task<void> LogStory::open() {
   if (!testing::Test::HasFailure()) co_await open_copy();
 }
 
-// A copy that was begun goes on, or is given up. One of a compacted log begins anew, and one that may have a hole.
+// Resumes or abandons an existing future log. It restarts from scratch if the log is compacted or if it may have a gap.
 task<void> LogStory::open_copy() {
   copy_ = nullptr;
   for (int i = 0; i < 2; ++i) {
@@ -61,7 +63,7 @@ task<void> LogStory::open_copy() {
       EXPECT_TRUE(opened) << opened.error().message;
       if (!opened) co_return;
       std::shared_ptr<Log> copy = std::move(*opened);
-      // Where a stop took the log start back, the copy begins where it was before.
+      // If the crash reverted the log start offset, the future log still starts at the later one.
       if (i == home_ || copy_ || copy->log_start_offset() > log_->log_start_offset() || pick(3) == 0) {
         co_await discard(copy);
         continue;
@@ -105,11 +107,11 @@ task<void> LogStory::reconcile() {
   const Offset end = log_->log_end_offset();
   Offset promised = last_end_ == End::power_cut ? std::min(durable_, naive_.end) : naive_.end;
   if (under_way_.cut_to) promised = std::min(promised, *under_way_.cut_to);
-  // A truncation into a batch takes all of it and leaves an end that no record has.
+  // A mid-batch truncation removes the whole batch, leaving the log end offset past the last record.
   Offset promised_records(0);
   for (const NaiveBatch& batch : naive_.batches)
     if (batch.next_offset() <= promised && batch.last_offset >= naive_.start) promised_records = batch.next_offset();
-  EXPECT_GE(end, promised_records) << "what was promised is not there";
+  EXPECT_GE(end, promised_records) << "durable records are missing";
   EXPECT_GE(start, std::min(known.log_start, naive_.start));
   EXPECT_LE(start, std::max(naive_.start, under_way_.start_to.value_or(Offset(0))));
   if (last_end_ == End::stop) EXPECT_EQ(start, naive_.start);
@@ -118,10 +120,10 @@ task<void> LogStory::reconcile() {
   if (testing::Test::HasFailure()) co_return;
   expect_found(found, true);
 
-  // What half a truncation has left could come back with a later power cut; as if the system had written it since.
+  // A later power loss could undo an interrupted truncation. Sync to simulate kernel writeback.
   if (last_end_ == End::kill && under_way_.cut_to) co_await sync_all();
 
-  // From here on the list is what was found.
+  // Update the model to match the recovered log.
   if (!under_way_.batch.empty() && end > naive_.end) naive_.append(decode_batches(under_way_.batch).front());
   naive_.truncate_to(end);
   naive_.start = start;
@@ -156,10 +158,10 @@ task<void> LogStory::sync_all() {
   }
 }
 
-// Producers are read again from a snapshot on, or from what is there. A power cut may bring back a snapshot that was
-// removed, and a copy has its own, so that nobody can tell how far back the log remembers; it does as far as its
-// records go. Of a producer whose records have all gone it may know what a later snapshot says, which is more than a
-// list can tell: that one writes no more.
+// Reconciles the model's producer state with the log's, which is rebuilt from a snapshot or from the remaining records.
+// A power loss can restore a deleted snapshot, and a future log has its own snapshots, so the state is only guaranteed
+// to cover the remaining records. If all of a producer's records are gone, the log may have state from a later snapshot
+// that the model cannot predict. Such a producer is retired and never writes again.
 void LogStory::forget_producers() {
   std::map<ProducerId, std::vector<Offset>> written;
   for (const NaiveBatch& batch : naive_.history)
@@ -185,17 +187,19 @@ void LogStory::forget_producers() {
       });
     };
     if (remembers()) continue;
-    // What a truncation took for ended may be open in the snapshot of a copy, which was not truncated.
+    // A transaction that truncation treated as completed may still be open in the snapshot of an untruncated future
+    // log.
     if (naive_.ended_below.erase(id) > 0 && remembers()) continue;
     naive_.ended_below[id] = first;
     if (remembers()) continue;
-    // Compaction took a marker, for the producer had gone on behind it; that was taken back, and a snapshot is older
-    // than the marker.
+    // Compaction removed a marker because the producer had written after it. Those writes were then truncated, and the
+    // snapshot predates the marker.
     knows_gone_markers = false;
     naive_.ended_below[id] = naive_.end;
     if (remembers()) continue;
     naive_.ended_below.erase(id);
-    // It took batches, for others had come behind them; these were taken back, and a snapshot is older than those.
+    // Compaction removed superseded batches. The newer batches were then truncated, and the snapshot predates the
+    // removed ones.
     const auto knows_what_was_below = [&](Offset from) {
       naive_.remember_from(id, Offset(0));
       naive_.forget_gone_batches_of(id, from);
@@ -207,13 +211,13 @@ void LogStory::forget_producers() {
   }
 }
 
-// Every batch that was there is found as it was, or as the step under way makes it; nothing else is found.
+// Every batch must be either unchanged or as the in-progress step leaves it, and there must be no other batches.
 void LogStory::expect_found(const std::vector<NaiveBatch>& found, bool is_opening) {
   std::vector<Offset> lost;
   std::vector<NaiveBatch> expected = removed_;
   expected.insert(expected.end(), naive_.batches.begin(), naive_.batches.end());
   if (!under_way_.batch.empty()) {
-    // Half a step may have written nothing of it.
+    // An interrupted append may not have written anything.
     const std::vector<NaiveBatch> batch = decode_batches(under_way_.batch);
     if (log_->log_end_offset() > naive_.end) expected.push_back(batch.front());
   }
@@ -224,7 +228,7 @@ void LogStory::expect_found(const std::vector<NaiveBatch>& found, bool is_openin
     const auto cleaned = under_way_.cleaned.find(batch.base_offset);
     const bool may_have_gone = cleaned != under_way_.cleaned.end() && !cleaned->second;
     if (at == found.end() || at->base_offset != batch.base_offset) {
-      // A power cut may take the end of a segment that nobody was promised, and leave the next one.
+      // A power loss can drop the non-durable end of a segment while the next segment survives.
       const bool was_promised = batch.next_offset() <= durable_ && batch.last_offset >= naive_.start;
       const bool is_lost = last_end_ == End::power_cut && is_opening && !was_promised;
       EXPECT_TRUE(may_have_gone || is_lost) << "missing: " << test::describe(batch);
@@ -236,7 +240,7 @@ void LogStory::expect_found(const std::vector<NaiveBatch>& found, bool is_openin
     if (!is_cleaned) EXPECT_EQ(*at, batch);
     ++at;
   }
-  if (at != found.end()) ADD_FAILURE() << "nobody wrote " << test::describe(*at);
+  if (at != found.end()) ADD_FAILURE() << "unexpected " << test::describe(*at);
   std::erase_if(naive_.history,
                 [&lost](const NaiveBatch& batch) { return std::ranges::binary_search(lost, batch.base_offset); });
 }

@@ -1,4 +1,4 @@
-// The steps that take away, clean and move.
+// Steps that roll, truncate, delete, compact and move the log.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -11,7 +11,7 @@
 
 namespace moldau::storage::test {
 
-static constexpr int64_t step_max_ms = 500;  // what a step takes at most, by the clock of its world
+static constexpr int64_t step_max_ms = 500;  // maximum duration of a step in simulated time
 
 void LogStory::keep_away_from(const std::vector<int64_t>& instants_ms) {
   const auto is_near = [this](int64_t instant) { return instant >= now_ms() && instant <= now_ms() + step_max_ms; };
@@ -23,10 +23,10 @@ task<void> LogStory::roll() {
   note(fmt::format("roll at {}", naive_.end));
   const auto rolled = co_await log_->roll();
   EXPECT_TRUE(rolled) << rolled.error().message;
-  naive_.high_watermark = log_->high_watermark();  // it follows the end, if it was there
+  naive_.high_watermark = log_->high_watermark();  // follows the log end offset if they were equal
 }
 
-// Back to the end of a batch, or into one, which goes as a whole; a new leader's epoch follows.
+// Truncates to a batch boundary or mid-batch, which removes the whole batch. Then bumps the leader epoch.
 task<void> LogStory::truncate() {
   Offset to = naive_.end;
   for (int64_t count = pick(4); count > 0 && to > naive_.start; --count)
@@ -37,7 +37,7 @@ task<void> LogStory::truncate() {
       }
   if (to < naive_.end && pick(4) == 0) to = to + 1;
   if (to < std::max(naive_.start, never_cut_below_)) co_return;
-  note(fmt::format("truncate to {} of {}", to, naive_.end));
+  note(fmt::format("truncate to {} from {}", to, naive_.end));
   under_way_.cut_to = to;
   const auto cut = co_await log_->truncate_to(to);
   EXPECT_TRUE(cut) << cut.error().message;
@@ -48,7 +48,7 @@ task<void> LogStory::truncate() {
   durable_ = std::min(durable_, to);
   clean_to_ = std::min(clean_to_, to);
   five_known_from_ = to;
-  // A snapshot does not say which transactions have ended above the high watermark.
+  // Snapshots do not record transactions that completed above the high watermark.
   naive_.high_watermark = log_->update_high_watermark(to);
   forget_producers();
   for (Checkpoint& checkpoint : checkpoints_)
@@ -71,7 +71,7 @@ task<void> LogStory::delete_records() {
   naive_.start = std::max(naive_.start, to);
 }
 
-// Segments go from the front: below the log start, then by size, then by age, and none that reaches the high watermark.
+// Segments are deleted oldest first: by log start offset, then by size, then by age, and only below the high watermark.
 task<void> LogStory::retention() {
   struct Naive {
     Offset base;
@@ -99,7 +99,7 @@ task<void> LogStory::retention() {
   while (least + 1 < segments.size() && may_go(least) && segments[least].next_base <= naive_.start) ++least;
   size_t most = least;
   if (config_.is_deleted) {
-    // Only committed bytes count. How many those are in the segment with the high watermark depends on its index.
+    // Only committed bytes count. In the segment that contains the high watermark, their estimate depends on the index.
     const auto deleted_by_size = [&](size_t first, bool counts_partly_committed) {
       int64_t excess = -config_.retention_bytes;
       for (size_t i = first; i < segments.size(); ++i)
@@ -115,7 +115,7 @@ task<void> LogStory::retention() {
       most = deleted_by_size(least, true);
       least = deleted_by_size(least, false);
     }
-    // Without a record the age of its file counts, which is not looked at here.
+    // An empty segment expires by its modification time, which the model does not track.
     const auto is_old = [&](size_t i, bool if_empty) {
       return segments[i].newest_ms ? now_ms() - *segments[i].newest_ms > config_.retention_ms : if_empty;
     };
@@ -147,10 +147,10 @@ bool is_as_cleaned(const NaiveBatch& found, const NaiveBatch& expected) {
   return found == same;
 }
 
-// Compaction of a partition waits while it moves.
+// Compaction is paused while a partition moves between log directories.
 task<void> LogStory::clean() {
   if (!config_.is_compacted || copy_) co_return;
-  // Which of a producer's batches is its last one is not known any more.
+  // The model cannot tell which batch of a retired producer is its last.
   const auto is_of_retired = [this](const NaiveBatch& batch) { return retired_.contains(batch.producer_id); };
   if (std::ranges::any_of(naive_.batches, is_of_retired)) co_return;
   const bool is_from_start = pick(6) == 0;
@@ -178,8 +178,7 @@ task<void> LogStory::clean() {
   CleaningTerms terms;
   terms.io_buffer_bytes = 4096;
   under_way_.cleaned = clean_naively(naive_, round);
-  // One that is stopped after some of its segments has a map of which nobody knows how far it went, unless it holds all
-  // keys.
+  // If a round is interrupted, the end of its offset map is unknown unless the map fits all keys.
   const bool has_small_map = pick(3) == 0 && !(is_in_last_step_ && is_cut_in_step_);
   if (has_small_map) terms.map = {OffsetMapLimits::slot_bytes * static_cast<uint64_t>(2 + pick(8)), 0.9};
   int64_t blocks_left = !has_small_map && pick(8) == 0 ? pick(6) : INT64_MAX;
@@ -197,18 +196,18 @@ task<void> LogStory::clean() {
     for (auto segment = segments.rbegin(); segment != segments.rend(); ++segment)
       if (segment->base_offset >= round.map_end) round.written_end = segment->base_offset;
     under_way_.cleaned = clean_naively(naive_, round);
-    write_checkpoint();  // as broker/cleaner.cc
+    write_checkpoint();  // as in broker/cleaner.cc
     clean_to_ = std::max(clean_to_, outcome->next_dirty);
   }
-  // What a round that was stopped has not come to is as it was.
+  // Batches that an aborted round did not reach are unchanged.
   const std::vector<NaiveBatch> found = co_await everything();
   expect_found(found, false);
   naive_.batches = found;
-  EXPECT_EQ(naive_.committed_state(), before) << "compaction changed what is committed";
+  EXPECT_EQ(naive_.committed_state(), before) << "compaction changed the committed state";
 }
 
 task<void> LogStory::begin_move() {
-  note("begin to move");
+  note("begin move");
   const std::string name =
       partition_directory_name("t", 0, PartitionDirectoryKind::future, fmt::format("{:032x}", ++names_));
   LogOptions options = options_of(1 - home_, name);
@@ -237,11 +236,11 @@ task<void> LogStory::promote() {
     log_ = std::move(copy_);
     home_ = 1 - home_;
   });
-  EXPECT_TRUE(promoted && *promoted) << (promoted ? "not all was copied" : promoted.error().message);
+  EXPECT_TRUE(promoted && *promoted) << (promoted ? "the future log has not caught up" : promoted.error().message);
   if (!promoted || !*promoted) co_return;
   co_await discard(before);
   checkpoints_[static_cast<size_t>(1 - home_)] = {};
-  // The copy may have begun before retention took what it holds below the log start.
+  // The future log may hold batches below the log start offset that it copied before retention deleted them.
   const std::vector<NaiveBatch> found = co_await everything();
   expect_found(found, false);
   naive_.take_back(found);

@@ -1,4 +1,4 @@
-// The steps that write, and the choice of a step.
+// Step selection, and the steps that write to the log.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -139,18 +139,18 @@ task<void> LogStory::write(Bytes batch, AppendOrigin origin, int transaction_ver
   node_.disk.capacity_bytes = UINT64_MAX;
   node_.disk_faults.no_descriptor = 0;
   if (is_full && !appended) {
-    note("  no room: " + appended.error().message);
+    note("  disk full: " + appended.error().message);
     EXPECT_EQ(appended.error().io_error_number, ENOSPC);
     EXPECT_FALSE(log_->is_offline());
-    // What found room itself but none for the flush that was to follow is there, though nobody is told so.
+    // If the write fit but the following flush ran out of space, the batch is in the log although the append failed.
     if (log_->log_end_offset() == naive_.end || config_.flush_messages == INT64_MAX) co_return;
   } else if (lacks_descriptors && !appended) {
-    note("  no descriptor: " + appended.error().message);
+    note("  out of file descriptors: " + appended.error().message);
     EXPECT_EQ(appended.error().io_error_number, EMFILE);
     EXPECT_FALSE(log_->is_offline());
     if (log_->log_end_offset() == naive_.end || config_.flush_messages == INT64_MAX) co_return;
   } else {
-    if (!appended && breaks) co_return;  // in part or whole it may be there
+    if (!appended && breaks) co_return;  // the batch may be partially or fully written
     EXPECT_TRUE(appended) << appended.error().message;
     if (!appended) co_return;
     EXPECT_FALSE(appended->is_duplicate);
@@ -163,7 +163,8 @@ task<void> LogStory::write(Bytes batch, AppendOrigin origin, int transaction_ver
   if (pick(4) != 0) move_high_watermark();
 }
 
-// What a client sends again that missed the answer: known, if it is among the last five, with the offsets that it has.
+// Retries a batch whose response was lost. One of the last five must be detected as a duplicate and return its original
+// offsets.
 task<void> LogStory::repeat() {
   const auto producers = naive_.producers();
   std::vector<const NaiveProducer*> possible;
@@ -176,7 +177,7 @@ task<void> LogStory::repeat() {
   const NaiveProducer& producer = *possible[static_cast<size_t>(pick(std::ssize(possible)))];
   const auto which = static_cast<size_t>(pick(std::ssize(producer.recent)));
   const NaiveBatch& before = *producer.recent[which];
-  // One that was forgotten has begun anew, and its sequences name two batches.
+  // A producer whose state was dropped has restarted its sequence, so a sequence number may match two batches.
   const auto is_newer = [&before](const NaiveBatch* later) { return later->base_sequence > before.base_sequence; };
   if (!std::all_of(producer.recent.begin() + static_cast<ptrdiff_t>(which) + 1, producer.recent.end(), is_newer))
     co_return;
@@ -187,7 +188,7 @@ task<void> LogStory::repeat() {
   for (Offset at = before.base_offset; at <= before.last_offset; at = at + 1)
     builder.append(now_ms(), as_bytes("key-0"), as_bytes("again"));
   Bytes batch = builder.finish();
-  note("repeat of " + test::describe(before));
+  note("retry of " + test::describe(before));
   const auto appended = co_await log_->append_as_leader({.records = batch, .leader_epoch = LeaderEpoch(leader_epoch_)});
   const bool is_in_log = !config_.is_compacted && before.base_offset >= naive_.start;
   const bool must_be_known = which + 1 == producer.recent.size() || before.base_offset >= five_known_from_ || is_in_log;
@@ -204,7 +205,7 @@ task<void> LogStory::repeat() {
 
 void LogStory::move_high_watermark() {
   Offset to = naive_.end;
-  if (pick(4) == 0)  // to some batch's end, never back
+  if (pick(4) == 0)  // advance to a random batch boundary
     for (const NaiveBatch& batch : naive_.batches)
       if (batch.next_offset() >= naive_.high_watermark && pick(3) == 0) {
         to = batch.next_offset();
@@ -222,7 +223,7 @@ task<void> LogStory::flush() {
   EXPECT_EQ(log_->durable_end_offset(), naive_.end);
 }
 
-// As group_commit.cc: acknowledged durably, though indexes and snapshots are not flushed.
+// Mirrors group_commit.cc: records become durable, but indexes and snapshots are not flushed.
 task<void> LogStory::commit() {
   note(fmt::format("commit at {}", naive_.end));
   const auto commit = co_await log_->begin_commit();
@@ -234,8 +235,8 @@ task<void> LogStory::commit() {
   EXPECT_EQ(log_->durable_end_offset(), naive_.end);
 }
 
-// The last that a process does: a write, a flush or a commit fails, and its directory is offline. There may be nothing
-// to flush.
+// Fails a write, flush or commit as the last action of a run, which takes the log directory offline. A flush may be a
+// no-op.
 task<void> LogStory::fail() {
   const int64_t what = pick(3);
   note(what == 0 ? "a write fails" : "a flush fails");
@@ -257,13 +258,14 @@ task<void> LogStory::fail() {
 
 void LogStory::pass_time() {
   const int64_t by_ms = pick(4) == 0 ? pick(30'000) : pick(2'000);
-  note(fmt::format("{} ms pass", by_ms));
+  note(fmt::format("advance clock by {} ms", by_ms));
   node_.clock_offset_ms += by_ms;
 }
 
 void LogStory::write_checkpoint() {
   checkpoints_[static_cast<size_t>(home_)] = {log_->recovery_point(), log_->log_start_offset()};
-  note(fmt::format("checkpoint: recovery point {}, log start {}", log_->recovery_point(), log_->log_start_offset()));
+  note(fmt::format("checkpoint: recovery point {}, log start offset {}", log_->recovery_point(),
+                   log_->log_start_offset()));
 }
 
 }  // namespace moldau::storage::test

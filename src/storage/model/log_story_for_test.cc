@@ -36,13 +36,12 @@ LogStory::LogStory(uint64_t seed) : seed_(seed), random_(seed ^ 0x10661), world_
 
 void LogStory::note(std::string what) {
   if (notes_.size() == notes_kept) notes_.erase(notes_.begin());
-  notes_.push_back(fmt::format("step {} (life {}): {}", steps_, life_, what));
+  notes_.push_back(fmt::format("step {} (run {}): {}", steps_, life_, what));
 }
 
 std::string LogStory::describe() const {
   std::string text = fmt::format(
-      "seed {}, step {}; to see it again: MOLDAU_LOG_MODEL={} build/release/src/storage_test "
-      "--gtest_filter='LogModel*'\n",
+      "seed {}, step {}; to reproduce: MOLDAU_LOG_MODEL={} build/release/src/storage_test --gtest_filter='LogModel*'\n",
       seed_, steps_, seed_);
   for (const std::string& note : notes_) text += note + "\n";
   return text;
@@ -67,17 +66,17 @@ LogOptions LogStory::options_of(int directory, const std::string& name) {
   return options;
 }
 
-// The frames of a process that is cut off stay as they are, and what they own with them.
+// The coroutine frames of a killed process are never destroyed, and neither are the objects they own.
 task<void> LogStory::be_a_process(Environment& environment, int steps) {
   OpenFiles open_files(environment.files(), 64);
   environment_ = &environment;
   open_files_ = &open_files;
   for (const char* directory : {"/a", "/b"}) (void)co_await runtime::make_directories(environment.files(), directory);
   co_await open();
-  if (log_ == nullptr) co_return;  // which is a failure
+  if (log_ == nullptr) co_return;  // open() has reported the failure
   for (int i = 0; i < steps && !testing::Test::HasFailure(); ++i) {
     is_in_last_step_ = i + 1 == steps;
-    // Each operation in a turn of its own, so that the process can end behind any of them.
+    // Run each I/O operation in its own turn, so that the process can die after any of them.
     if (is_in_last_step_ && is_cut_in_step_) {
       node_.disk_faults.later = 1;
       co_await runtime::yield();
@@ -106,15 +105,15 @@ void LogStory::end_process() {
   has_failed_ = {};
   for (const auto& log : {log_, copy_})
     if (log != nullptr && log->is_offline()) has_failed_[log->log_dir() == "/a" ? 0 : 1] = true;
-  // What was promised up to this very moment.
+  // Capture the durability guarantee at the time of the crash.
   durable_ = std::max(durable_, log_->durable_end_offset());
-  note(coming_end_ == End::kill ? "kill" : fmt::format("power cut, durable {}", durable_));
+  note(coming_end_ == End::kill ? "kill" : fmt::format("power loss, durable {}", durable_));
   if (coming_end_ == End::kill)
     world_.kill(node_);
   else
     world_.crash(node_);
   node_.disk.capacity_bytes = UINT64_MAX;
-  // Nothing of that process runs again, not even a destructor.
+  // Leak the logs: no code of the dead process may run, not even a destructor.
   static auto* const ended = new std::vector<std::shared_ptr<Log>>;
   for (auto* log : {&log_, &copy_})
     if (*log != nullptr) ended->push_back(std::move(*log));

@@ -1,13 +1,15 @@
-// LogStory: the life of one partition's log on a simulated machine with two log directories, in lockstep with a
-// NaiveLog.
+// LogScenario drives one partition's log on a simulated machine with two log directories, in lockstep with a NaiveLog.
 //
-// A story is a number of lives of a process. Each opens the log as a node does (what lies where, checkpoints, how the
-// last life ended), compares it with the list, takes random steps of which each is compared, and ends: in order, by a
-// kill, or by a power cut, between two steps or in the middle of one. Everything is drawn from the seed. One object
-// serves all lives; what the process under way holds is in its frames and goes with it.
+// A scenario is a series of process runs. Each run opens the log as a node would (using its location, the checkpoints
+// and the kind of the previous shutdown), compares it with the model, and takes random steps, comparing again after
+// each. It ends with a clean shutdown, a process crash or a power loss, either between steps or during one. All choices
+// derive from the seed. One object spans all runs; per-process state is held in coroutine frames and is lost with the
+// process.
 //
-// log_story_for_test.cc: lives and their ends. log_opening_for_test.cc: what a start finds, and what it may find.
-// log_steps_for_test.cc, log_shape_steps_for_test.cc: the steps. log_checks_for_test.cc: what must be true after each.
+// - log_story_for_test.cc: runs and shutdowns.
+// - log_opening_for_test.cc: startup and recovery checks.
+// - log_steps_for_test.cc, log_shape_steps_for_test.cc: the steps.
+// - log_checks_for_test.cc: invariants checked after each step.
 #pragma once
 
 #include <array>
@@ -27,7 +29,7 @@ namespace moldau::storage::test {
 using runtime::Environment;
 using runtime::task;
 
-// Whether compaction made of a batch what it should; a horizon may be as late as the round took.
+// Whether a compacted batch is as expected. Its delete horizon may be later by up to the duration of the round.
 [[nodiscard]] bool is_as_cleaned(const NaiveBatch& found, const NaiveBatch& expected);
 
 class LogStory {
@@ -35,29 +37,29 @@ class LogStory {
   explicit LogStory(uint64_t seed);
   LogStory(const LogStory&) = delete;
 
-  // Lives until so many steps were taken, or until the first failure, which is gtest's.
+  // Runs for `steps` steps, or until the first gtest failure.
   void live(int steps);
 
   [[nodiscard]] int steps() const { return steps_; }
-  // The last steps, oldest first, and how to see them again.
+  // Returns the most recent steps, oldest first, and the command that reproduces them.
   [[nodiscard]] std::string describe() const;
 
  private:
   enum class End : uint8_t { stop, kill, power_cut };
-  // What the directory's checkpoint files say of the log.
+  // The log's entries in the log directory's checkpoint files.
   struct Checkpoint {
     Offset recovery_point{0};
     Offset log_start{0};
   };
-  // What the step under way has done already, if the process ends in the middle of it.
+  // Effects that the current step may already have had if the process dies during it.
   struct UnderWay {
-    Bytes batch;                     // is appended; the log writes offset and time into it
-    std::optional<Offset> cut_to;    // what lies behind goes
-    std::optional<Offset> start_to;  // the log start moves there
-    CleanedBatches cleaned;          // some batches are as they will be
+    Bytes batch;                     // being appended; the log assigns its offset and timestamp
+    std::optional<Offset> cut_to;    // truncation target
+    std::optional<Offset> start_to;  // new log start offset
+    CleanedBatches cleaned;          // some batches may already be compacted
   };
 
-  // --- lives ---
+  // --- runs ---
   task<void> be_a_process(Environment& environment, int steps);
   void end_process();
   void note(std::string what);
@@ -95,7 +97,7 @@ class LogStory {
   task<void> promote();
   void pass_time();
   void write_checkpoint();
-  // No instant that something is decided by lies so near that a step's own time could matter.
+  // Advances the clock until no deadline is close enough for the step's own duration to affect the outcome.
   void keep_away_from(const std::vector<int64_t>& instants_ms);
 
   // --- checks ---
@@ -115,25 +117,25 @@ class LogStory {
   runtime::simulated::Node& node_;
   LogConfig config_;
   uint64_t replay_limit_bytes_;
-  std::array<int64_t, 16> weights_;  // of the kinds of step
-  bool fills_disk_;                  // so that now and then an append finds no room
+  std::array<int64_t, 16> weights_;  // by step kind
+  bool fills_disk_;                  // appends occasionally hit a full disk
 
   NaiveLog naive_;
-  std::vector<NaiveBatch> removed_;  // by retention; a power cut may bring them back, as far as the checkpoint lets it
+  std::vector<NaiveBatch> removed_;  // deleted by retention; a power loss may restore them if the checkpoint allows
   std::array<Checkpoint, 2> checkpoints_;
-  std::array<bool, 2> has_failed_{};  // the directories that the last life found to fail
-  int home_ = 0;                      // the directory where the log is
-  Offset durable_{0};                 // everything below was promised to outlast a power cut
+  std::array<bool, 2> has_failed_{};  // log directories that failed in the previous run
+  int home_ = 0;                      // index of the current log directory
+  Offset durable_{0};                 // records below this offset must survive a power loss
   Offset clean_to_{0};                // the cleaner's checkpoint
-  Offset never_cut_below_{0};         // compaction went by how transactions below had ended
-  std::set<ProducerId> retired_;      // producers that write no more
-  Offset five_known_from_{0};         // from here on a producer's last five batches are known without the log
+  Offset never_cut_below_{0};         // compaction relied on transaction outcomes below this offset
+  std::set<ProducerId> retired_;      // producers that no longer write
+  Offset five_known_from_{0};         // from this offset, each producer's last five batches are cached
   Offset epochs_known_from_{0};
   int32_t leader_epoch_ = 0;
   int64_t values_ = 0;
   int names_ = 0;
 
-  // Of the life at hand:
+  // State of the current run:
   Environment* environment_ = nullptr;
   OpenFiles* open_files_ = nullptr;
   std::shared_ptr<Log> log_;
@@ -142,7 +144,7 @@ class LogStory {
   End last_end_ = End::stop;
   End coming_end_ = End::stop;
   bool is_cut_in_step_ = false;
-  bool is_to_fail_ = false;  // behind its last step
+  bool is_to_fail_ = false;  // inject an I/O error after the last step
   bool is_idle_ = false;
   bool is_in_last_step_ = false;
 

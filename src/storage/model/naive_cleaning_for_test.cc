@@ -1,4 +1,4 @@
-// Compaction by the rules of docs/internals/compaction.md, over a list.
+// Reference implementation of the compaction rules in docs/internals/compaction.md.
 #include <algorithm>
 
 #include "storage/model/naive_log_for_test.h"
@@ -30,7 +30,7 @@ CleanedBatches clean_naively(const NaiveLog& log, const NaiveRound& round) {
     if (producer.last_data_offset != no_offset) return batch.last_offset == producer.last_data_offset;
     return batch.is_control && batch.producer_epoch == producer.epoch;
   };
-  std::set<ProducerId> met;  // whose transaction at hand left something that this round met
+  std::set<ProducerId> met;  // producers whose current transaction has a batch in this round
   for (const NaiveBatch& batch : log.batches) {
     if (batch.base_offset >= round.written_end) break;
     const bool has_passed = batch.delete_horizon_ms && *batch.delete_horizon_ms <= round.now_ms;

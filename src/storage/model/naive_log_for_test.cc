@@ -46,9 +46,9 @@ std::vector<NaiveBatch> decode_batches(ByteView bytes) {
 
 std::string describe(const NaiveBatch& batch) {
   std::string text = fmt::format(
-      "batch {} to {}, epoch {}, producer {} epoch {} sequence {}{}{}, newest {}, horizon {}:", batch.base_offset,
-      batch.last_offset, batch.leader_epoch, batch.producer_id, batch.producer_epoch, batch.base_sequence,
-      batch.is_transactional ? " transactional" : "",
+      "batch {} to {}, epoch {}, producer {} epoch {} sequence {}{}{}, max timestamp {}, delete horizon {}:",
+      batch.base_offset, batch.last_offset, batch.leader_epoch, batch.producer_id, batch.producer_epoch,
+      batch.base_sequence, batch.is_transactional ? " transactional" : "",
       !batch.is_control   ? ""
       : batch.is_commit() ? " commit"
                           : " control",
@@ -158,7 +158,7 @@ bool NaiveLog::is_aborted(const NaiveBatch& batch) const {
   return marker != nullptr && !marker->is_commit();
 }
 
-// A transaction holds readers back until its marker is below the high watermark.
+// A transaction holds back the last stable offset until its marker is below the high watermark.
 Offset NaiveLog::last_stable_offset() const {
   std::map<ProducerId, Offset> open;
   Offset stable = high_watermark;

@@ -1,8 +1,8 @@
-// NaiveLog: a log as a list of batches and rules that anyone can check by reading them; what the real log is compared
-// with.
+// NaiveLog is the reference model for the real log: a list of batches, with rules simple enough to verify by reading.
 //
-// Beside what the log holds it remembers every batch that was ever part of this history, also those that retention and
-// compaction took: from them follows what producers did and how transactions ended. No I/O, no files, no indexes.
+// Besides the current contents, it keeps the history of all untruncated batches, including those removed by retention
+// or compaction. Producer state and transaction outcomes are derived from that history. It has no I/O, files or
+// indexes.
 #pragma once
 
 #include <map>
@@ -40,12 +40,12 @@ struct NaiveBatch {
   std::vector<NaiveRecord> records;
 
   [[nodiscard]] Offset next_offset() const { return last_offset + 1; }
-  // Of a control batch that still has its marker.
+  // Meaningful only for a control batch that still has its marker.
   [[nodiscard]] bool is_commit() const { return is_control && !records.empty() && records[0].key->at(3) == '\1'; }
   friend bool operator==(const NaiveBatch&, const NaiveBatch&) = default;
 };
 
-// The whole batches in `bytes`, checksums and order checked; failures are gtest's.
+// Decodes the complete batches in `bytes`. Reports CRC and ordering errors as gtest failures.
 [[nodiscard]] std::vector<NaiveBatch> decode_batches(ByteView bytes);
 [[nodiscard]] std::string describe(const NaiveBatch& batch);
 void PrintTo(const NaiveBatch& batch, std::ostream* to);  // for gtest
@@ -54,9 +54,9 @@ struct NaiveProducer {
   ProducerEpoch epoch = no_producer_epoch;
   int32_t last_sequence = -1;             // in this epoch
   Offset last_data_offset = no_offset;    // in this epoch
-  Offset last_offset = no_offset;         // of anything that it wrote
+  Offset last_offset = no_offset;         // including markers
   Offset open_from = no_offset;           // the first offset of its open transaction
-  std::vector<const NaiveBatch*> recent;  // of this epoch, the last five
+  std::vector<const NaiveBatch*> recent;  // the last five batches in this epoch
 };
 
 class NaiveLog {
@@ -65,39 +65,39 @@ class NaiveLog {
 
   std::vector<NaiveBatch> batches;
   std::vector<NaiveBatch> history;
-  std::set<Offset> forgotten;                // the batches by which producers are not known any more
-  std::map<ProducerId, Offset> ended_below;  // where transactions have ended that had gone, and perhaps their markers
+  std::set<Offset> forgotten;                // batches that no longer contribute to producer state
+  std::map<ProducerId, Offset> ended_below;  // transactions below count as ended; their markers may be deleted
   Offset start{0};
   Offset end{0};
   Offset high_watermark{0};
 
   void append(NaiveBatch batch);
-  // What reaches to `offset` or beyond goes.
+  // Removes batches whose last offset is at or above `offset`.
   void truncate_to(Offset offset);
-  // Segments below `base` go.
+  // Removes the segments below `base`.
   void remove_below(Offset base);
   [[nodiscard]] std::map<ProducerId, NaiveProducer> producers() const;
-  // What is there after a start. What had gone and has come back is history again.
+  // Adopts the batches found at startup. Batches that reappeared are added back to the history.
   void take_back(std::vector<NaiveBatch> found);
-  // Of a producer only that is remembered which is still there, or what it did below `from`; or what it did from `from`
-  // on.
+  // These restrict a producer's state to its remaining batches plus those below `from`; to its remaining markers; or to
+  // its batches at or after `from`.
   void forget_gone_batches_of(ProducerId id, Offset from = Offset(0));
   void forget_gone_markers_of(ProducerId id);
   void remember_from(ProducerId id, Offset from);
   [[nodiscard]] Offset last_stable_offset() const;
   [[nodiscard]] bool is_aborted(const NaiveBatch& batch) const;
-  // The end of what a reader may see.
+  // The upper bound for reads at this isolation level.
   [[nodiscard]] Offset limit(ReadIsolation isolation) const;
-  // What a reader is given from `from` on; of committed data without markers and what was aborted.
+  // The batches that a consumer sees starting at `from`. For read_committed, excludes markers and aborted batches.
   [[nodiscard]] std::vector<NaiveBatch> readable(Offset from, ReadIsolation isolation) const;
   [[nodiscard]] std::optional<FoundOffset> first_of_time(int64_t timestamp_ms) const;
-  // The last committed value of each key; a tombstone takes it away.
+  // The last committed value of each key. A tombstone removes the key.
   [[nodiscard]] State committed_state() const;
 
  private:
   [[nodiscard]] bool is_gone(const NaiveBatch& batch) const;
   [[nodiscard]] bool opens_transaction(const NaiveBatch& batch) const;
-  // The marker that ends the transaction of a batch; null while it is open.
+  // Returns the marker that ends the batch's transaction, or null if it is still open.
   [[nodiscard]] const NaiveBatch* marker_of(const NaiveBatch& batch) const;
 };
 
@@ -105,15 +105,15 @@ class NaiveLog {
 
 struct NaiveRound {
   Offset first_dirty;
-  Offset map_end;      // behind the last record of which the round knows whether it is the newest
-  Offset written_end;  // the base of the first segment that is not written again
-  Offset upper_bound;  // the batch that ends right before it stays, if only as a header
+  Offset map_end;      // exclusive end of the offset map
+  Offset written_end;  // base offset of the first segment that is not rewritten
+  Offset upper_bound;  // the last batch before this offset is kept, even if empty
   int64_t now_ms = 0;
   int64_t delete_retention_ms = 0;
   std::set<ProducerId> known_producers;
 };
 
-// What becomes of each batch below `written_end`, by base offset; null: nothing is left of it.
+// The compaction result for each batch below `written_end`, by base offset. Null if the batch is removed.
 using CleanedBatches = std::map<Offset, std::optional<NaiveBatch>>;
 [[nodiscard]] CleanedBatches clean_naively(const NaiveLog& log, const NaiveRound& round);
 
