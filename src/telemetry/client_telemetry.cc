@@ -19,7 +19,7 @@ bool is_over(const std::optional<int64_t>& last_ms, int32_t interval_ms, int64_t
   return !last_ms || now_ms - *last_ms >= interval_ms;
 }
 
-// Prometheus refuses text that is not UTF-8.
+// Prometheus rejects invalid UTF-8.
 std::string ascii(std::string text) {
   std::ranges::replace_if(text, [](char c) { return static_cast<unsigned char>(c) >= 0x80; }, '?');
   return text;
@@ -62,7 +62,7 @@ void ClientTelemetry::forget_silent(int64_t now_ms) {
   for (auto at = instances_.end(); at != instances_.begin();) {
     --at;
     const int64_t silent_ms = now_ms - at->seen_ms;
-    if (silent_ms <= shortest_memory_ms) return;  // the others were seen later
+    if (silent_ms <= shortest_memory_ms) return;  // the rest were seen more recently
     if (silent_ms <= at->push_interval_ms * remembered_intervals) continue;
     const auto silent = at++;
     forget(silent);
@@ -112,7 +112,7 @@ protocol::GetTelemetrySubscriptionsResponse ClientTelemetry::ask(const Client& c
     response.accepted_compression_types.push_back(static_cast<int8_t>(codec));
   response.push_interval_ms = interval_ms;
   response.telemetry_max_bytes = limits_.max_push_bytes;
-  response.delta_temporality = false;  // Prometheus counts from the start of the client
+  response.delta_temporality = false;  // Prometheus expects cumulative counters
   response.requested_metrics = subscription_of(instance.client, image).metrics;
   return response;
 }
@@ -122,7 +122,7 @@ ErrorCode ClientTelemetry::admit(const Client& client, const Push& push, const m
   Instance& instance = instance_of(client, image, now_ms);
   const auto refuse = [&instance](ErrorCode error) { return instance.last_error = error; };
   if (instance.has_terminated) return refuse(ErrorCode::invalid_request);
-  // The first push after a question may come earlier: clients vary the interval.
+  // The first push after GetTelemetrySubscriptions may be early, because clients add jitter to the interval.
   const bool has_just_asked = instance.asked_ms && (!instance.pushed_ms || *instance.asked_ms > *instance.pushed_ms);
   const bool is_due = has_just_asked || is_over(instance.pushed_ms, instance.push_interval_ms, now_ms);
   if (!is_due && !push.is_terminating) return refuse(ErrorCode::throttling_quota_exceeded);
@@ -174,8 +174,9 @@ std::vector<MetricFamily> ClientTelemetry::collect(int64_t now_ms) {
     }
   }
   std::vector<MetricFamily> all;
-  all.push_back(total("moldau_client_metrics_pushes_total", "Reports that clients have pushed.", pushes_));
-  all.push_back(total("moldau_client_metrics_dropped_total", "Reported metrics that are not shown.", dropped_));
+  all.push_back(total("moldau_client_metrics_pushes_total", "PushTelemetry requests accepted.", pushes_));
+  all.push_back(total("moldau_client_metrics_dropped_total",
+                      "Client metrics dropped because of a limit or an unsupported type.", dropped_));
   for (auto& [name, family] : families) all.push_back(std::move(family));
   return all;
 }

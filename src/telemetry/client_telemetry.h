@@ -1,8 +1,8 @@
-// ClientTelemetry: what clients report of themselves (KIP-714), until they stop reporting.
+// ClientTelemetry: stores the metrics that clients push (KIP-714) until they stop reporting.
 //
-// A client asks which metrics it shall send, and how often; then it pushes them, and /metrics shows the last ones of
-// each client. Owned by the broker and used on shard 0. The limits are those of Apache Kafka, but the number of metrics
-// is limited, too, because each of them becomes a series in Prometheus.
+// A client fetches its subscription, which specifies the metrics to send and the push interval. It then pushes them,
+// and /metrics exposes each client's latest values. Owned by the broker and used on shard 0. The limits match Apache
+// Kafka's, plus a limit on the number of metrics, because each becomes a Prometheus series.
 #pragma once
 
 #include <cstdint>
@@ -20,35 +20,35 @@ namespace moldau::telemetry {
 
 struct Limits {
   int32_t max_push_bytes = 1'048'576;   // telemetry.max.bytes
-  size_t max_clients = 16'384;          // the ones that were silent for longest are forgotten
-  size_t max_metrics = 50'000;          // of all clients together
-  size_t max_metrics_bytes = 32 << 20;  // likewise, as collect() returns them
+  size_t max_clients = 16'384;          // the least recently seen are evicted
+  size_t max_metrics = 50'000;          // across all clients
+  size_t max_metrics_bytes = 32 << 20;  // across all clients, as returned by collect()
 
-  // For a node with so much memory.
+  // Returns limits scaled to the node's memory limit.
   [[nodiscard]] static Limits of(size_t memory_limit_bytes, int32_t max_push_bytes);
 };
 inline constexpr size_t max_metrics_of_client = 1'000;
 
-// The facts of a push, without its metrics.
+// The fields of a PushTelemetry request, without the metrics payload.
 struct Push {
   int32_t subscription_id = 0;
   int8_t compression_type = 0;
   size_t size_bytes = 0;
-  bool is_terminating = false;  // the client's last one
+  bool is_terminating = false;  // the client's final push
 };
 
 class ClientTelemetry {
  public:
   explicit ClientTelemetry(Limits limits) : limits_(limits) {}
 
-  // Answers GetTelemetrySubscriptions. `client` has an instance id, its own or a new one. Error:
-  // throttling_quota_exceeded if the client asks before its push interval is over, and nothing has changed.
+  // Handles GetTelemetrySubscriptions. `client` must have an instance id, its own or a newly assigned one. Returns
+  // THROTTLING_QUOTA_EXCEEDED if the push interval has not elapsed and the subscription is unchanged.
   [[nodiscard]] protocol::GetTelemetrySubscriptionsResponse ask(const Client& client,
                                                                 const metadata::MetadataImage& image, int64_t now_ms);
 
-  // Whether the client may push this now. Errors: invalid_request after its last push; throttling_quota_exceeded before
-  // the interval is over; unknown_subscription_id if it has to ask again; unsupported_compression_type;
-  // telemetry_too_large.
+  // Validates a push. Errors: INVALID_REQUEST after a terminating push; THROTTLING_QUOTA_EXCEEDED before the interval
+  // has elapsed; UNKNOWN_SUBSCRIPTION_ID if the subscription is stale; UNSUPPORTED_COMPRESSION_TYPE;
+  // TELEMETRY_TOO_LARGE.
   [[nodiscard]] protocol::ErrorCode admit(const Client& client, const Push& push, const metadata::MetadataImage& image,
                                           int64_t now_ms);
   // Replaces the client's metrics.
@@ -78,7 +78,7 @@ class ClientTelemetry {
   void forget(Instances::iterator instance);
 
   Limits limits_;
-  Instances instances_;  // the one that was seen last is first
+  Instances instances_;  // most recently seen first
   std::map<Uuid, Instances::iterator> by_id_;
   size_t metric_count_ = 0;
   size_t metrics_bytes_ = 0;

@@ -38,7 +38,7 @@ Report one_metric(double value = 1) {
   return report;
 }
 
-// A client that has asked at 0 ms and pushes what it was asked for.
+// A client that fetched its subscription at 0 ms.
 struct Asked {
   metadata::MetadataImagePtr image = subscribed();
   ClientTelemetry telemetry{Limits{.max_push_bytes = 100}};
@@ -55,7 +55,7 @@ const MetricFamily* find(const std::vector<MetricFamily>& families, std::string_
   return found == families.end() ? nullptr : &*found;
 }
 
-TEST(Subscription, consists_of_all_resources_that_the_client_matches) {
+TEST(Subscription, merges_all_matching_resources) {
   const metadata::MetadataImagePtr image = metadata::image_with({
       config_record(client_metrics, "all", "metrics", "org.apache.kafka.producer.,org.apache.kafka.consumer."),
       config_record(client_metrics, "shops", "match", "client_id=sh.p, client_source_address=10\\.0\\..*"),
@@ -69,7 +69,8 @@ TEST(Subscription, consists_of_all_resources_that_the_client_matches) {
   EXPECT_EQ(subscription.push_interval_ms, 5000);
   EXPECT_NE(subscription.id, subscription_of(client(2), *image).id);
   EXPECT_THAT(subscription_of(client(), *subscribed("a,*")).metrics, ElementsAre("*"));
-  EXPECT_THAT(subscription_of(client(), *subscribed("*", "client_id=sh")).metrics, IsEmpty()) << "the whole id";
+  EXPECT_THAT(subscription_of(client(), *subscribed("*", "client_id=sh")).metrics, IsEmpty())
+      << "the pattern must match the whole id";
   EXPECT_THAT(subscription_of(client(), metadata::MetadataImage{}).metrics, IsEmpty());
   EXPECT_TRUE(has_subscriptions(*image));
   EXPECT_FALSE(has_subscriptions(metadata::MetadataImage{}));
@@ -77,7 +78,7 @@ TEST(Subscription, consists_of_all_resources_that_the_client_matches) {
                                                         config_record(metadata::ResourceType::group, "g", "a", "b")})));
 }
 
-TEST(ClientTelemetry, a_client_is_told_what_to_push) {
+TEST(ClientTelemetry, returns_the_subscription) {
   ClientTelemetry telemetry({});
   const auto answer = telemetry.ask(client(), *subscribed(), 0);
   EXPECT_EQ(answer.error_code, ErrorCode::none);
@@ -88,37 +89,37 @@ TEST(ClientTelemetry, a_client_is_told_what_to_push) {
   EXPECT_FALSE(answer.delta_temporality);
 }
 
-TEST(ClientTelemetry, questions_and_pushes_wait_for_the_interval) {
+TEST(ClientTelemetry, throttles_requests_within_the_push_interval) {
   Asked asked;
   EXPECT_EQ(asked.telemetry.ask(client(), *asked.image, 10).error_code, ErrorCode::throttling_quota_exceeded);
   EXPECT_EQ(asked.push(20), ErrorCode::none) << "the first push may come early";
   EXPECT_EQ(asked.push(interval_ms), ErrorCode::throttling_quota_exceeded);
   EXPECT_EQ(asked.push(20 + interval_ms), ErrorCode::none);
   EXPECT_EQ(asked.telemetry.ask(client(), *subscribed("other"), 30 + interval_ms).error_code, ErrorCode::none)
-      << "another subscription needs no patience";
+      << "a changed subscription is not throttled";
 }
 
-TEST(ClientTelemetry, a_client_with_an_old_subscription_may_ask_at_once) {
+TEST(ClientTelemetry, stale_subscription_can_be_refetched_immediately) {
   Asked asked;
   EXPECT_EQ(asked.push(20, {.subscription_id = 77}), ErrorCode::unknown_subscription_id);
   EXPECT_EQ(asked.telemetry.ask(client(), *asked.image, 30).error_code, ErrorCode::none);
   EXPECT_EQ(asked.push(40), ErrorCode::none);
 }
 
-TEST(ClientTelemetry, refuses_what_it_cannot_read) {
+TEST(ClientTelemetry, rejects_unknown_compression_and_oversized_pushes) {
   Asked asked;
   EXPECT_EQ(asked.push(1, {.compression_type = 9}), ErrorCode::unsupported_compression_type);
   EXPECT_EQ(asked.push(1 + interval_ms, {.size_bytes = 101}), ErrorCode::telemetry_too_large);
 }
 
-TEST(ClientTelemetry, the_last_push_may_come_at_any_time_and_is_the_last) {
+TEST(ClientTelemetry, terminating_push_is_unthrottled_and_final) {
   Asked asked;
   EXPECT_EQ(asked.push(1), ErrorCode::none);
   EXPECT_EQ(asked.push(2, {.is_terminating = true}), ErrorCode::none);
   EXPECT_EQ(asked.push(2 + interval_ms), ErrorCode::invalid_request);
 }
 
-TEST(ClientTelemetry, shows_the_last_metrics_of_a_client_until_it_falls_silent) {
+TEST(ClientTelemetry, exposes_latest_metrics_until_the_client_expires) {
   Asked asked;
   ASSERT_EQ(asked.push(1), ErrorCode::none);
   asked.telemetry.store(id_of(1), one_metric(5));
@@ -133,7 +134,7 @@ TEST(ClientTelemetry, shows_the_last_metrics_of_a_client_until_it_falls_silent) 
   EXPECT_EQ(find(asked.telemetry.collect(60'002), "kafka_client_x"), nullptr);
 }
 
-TEST(ClientTelemetry, neither_clients_nor_metrics_grow_without_limit) {
+TEST(ClientTelemetry, client_and_metric_counts_are_bounded) {
   const metadata::MetadataImagePtr image = subscribed();
   ClientTelemetry telemetry({.max_clients = 3, .max_metrics = 2});
   for (int64_t number = 1; number <= 4; ++number) {
@@ -144,7 +145,7 @@ TEST(ClientTelemetry, neither_clients_nor_metrics_grow_without_limit) {
   EXPECT_EQ(find(families, "kafka_client_x")->samples.size(), 2U);
   EXPECT_EQ(find(families, "moldau_client_metrics_dropped_total")->samples[0].value, 1);
   telemetry.store(id_of(1), one_metric());
-  EXPECT_EQ(find(telemetry.collect(10), "kafka_client_x")->samples.size(), 2U) << "the first client was forgotten";
+  EXPECT_EQ(find(telemetry.collect(10), "kafka_client_x")->samples.size(), 2U) << "the first client was evicted";
 }
 
 }  // namespace

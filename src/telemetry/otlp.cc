@@ -14,7 +14,7 @@ using protozero::pbf_reader;
 using protozero::tag_and_type;
 using Wire = protozero::pbf_wire_type;
 
-constexpr size_t max_text_bytes = 1024;  // of one metric: name and labels
+constexpr size_t max_text_bytes = 1024;  // per metric: name and labels
 constexpr size_t max_labels = 16;
 constexpr int32_t cumulative = 2;  // AggregationTemporality
 constexpr uint32_t no_recorded_value = 1;
@@ -31,7 +31,7 @@ std::string text_of(pbf_reader message, protozero::pbf_tag_type tag) {
   return text;
 }
 
-// Letters, digits and underscores.
+// Replaces everything except letters and digits with underscores.
 std::string identifier(std::string_view text) {
   std::string name(text);
   for (char& c : name)
@@ -47,7 +47,7 @@ std::string metric_name(std::string_view name, MetricKind kind) {
   return converted;
 }
 
-// Of an AnyValue; arrays, lists and bytes are left out.
+// Formats an AnyValue. Arrays, key-value lists and bytes are skipped.
 std::string value_text(pbf_reader value) {
   std::string text;
   while (value.next()) {
@@ -93,7 +93,8 @@ class Decoder {
   explicit Decoder(size_t limit) : limit_(limit) {}
 
   void add(pbf_reader metric) {
-    const std::string name = text_of(metric, 1).substr(0, 2 * max_text_bytes);  // still too long to be kept
+    // A truncated name still exceeds the limit.
+    const std::string name = text_of(metric, 1).substr(0, 2 * max_text_bytes);
     while (metric.next()) {
       switch (metric.tag_and_type()) {
         case tag_and_type(5, Wire::length_delimited):

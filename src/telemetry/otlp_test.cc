@@ -33,7 +33,7 @@ std::string attribute(const std::string& key, const std::string& value) {
   });
 }
 
-// What a client sends: `data` has the tag of its kind.
+// Builds a MetricsData payload with one metric. `kind` is the field tag of `data`.
 std::string pushed(const std::string& name, uint32_t kind, const std::string& data) {
   const std::string metric = message([&](pbf_writer& to) {
     to.add_string(1, name);
@@ -71,16 +71,16 @@ TEST(Otlp, a_gauge_keeps_its_attributes_as_labels) {
   EXPECT_EQ(report.metrics[0].name, "kafka_client_producer_node_request_latency_avg");
   EXPECT_EQ(report.metrics[0].kind, MetricKind::gauge);
   EXPECT_EQ(report.metrics[0].value, 2.5);
-  EXPECT_THAT(report.metrics[0].labels, ElementsAre(Pair("node_id", "1"))) << "Prometheus refuses a label twice";
+  EXPECT_THAT(report.metrics[0].labels, ElementsAre(Pair("node_id", "1"))) << "Prometheus rejects duplicate labels";
 }
 
-TEST(Otlp, leaves_out_what_was_not_measured) {
+TEST(Otlp, skips_nan_values) {
   const std::string gauge = message(
       [](pbf_writer& to) { to.add_message(1, message([](pbf_writer& point) { point.add_double(4, std::nan("")); })); });
   EXPECT_THAT(decoded(pushed("a", 5, gauge)).metrics, IsEmpty());
 }
 
-TEST(Otlp, a_sum_that_only_grows_is_a_counter) {
+TEST(Otlp, monotonic_sum_is_a_counter) {
   const Report report = decoded(pushed("org.apache.kafka.producer.record.send", 7, sum_of(7, cumulative, true)));
   ASSERT_EQ(report.metrics.size(), 1U);
   EXPECT_EQ(report.metrics[0].name, "kafka_client_producer_record_send_total");
@@ -89,7 +89,7 @@ TEST(Otlp, a_sum_that_only_grows_is_a_counter) {
   EXPECT_EQ(decoded(pushed("mine", 7, sum_of(7, cumulative, false))).metrics.at(0).name, "kafka_client_mine");
 }
 
-TEST(Otlp, drops_what_it_cannot_show) {
+TEST(Otlp, drops_unsupported_and_excess_metrics) {
   const Report differences = decoded(pushed("a", 7, sum_of(7, delta, true)));
   EXPECT_THAT(differences.metrics, IsEmpty());
   EXPECT_EQ(differences.dropped, 1U);
@@ -111,7 +111,7 @@ TEST(Otlp, drops_a_metric_with_many_labels) {
   }
 }
 
-TEST(Otlp, malformed_bytes_are_an_error_or_nothing) {
+TEST(Otlp, truncated_input_is_an_error_and_empty_input_is_valid) {
   const std::string whole = pushed("a", 7, sum_of(1, cumulative, true));
   for (size_t length = 1; length < whole.size(); ++length)
     EXPECT_FALSE(decode_otlp(to_bytes(whole.substr(0, length)), 10)) << length;

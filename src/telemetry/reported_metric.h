@@ -1,4 +1,4 @@
-// A number that a client reports of itself, as /metrics shows it.
+// A client-reported metric, in the form that /metrics exposes.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 namespace moldau::telemetry {
 
 struct ReportedMetric {
-  std::string name;  // of Prometheus: kafka_client_producer_record_send_total
+  std::string name;  // Prometheus name, such as kafka_client_producer_record_send_total
   MetricKind kind = MetricKind::gauge;
   MetricLabels labels;
   double value = 0;
@@ -17,7 +17,7 @@ struct ReportedMetric {
 
 struct Report {
   std::vector<ReportedMetric> metrics;
-  size_t dropped = 0;  // more than the limit, or of a kind that clients of Kafka do not send
+  size_t dropped = 0;  // over a limit, or of a type that Kafka clients do not send
 };
 
 }  // namespace moldau::telemetry

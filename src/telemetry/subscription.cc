@@ -24,7 +24,7 @@ std::string property_of(const Client& client, std::string_view name) {
   return {};
 }
 
-// Of NAME=PATTERN, which is checked when it is set.
+// `condition` has the form NAME=PATTERN, which was validated when the config was set.
 bool meets(const Client& client, std::string_view condition) {
   const size_t equals = std::min(condition.find('='), condition.size() - 1);
   const RE2 pattern(std::string(trimmed(condition.substr(equals + 1))), RE2::Quiet);

@@ -1,4 +1,5 @@
-// Which metrics a client is asked for (KIP-714): the client-metrics resources of the metadata whose `match` it meets.
+// Computes a client's metrics subscription (KIP-714) from the client-metrics config resources whose `match` it
+// satisfies.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +11,11 @@
 
 namespace moldau::telemetry {
 
-// Of a client's id, and of the name and version of its software, so much is kept.
+// The client id, software name and software version are truncated to this length.
 inline constexpr size_t max_client_text_bytes = 255;
 
 struct Client {
-  Uuid instance_id;  // new for each start of the client
+  Uuid instance_id;  // unique per client start
   std::string client_id;
   std::string software_name;
   std::string software_version;
@@ -24,11 +25,11 @@ struct Client {
 
 struct Subscription {
   int32_t id = 0;                    // differs for each client and each set of metrics
-  std::vector<std::string> metrics;  // prefixes of names; "*" alone: all; empty: none
+  std::vector<std::string> metrics;  // name prefixes; just "*": all; empty: none
   int32_t push_interval_ms = 300'000;
 };
 
-// Whether any client could be asked for metrics.
+// Whether any client-metrics resource exists.
 [[nodiscard]] bool has_subscriptions(const metadata::MetadataImage& image);
 
 [[nodiscard]] Subscription subscription_of(const Client& client, const metadata::MetadataImage& image);
