@@ -1,4 +1,4 @@
-// Test support: certificates and keys, made in milliseconds.
+// Test support: fast generation of certificates and keys.
 #pragma once
 
 #include <openssl/pem.h>
@@ -23,11 +23,11 @@ struct TestCertificate {
 };
 
 struct CertificateRequest {
-  // {"CN", "localhost"}, from the outermost on; {"+OU", "x"} belongs to the same part as the one before.
+  // {"CN", "localhost"}, most significant RDN first; {"+OU", "x"} joins the previous RDN.
   std::vector<std::pair<std::string, std::string>> name;
   std::string alternative_names;  // "DNS:localhost,IP:127.0.0.1"
   bool is_authority = false;
-  int64_t valid_from_s = -86400;  // from now
+  int64_t valid_from_s = -86400;  // relative to now
   int64_t valid_to_s = 86400;
   std::vector<std::pair<int, std::string>> extensions = {};  // {NID_ext_key_usage, "clientAuth"}
 };
@@ -72,7 +72,7 @@ inline void add_extension(X509* certificate, X509* issuer, int kind, const std::
   X509_EXTENSION_free(extension);
 }
 
-// Without an issuer, the certificate signs itself.
+// Without an issuer, the certificate is self-signed.
 inline TestCertificate make_certificate(const CertificateRequest& request, const TestCertificate* issuer = nullptr) {
   static long last_number = 0;
   TestCertificate made{.key = {EVP_EC_gen("P-256"), EVP_PKEY_free}, .certificate = {X509_new(), X509_free}};

@@ -7,7 +7,8 @@
 
 namespace moldau::tls {
 
-// Both are safe; AES-128 costs less. A client without AES in its processor gets ChaCha20 (SSL_OP_PRIORITIZE_CHACHA).
+// Both AES key sizes are secure, and AES-128 is faster. Clients without AES hardware get ChaCha20
+// (SSL_OP_PRIORITIZE_CHACHA).
 static constexpr const char* preferred_suites =
     "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 
@@ -26,23 +27,24 @@ result<void, std::string> use_cipher_suites(SSL_CTX& context, const Settings& se
     const bool is_newer = is_of_tls_1_3(name);
     const std::string_view ours = is_newer ? name : std::string_view(OPENSSL_cipher_name(name.c_str()));
     if (ours == "(NONE)")
-      return fail(fmt::format("{}: {} is not known; the names are like TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
-                              settings.name(key), name));
+      return fail(
+          fmt::format("{}: unknown cipher suite {}; use IANA names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+                      settings.name(key), name));
     std::string& list = is_newer ? newer : older;
     if (!list.empty()) list += ':';
     list += ours;
   }
   ERR_clear_error();
   if (!newer.empty() && SSL_CTX_set_ciphersuites(&context, newer.c_str()) != 1)
-    return fail(fmt::format("{}: OpenSSL does not have all of {}", settings.name(key), newer));
+    return fail(fmt::format("{}: OpenSSL does not support all of {}", settings.name(key), newer));
   if (!older.empty() && SSL_CTX_set_cipher_list(&context, older.c_str()) != 1)
-    return fail(fmt::format("{}: OpenSSL has none of {}, or they are not safe", settings.name(key), older));
-  // A version without a suite would be agreed on, and then fail.
+    return fail(fmt::format("{}: OpenSSL supports none of {}, or they are insecure", settings.name(key), older));
+  // Disable any version without a cipher suite. Otherwise it would be negotiated and the handshake would then fail.
   if (newer.empty()) SSL_CTX_set_max_proto_version(&context, TLS1_2_VERSION);
   if (older.empty()) SSL_CTX_set_min_proto_version(&context, TLS1_3_VERSION);
   if (SSL_CTX_get_min_proto_version(&context) > SSL_CTX_get_max_proto_version(&context))
     return fail(
-        fmt::format("{}: none of the suites belongs to a version in ssl.enabled.protocols", settings.name(key)));
+        fmt::format("{}: none of the cipher suites can be used with ssl.enabled.protocols", settings.name(key)));
   return {};
 }
 

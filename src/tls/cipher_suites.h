@@ -1,4 +1,4 @@
-// ssl.cipher.suites: Java's names, which are those of the standards, for OpenSSL.
+// Translates ssl.cipher.suites from the IANA names that Java uses to OpenSSL's configuration.
 #pragma once
 
 #include "base/result.h"
@@ -7,7 +7,7 @@
 
 namespace moldau::tls {
 
-// To be called after the versions of the protocol are set. The error names the key.
+// Call after setting the protocol versions. Errors include the config key.
 [[nodiscard]] result<void, std::string> use_cipher_suites(SSL_CTX& context, const Settings& settings);
 
 }  // namespace moldau::tls

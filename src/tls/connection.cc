@@ -15,12 +15,12 @@ using runtime::io_result;
 using runtime::OutputPart;
 using runtime::task;
 
-// Of a long write, this much is encrypted and sent at a time.
+// Large writes are encrypted and sent in chunks of this size.
 static constexpr uint64_t piece_bytes = 64 << 10;
 static constexpr size_t max_unsent_bytes = 16 << 10;
 static constexpr int64_t turn_us = 500;
 
-// Encryption costs time, so that a fast peer could keep the shard for itself.
+// Encryption is CPU-bound, so without yielding a fast peer could monopolize the shard.
 static task<void> let_others_run() {
   const runtime::Shard& shard = runtime::Shard::current();
   if (shard.read_clock_us() - shard.now_us() >= turn_us) co_await runtime::yield();
@@ -41,7 +41,8 @@ CertificatePtr Connection::peer_certificate() const { return CertificatePtr(SSL_
 
 void Connection::close() {
   if (std::exchange(is_closed_, true)) return;
-  // Says that no more will come, if that is possible at once. A dropped task has sent what the socket had room for.
+  // Sends close_notify if that is possible without blocking. The write task is dropped after sending whatever fits in
+  // the socket buffer.
   if (is_established_ && !writing_.is_locked() && problem_.empty()) {
     ERR_clear_error();
     SSL_shutdown(ssl_.get());
@@ -58,7 +59,7 @@ task<io_result<>> Connection::handshake() {
   if (is_established_) co_return io_result<>{};
   const auto held = co_await handshaking_.lock();
   if (is_established_) co_return io_result<>{};
-  if (!problem_.empty()) co_return failed("do the TLS handshake with");
+  if (!problem_.empty()) co_return failed("complete the TLS handshake with");
   co_return co_await handshake_once();
 }
 
@@ -76,23 +77,23 @@ task<io_result<>> Connection::handshake_once() {
       const auto sent = co_await send_output();
       if (!sent && problem_.empty()) co_return std::unexpected(sent.error());
     }
-    if (!problem_.empty()) co_return failed("do the TLS handshake with");
+    if (!problem_.empty()) co_return failed("complete the TLS handshake with");
     if (error == SSL_ERROR_NONE) break;
-    // Less than all of the space, so that it does not grow for a stranger.
+    // Never fill the buffer completely, so that an unauthenticated peer cannot make it grow.
     const MutableByteView space = transport_.space();
     const auto received = co_await inner_->read(space.first(space.size() - 1));
     if (!received) co_return std::unexpected(received.error());
     if (*received == 0) {
-      // Probes of the port say nothing at all.
+      // Port probes disconnect without sending anything.
       if (is_server && is_first) co_return fail(runtime::IoError{ECONNRESET, "read from", peer().to_string()});
-      problem_ = is_server ? "the client ended the connection during the TLS handshake"
-                           : "the server ended the connection during the TLS handshake; is its port one in plain text?";
-      co_return failed("do the TLS handshake with");
+      problem_ = is_server ? "the client closed the connection during the TLS handshake"
+                           : "the server closed the connection during the TLS handshake; is this a plaintext listener?";
+      co_return failed("complete the TLS handshake with");
     }
     transport_.filled(*received);
     if (is_first && !is_tls(transport_.arrived())) {
       problem_ = describe_plaintext(transport_.arrived(), is_server);
-      co_return failed("do the TLS handshake with");
+      co_return failed("complete the TLS handshake with");
     }
     is_first = false;
   }
@@ -113,7 +114,7 @@ io_result<size_t> Connection::decrypt(MutableByteView into) {
     const int error = SSL_get_error(ssl_.get(), outcome);
     if (filled > 0 || error == SSL_ERROR_WANT_READ || error == SSL_ERROR_ZERO_RETURN) break;
     if (problem_.empty()) problem_ = explain_failure(*ssl_);
-    return failed("decrypt what came from");
+    return failed("decrypt data from");
   }
   return filled;
 }
@@ -123,10 +124,10 @@ task<io_result<size_t>> Connection::read(MutableByteView into) {
   while (true) {
     co_await let_others_run();
     const auto decrypted = decrypt(into);
-    // What OpenSSL answers to messages between the data, such as new keys, leaves with the next write.
+    // OpenSSL's responses to post-handshake messages, such as KeyUpdate, are buffered until the next write.
     if (transport_.unsent_bytes() > max_unsent_bytes) {
-      problem_ = "the other side asks for new keys again and again";
-      co_return failed("decrypt what came from");
+      problem_ = "the peer sent too many key update requests";
+      co_return failed("decrypt data from");
     }
     if (!decrypted || *decrypted > 0) co_return decrypted;
     if ((SSL_get_shutdown(ssl_.get()) & SSL_RECEIVED_SHUTDOWN) != 0) co_return size_t{0};
@@ -150,15 +151,15 @@ task<io_result<>> Connection::send_encrypted(ByteView bytes) {
     ERR_clear_error();
     size_t done = 0;
     if (SSL_write_ex(ssl_.get(), bytes.data(), bytes.size(), &done) != 1) {
-      if (problem_.empty()) problem_ = explain_failure(*ssl_);  // what follows a failure has no reason of its own
-      co_return failed("encrypt for");
+      if (problem_.empty()) problem_ = explain_failure(*ssl_);  // keep the first error
+      co_return failed("encrypt data for");
     }
     bytes = bytes.subspan(done);
   }
   co_return co_await send_output();
 }
 
-// Small parts and ranges of files are gathered, so that each record of TLS is as long as possible.
+// Coalesces small parts and file ranges, so that TLS records are as large as possible.
 task<io_result<>> Connection::write(std::span<const OutputPart> parts) {
   if (!is_established_) MOLDAU_CO_CHECK(co_await handshake());
   const auto held = co_await writing_.lock();
@@ -181,7 +182,7 @@ task<io_result<>> Connection::write(std::span<const OutputPart> parts) {
         std::ranges::copy(part.bytes.subspan(done, step), into.begin());
       } else {
         MOLDAU_CO_TRY(const size_t read_bytes, co_await part.file->read_at(part.file_position + done, into));
-        if (read_bytes < step) co_return failed("read to its end a range of a file for");
+        if (read_bytes < step) co_return failed("read the full file range to send to");
       }
       gathered_bytes += step;
       done += step;

@@ -1,8 +1,7 @@
-// Connection: TLS over any connection of the runtime, as a server or a client.
+// Connection: server-side or client-side TLS over any runtime::Connection.
 //
-// The first read or write does the handshake, unless somebody called handshake() before; the other side of the
-// connection waits for it. Lives on the shard of the connection that it wraps. Ranges of files are read and encrypted
-// a piece at a time.
+// The first read or write performs the handshake, unless handshake() was called earlier; a concurrent read or write
+// waits for it. Owned by the wrapped connection's shard. File ranges are read and encrypted in chunks.
 #pragma once
 
 #include <memory>
@@ -21,11 +20,11 @@ class Connection final : public runtime::Connection {
   ~Connection() override;
 
   runtime::task<runtime::io_result<>> handshake();
-  // Why TLS failed, a sentence without its end; empty if it did not.
+  // Why TLS failed, without a trailing period; empty if it has not failed.
   [[nodiscard]] const std::string& problem() const { return problem_; }
-  // "TLSv1.3"; after the handshake.
+  // The negotiated version, such as "TLSv1.3". Valid after the handshake.
   [[nodiscard]] std::string version() const { return SSL_get_version(ssl_.get()); }
-  // The certificate of the other side; null if it gave none. After the handshake.
+  // The peer's certificate; null if it presented none. Valid after the handshake.
   [[nodiscard]] CertificatePtr peer_certificate() const;
 
   runtime::task<runtime::io_result<size_t>> read(MutableByteView into) override;
@@ -35,10 +34,10 @@ class Connection final : public runtime::Connection {
   [[nodiscard]] const runtime::Address& local() const override { return inner_->local(); }
 
  private:
-  // Decrypts what has arrived. Returns 0 if that is not enough for a byte.
+  // Decrypts buffered input. Returns 0 if more input is needed.
   [[nodiscard]] runtime::io_result<size_t> decrypt(MutableByteView into);
   [[nodiscard]] runtime::task<runtime::io_result<>> handshake_once();
-  // Whoever calls these holds writing_.
+  // The caller must hold writing_.
   [[nodiscard]] runtime::task<runtime::io_result<>> send_encrypted(ByteView bytes);
   [[nodiscard]] runtime::task<runtime::io_result<>> send_output();
   [[nodiscard]] std::unexpected<runtime::IoError> failed(const char* operation) const;

@@ -38,7 +38,7 @@ const Given trusting{{"ssl.truststore.certificates", authority.certificate_pem()
 
 struct Outcome {
   std::string echoed;          // what the client got back
-  std::string server_problem;  // of TLS
+  std::string server_problem;  // TLS error
   std::string client_problem;
   std::string version;
   bool has_client_certificate = false;
@@ -56,13 +56,13 @@ task<std::string> read_all(runtime::Connection& connection, size_t size) {
   co_return text;
 }
 
-// The client sends `text`, and the server sends it back: bytes and ranges of a file in turn.
+// The client sends `text`, and the server echoes it, alternating between byte buffers and file ranges.
 struct Talk {
   Given server;
   Given client;
   std::string text = "hello";
   bool client_is_plain = false;
-  bool client_is_listener = false;  // whose settings `client` has
+  bool client_is_listener = false;  // `client` holds a listener's settings
   bool server_is_plain = false;
   uint64_t seed = 1;
 };
@@ -155,7 +155,7 @@ TEST(TlsConnection, carries_bytes_and_file_ranges_both_ways) {
   }
 }
 
-TEST(TlsConnection, agrees_on_the_version_and_the_cipher_suite_that_both_allow) {
+TEST(TlsConnection, negotiates_a_common_version_and_cipher_suite) {
   const auto version = [](const std::string& key, const std::string& value) {
     return run({.server = with(settings_of(of_server), key, value), .client = trusting}).version;
   };
@@ -167,24 +167,24 @@ TEST(TlsConnection, agrees_on_the_version_and_the_cipher_suite_that_both_allow) 
   EXPECT_TRUE(none.client_problem.contains("version")) << none.client_problem;
 }
 
-TEST(TlsConnection, a_server_may_ask_for_a_certificate) {
+TEST(TlsConnection, server_can_require_a_client_certificate) {
   const Given server = with(settings_of(of_server), "ssl.client.auth", "required");
   const Outcome known = run({.server = server, .client = settings_of(of_client)});
   EXPECT_EQ(known.echoed, "hello") << known.server_problem;
   EXPECT_TRUE(known.has_client_certificate);
   const Outcome nameless = run({.server = server, .client = trusting});
   EXPECT_EQ(nameless.echoed, "");
-  EXPECT_TRUE(nameless.server_problem.contains("gave no certificate")) << nameless.server_problem;
+  EXPECT_TRUE(nameless.server_problem.contains("presented no certificate")) << nameless.server_problem;
   EXPECT_TRUE(nameless.client_problem.contains("set ssl.keystore.location")) << nameless.client_problem;
   const Outcome unknown = run({.server = server, .client = settings_of(stranger)});
   EXPECT_EQ(unknown.echoed, "");
-  EXPECT_TRUE(unknown.server_problem.contains("is refused")) << unknown.server_problem;
+  EXPECT_TRUE(unknown.server_problem.contains("verification failed")) << unknown.server_problem;
 }
 
-TEST(TlsConnection, a_client_refuses_a_server_that_it_does_not_trust_or_did_not_ask_for) {
+TEST(TlsConnection, client_rejects_untrusted_server_and_hostname_mismatch) {
   const Outcome unknown = run({.server = settings_of(stranger), .client = trusting});
   EXPECT_EQ(unknown.echoed, "");
-  EXPECT_TRUE(unknown.client_problem.contains("is refused")) << unknown.client_problem;
+  EXPECT_TRUE(unknown.client_problem.contains("verification failed")) << unknown.client_problem;
   EXPECT_TRUE(unknown.client_problem.contains("set ssl.truststore.location")) << unknown.client_problem;
   const Outcome other = run({.server = settings_of(of_client), .client = trusting});
   EXPECT_EQ(other.echoed, "");
@@ -201,10 +201,10 @@ TEST(TlsConnection, a_client_made_from_a_listener_trusts_its_truststore_and_its_
   EXPECT_TRUE(is_trusted(stranger, stranger));
   EXPECT_TRUE(is_trusted(of_client, of_client));
   EXPECT_FALSE(is_trusted(stranger, of_server));
-  EXPECT_FALSE(is_trusted(of_client, of_server)) << "it names another host";
+  EXPECT_FALSE(is_trusted(of_client, of_server)) << "hostname mismatch";
 }
 
-// No certificate of these tests has key identifiers.
+// None of the certificates in these tests has key identifiers.
 using Chain = std::vector<TestCertificate>;
 
 std::string pem_of(const Chain& certificates) {
@@ -213,7 +213,7 @@ std::string pem_of(const Chain& certificates) {
   return pem;
 }
 
-// Both sides show `chain`, and trust `trusted`.
+// Both sides present `chain` and trust `trusted`.
 Outcome run_mutual(const Chain& chain, const Chain& trusted) {
   const Given given{{"ssl.keystore.key", chain.front().key_pem()},
                     {"ssl.keystore.certificate.chain", pem_of(chain)},
@@ -237,7 +237,7 @@ TEST(TlsChain, a_certificate_may_have_the_subject_of_its_issuer) {
   }
 }
 
-TEST(TlsChain, two_trusted_authorities_may_have_one_name) {
+TEST(TlsChain, two_trusted_cas_may_have_the_same_subject) {
   const Chain trusted{make_certificate(same_authority), make_certificate(same_authority)};
   for (const TestCertificate& issuer : trusted) {
     const TestCertificate node =
@@ -247,7 +247,7 @@ TEST(TlsChain, two_trusted_authorities_may_have_one_name) {
   }
 }
 
-TEST(TlsChain, an_intermediate_authority_may_come_from_the_truststore) {
+TEST(TlsChain, an_intermediate_ca_may_come_from_the_truststore) {
   const Chain middles{make_certificate(same_authority, &authority), make_certificate(same_authority, &authority)};
   for (const TestCertificate& issuer : middles) {
     const Given server =
@@ -257,7 +257,7 @@ TEST(TlsChain, an_intermediate_authority_may_come_from_the_truststore) {
   }
 }
 
-TEST(TlsChain, a_path_that_is_found_by_signatures_is_validated_in_full) {
+TEST(TlsChain, a_path_built_from_signatures_is_fully_validated) {
   const auto changed = [](CertificateRequest request, const auto& change) {
     change(request);
     return request;
@@ -279,16 +279,19 @@ TEST(TlsChain, a_path_that_is_found_by_signatures_is_validated_in_full) {
   expect_problem(problem(same_authority, extended(same_node, NID_ext_key_usage, "clientAuth")), "purpose");
   expect_problem(problem(same_authority, extended(same_node, NID_ext_key_usage, "serverAuth")), "purpose");
   expect_problem(problem(extended(same_authority, NID_name_constraints, "permitted;DNS:other"), same_node), "subtree");
-  expect_problem(problem(extended(same_authority, NID_key_usage, "digitalSignature"), same_node), "is refused");
+  expect_problem(problem(extended(same_authority, NID_key_usage, "digitalSignature"), same_node),
+                 "verification failed");
   expect_problem(problem(changed(same_authority, [](auto& root) { root.is_authority = false; }), same_node), "CA");
-  expect_problem(problem(changed(same_authority, [](auto& root) { root.valid_to_s = -1; }), same_node), "is refused");
+  expect_problem(problem(changed(same_authority, [](auto& root) { root.valid_to_s = -1; }), same_node),
+                 "verification failed");
 
   const TestCertificate root = make_certificate(same_authority);
   const TestCertificate forger = make_certificate(same_authority);
-  expect_problem(run_mutual({make_certificate(same_node, &forger), forger}, {root}).client_problem, "is refused");
-  expect_problem(run_mutual({make_certificate(same_node)}, {root}).client_problem, "is refused");
+  expect_problem(run_mutual({make_certificate(same_node, &forger), forger}, {root}).client_problem,
+                 "verification failed");
+  expect_problem(run_mutual({make_certificate(same_node)}, {root}).client_problem, "verification failed");
   const TestCertificate user = make_certificate(same_node, &root);
-  expect_problem(run_mutual({make_certificate(same_node, &user), user}, {root}).client_problem, "is refused");
+  expect_problem(run_mutual({make_certificate(same_node, &user), user}, {root}).client_problem, "verification failed");
   const TestCertificate last = make_certificate(
       {.name = {{"CN", "same"}}, .extensions = {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"}}});
   const TestCertificate middle = make_certificate({.name = {{"CN", "middle"}}, .is_authority = true}, &last);
@@ -297,7 +300,7 @@ TEST(TlsChain, a_path_that_is_found_by_signatures_is_validated_in_full) {
   expect_problem(run_mutual({deep, middle}, {last}).client_problem, "path length");
 }
 
-// The names that a listener with these trusted certificates puts into its certificate requests.
+// Counts the CA names in the CertificateRequest of a listener that trusts these certificates.
 int count_named_authorities(const Chain& trusted) {
   int count = -1;
   runtime::simulated::World world(1);
@@ -312,7 +315,7 @@ int count_named_authorities(const Chain& trusted) {
   return count;
 }
 
-TEST(TlsContext, a_certificate_request_names_all_trusted_authorities_or_none) {
+TEST(TlsContext, certificate_request_lists_all_trusted_cas_or_none) {
   EXPECT_EQ(count_named_authorities({authority, make_certificate(same_authority), make_certificate(same_authority)}),
             2);
   // Each name takes 516 bytes.
@@ -328,11 +331,11 @@ TEST(TlsContext, a_certificate_request_names_all_trusted_authorities_or_none) {
   EXPECT_EQ(count_named_authorities(many), 0);
 }
 
-TEST(TlsConnection, says_that_the_other_side_speaks_plain_text) {
+TEST(TlsConnection, reports_a_plaintext_peer) {
   const Outcome plain_client = run({.server = settings_of(of_server), .client = trusting, .client_is_plain = true});
-  EXPECT_TRUE(plain_client.server_problem.contains("plain text")) << plain_client.server_problem;
+  EXPECT_TRUE(plain_client.server_problem.contains("plaintext")) << plain_client.server_problem;
   const Outcome plain_server = run({.server = {}, .client = trusting, .server_is_plain = true});
-  EXPECT_TRUE(plain_server.client_problem.contains("plain text")) << plain_server.client_problem;
+  EXPECT_TRUE(plain_server.client_problem.contains("plaintext")) << plain_server.client_problem;
 }
 
 std::string load_problem(Side side, const Given& given) {
@@ -363,17 +366,17 @@ TEST(TlsContext, a_failed_load_is_not_current) {
   EXPECT_TRUE(world.run_until([&] { return !node.is_running(); }, 60 * second_us));
 }
 
-TEST(TlsContext, names_the_key_that_is_wrong) {
+TEST(TlsContext, errors_start_with_the_config_key) {
   const Given good = settings_of(of_server);
   EXPECT_EQ(load_problem(Side::server, good), "");
-  EXPECT_TRUE(load_problem(Side::server, trusting).starts_with("ssl.keystore.location: a listener with TLS needs"));
+  EXPECT_TRUE(load_problem(Side::server, trusting).starts_with("ssl.keystore.location: a TLS listener needs"));
   EXPECT_TRUE(load_problem(Side::server, {{"listener.name.outer.ssl.keystore.location", "/missing.p12"}})
                   .starts_with("listener.name.outer.ssl.keystore.location: cannot open /missing.p12"));
   EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.keystore.type", "PKCS11")).starts_with("ssl.keystore.type"));
   EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.enabled.protocols", "TLSv1")).starts_with("ssl.enabled.prot"));
   EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.cipher.suites", "TLS_FOO")).starts_with("ssl.cipher.suites"));
   EXPECT_TRUE(load_problem(Side::server, with(good, "ssl.cipher.suites", "TLS_RSA_WITH_FOO"))
-                  .starts_with("ssl.cipher.suites: TLS_RSA_WITH_FOO is not known"));
+                  .starts_with("ssl.cipher.suites: unknown cipher suite TLS_RSA_WITH_FOO"));
 }
 
 }  // namespace

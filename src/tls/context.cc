@@ -77,7 +77,7 @@ task<bool> Context::is_current(runtime::FileSystem& files, const Settings& setti
 }
 
 task<result<void, std::string>> Context::load(runtime::Environment& environment, Settings settings) {
-  // First: a file that changes while it is read is read again.
+  // Compute the checksums first, so that a file that changes during the load is reloaded later.
   const Checksums checksums = co_await look_at(environment.files(), settings);
   const std::string_view identification = "ssl.endpoint.identification.algorithm";
   Loaded loaded;
@@ -107,10 +107,10 @@ std::unique_ptr<Connection> Context::wrap(std::unique_ptr<runtime::Connection> c
       SSL_set_tlsext_host_name(ssl.get(), server_name.c_str());
       if (loaded->checks_server_name) SSL_set1_host(ssl.get(), server_name.c_str());
     } else if (loaded->checks_server_name) {
-      // Certificates know nothing of the zone in fe80::1%eth0.
+      // Certificates do not include the zone id, as in fe80::1%eth0.
       const std::string address = server_name.substr(0, server_name.find('%'));
       if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl.get()), address.c_str()) != 1)
-        SSL_set1_host(ssl.get(), address.c_str());  // no certificate will do
+        SSL_set1_host(ssl.get(), address.c_str());  // fail closed: no certificate will match
     }
   }
   return std::make_unique<Connection>(std::move(connection), std::move(ssl));

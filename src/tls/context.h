@@ -1,7 +1,8 @@
-// Context: what the TLS connections of one listener, or those to one kind of server, have in common: certificates,
-// trust, versions, cipher suites.
+// Context: the TLS configuration shared by a listener's connections, or by connections to one kind of server:
+// certificates, trusted CAs, protocol versions and cipher suites.
 //
-// Any shard may wrap connections while shard 0 loads new certificates; open connections keep the ones that they have.
+// Any shard may wrap connections while shard 0 reloads the certificates. Open connections keep the certificates they
+// started with.
 #pragma once
 
 #include <array>
@@ -18,21 +19,22 @@ class Context {
  public:
   explicit Context(Side side) : side_(side) {}
 
-  // Of a listener: a context for clients of the same listener at any node. They trust its truststore, and its own
-  // certificate whatever that names. They present none.
+  // For a listener's context: returns a client context for connecting to the same listener on any node. It trusts the
+  // listener's truststore, and the listener's own certificate regardless of host name. It presents no client
+  // certificate.
   [[nodiscard]] std::shared_ptr<Context> make_client_context() const;
 
-  // After an error, the former certificates stay. Before the first success, no connection may be wrapped.
+  // On error, the previous certificates remain in use. Must succeed once before wrap() is called.
   [[nodiscard]] runtime::task<result<void, std::string>> load(runtime::Environment& environment, Settings settings);
-  // Whether the last successful load() had these settings and the files that are there now.
+  // Whether the settings and the store files are unchanged since the last successful load().
   [[nodiscard]] runtime::task<bool> is_current(runtime::FileSystem& files, const Settings& settings) const;
-  // Whether clients that look for `host` accept the certificate that is shown. True if there is none.
+  // Whether this context's certificate passes hostname verification for `host`. True if there is no certificate.
   [[nodiscard]] bool names(const std::string& host) const;
-  // When the first certificate of the chain that is shown to peers expires, in seconds since 1970; null: none is shown.
-  // From any thread.
+  // The earliest expiry in the presented certificate chain, in seconds since the epoch; null if there is no
+  // certificate. Thread-safe.
   [[nodiscard]] std::optional<int64_t> expires_s() const;
 
-  // `server_name`, for clients: the host that was asked for, which the server's certificate must name.
+  // For clients, `server_name` is the host to use for SNI and hostname verification.
   [[nodiscard]] std::unique_ptr<Connection> wrap(std::unique_ptr<runtime::Connection> connection,
                                                  const std::string& server_name = {}) const;
 
@@ -44,7 +46,7 @@ class Context {
     SslContextPtr listener;  // owns the certificate that make_client_context() trusts
   };
 
-  // Of the files of the stores; 0: there is none.
+  // Checksums of the keystore and truststore files; 0: no file.
   using Checksums = std::array<uint32_t, 2>;
   static runtime::task<Checksums> look_at(runtime::FileSystem& files, const Settings& settings);
 

@@ -11,7 +11,7 @@
 namespace moldau::tls {
 namespace {
 
-// The attributes that Java names; others have numbers, and values in hexadecimal.
+// The attribute types that Java has keywords for. Others are printed as an OID with a hex value.
 constexpr std::array<std::pair<int, std::string_view>, 9> keywords{{{NID_commonName, "CN"},
                                                                     {NID_countryName, "C"},
                                                                     {NID_localityName, "L"},
@@ -84,7 +84,7 @@ std::string attribute(const X509_NAME_ENTRY* entry) {
 
 }  // namespace
 
-// The last part of the name comes first, but the attributes within one part keep their order.
+// RDNs are printed in reverse order, but the attributes within an RDN keep their order.
 std::string subject_of(const X509& certificate) {
   const X509_NAME* name = X509_get_subject_name(&certificate);
   std::string text;

@@ -1,5 +1,5 @@
-// The subject of a certificate as text (RFC 2253), letter for letter as Java prints it: Kafka's principals and the
-// rules that map them are written that way.
+// Formats a certificate's subject (RFC 2253) exactly as Java does, because Kafka principals and their mapping rules
+// depend on that format.
 #pragma once
 
 #include <string>

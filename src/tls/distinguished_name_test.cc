@@ -9,12 +9,12 @@ namespace moldau::tls {
 namespace {
 
 std::string subject(const CertificateRequest& request) {
-  const auto store = read_pem_trust(make_certificate(request).certificate_pem());  // as it comes over the network
+  const auto store = read_pem_trust(make_certificate(request).certificate_pem());  // as if received from a peer
   return store ? subject_of(*store->front()) : "";
 }
 
-// What X500Principal.getName() of Java 17 gives for the same names.
-TEST(DistinguishedName, is_what_java_prints) {
+// The expected values come from Java 17's X500Principal.getName().
+TEST(DistinguishedName, matches_java) {
   EXPECT_EQ(subject({.name = {{"C", "DE"},
                               {"ST", "Berlin"},
                               {"L", "Berlin"},

@@ -10,7 +10,7 @@
 
 namespace moldau::tls {
 
-// The issuer that neither the node nor those who trust the same authorities could know. Null if there is none.
+// Returns the chain's last certificate if its issuer is in neither the keystore nor the truststore; otherwise null.
 static const X509* last_without_issuer(const Identity& identity, const Certificates& trusted) {
   if (identity.has_root || trusted.empty()) return nullptr;
   X509* last = identity.issuers.empty() ? identity.certificate.get() : identity.issuers.back().get();
@@ -26,14 +26,14 @@ std::vector<std::string> doubts_about(const Settings& settings, const Identity& 
   const std::string trust_key = settings.name("ssl.truststore.location");
   if (client_auth != nullptr && *client_auth != "none" && trusted.empty())
     doubts.push_back(
-        fmt::format("{}={}, but {} is not set: clients get in with a certificate of any authority that this machine "
-                    "trusts, such as those of web sites. Set it to a file with your own authority",
+        fmt::format("{}={}, but {} is not set: clients can authenticate with a certificate from any CA that this "
+                    "machine trusts, including public CAs. Set it to a truststore that contains your own CA",
                     settings.name("ssl.client.auth"), *client_auth, trust_key));
   if (const X509* last = last_without_issuer(identity, trusted))
-    doubts.push_back(fmt::format(
-        "{}: the issuer of {} is neither there nor in {}. If it is an intermediate authority, append its certificate, "
-        "or clients that trust only the root cannot connect",
-        settings.name("ssl.keystore.location"), subject_of(*last), trust_key));
+    doubts.push_back(
+        fmt::format("{}: the issuer of {} is neither in the keystore nor in {}. If it is an intermediate CA, append "
+                    "its certificate; otherwise clients that trust only the root CA cannot connect",
+                    settings.name("ssl.keystore.location"), subject_of(*last), trust_key));
   return doubts;
 }
 

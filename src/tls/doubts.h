@@ -1,4 +1,4 @@
-// What is allowed in the settings of a listener with TLS, but hardly meant so.
+// Warnings about TLS listener settings that are valid but probably unintended.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace moldau::tls {
 
-// A sentence for each doubt, which names the key and says what to do. `trusted` is empty if no trust store is set.
+// Each warning includes the config key and how to fix it. `trusted` is empty if no truststore is configured.
 [[nodiscard]] std::vector<std::string> doubts_about(const Settings& settings, const Identity& identity,
                                                     const Certificates& trusted);
 

@@ -27,7 +27,7 @@ std::vector<std::string> doubts(const Settings::Given& given, const std::string&
   return doubts_about(Settings(given), *identity, trusted);
 }
 
-TEST(Doubts, clients_need_certificates_but_any_authority_will_do) {
+TEST(TlsConfigWarnings, client_auth_without_a_truststore) {
   const std::string keystore = node.key_pem() + node.certificate_pem() + between.certificate_pem();
   EXPECT_THAT(doubts({{"ssl.client.auth", "required"}}, keystore, ""),
               ElementsAre(AllOf(HasSubstr("ssl.client.auth=required"), HasSubstr("ssl.truststore.location"))));
@@ -35,13 +35,13 @@ TEST(Doubts, clients_need_certificates_but_any_authority_will_do) {
   EXPECT_THAT(doubts({{"ssl.client.auth", "required"}}, keystore, top.certificate_pem()), IsEmpty());
 }
 
-TEST(Doubts, an_intermediate_certificate_is_missing) {
+TEST(TlsConfigWarnings, an_intermediate_certificate_is_missing) {
   const std::string own = node.key_pem() + node.certificate_pem();
   EXPECT_THAT(doubts({}, own, top.certificate_pem()), ElementsAre(HasSubstr("the issuer of CN=node is neither")));
   EXPECT_THAT(doubts({}, own, top.certificate_pem() + between.certificate_pem()), IsEmpty());
   EXPECT_THAT(doubts({}, own + between.certificate_pem(), top.certificate_pem()), IsEmpty());
   EXPECT_THAT(doubts({}, own + between.certificate_pem() + top.certificate_pem(), node.certificate_pem()), IsEmpty());
-  EXPECT_THAT(doubts({}, own, ""), IsEmpty()) << "nothing is known of the authorities";
+  EXPECT_THAT(doubts({}, own, ""), IsEmpty()) << "the trusted CAs are unknown";
 }
 
 }  // namespace

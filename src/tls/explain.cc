@@ -5,33 +5,33 @@
 
 namespace moldau::tls {
 
-// What the other side's alert means. OpenSSL's text says which one it was.
+// Explains an alert from the peer, identified by OpenSSL's reason string.
 static std::string explain_alert(const SSL& ssl, std::string_view reason) {
-  // Java calls a certificate that it did not get a bad one.
+  // Java reports a missing certificate as bad_certificate.
   const bool lacks_certificate = SSL_get_certificate(&ssl) == nullptr && reason.contains("certificate");
   if (lacks_certificate || reason.contains("certificate required"))
-    return "the other side wants a certificate, and got none: set ssl.keystore.location";
+    return "the peer requires a certificate, but none was presented: set ssl.keystore.location";
   if (reason.contains("unknown ca") || reason.contains("bad certificate") || reason.contains("certificate unknown"))
-    return "the other side does not trust this certificate";
-  if (reason.contains("certificate expired")) return "the other side says that this certificate has expired";
+    return "the peer does not trust this certificate";
+  if (reason.contains("certificate expired")) return "the peer reports that this certificate has expired";
   if (reason.contains("handshake failure"))
-    return "the other side found no common cipher suite, or wants a certificate (ssl.keystore.location)";
-  if (reason.contains("protocol version")) return "the other side has no common version of TLS";
-  return fmt::format("the other side ended TLS ({})", reason);
+    return "the peer has no cipher suite in common, or requires a certificate (ssl.keystore.location)";
+  if (reason.contains("protocol version")) return "the peer has no TLS version in common";
+  return fmt::format("the peer aborted the TLS connection ({})", reason);
 }
 
-// Which setting may help.
+// Returns advice for a certificate verification error.
 static std::string_view cure_for(long refusal) {
   switch (refusal) {
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return "; connect to a name that it has";
+      return "; connect using a host name listed in the certificate";
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-      return "; set ssl.truststore.location to a file that holds its authority";
+      return "; set ssl.truststore.location to a truststore that contains its CA";
     default:
       return "";
   }
@@ -42,11 +42,11 @@ std::string explain_failure(const SSL& ssl) {
   const int reason_code = ERR_GET_REASON(code);
   const std::string reason = take_openssl_error();
   if (const long verified = SSL_get_verify_result(&ssl); verified != X509_V_OK)
-    return fmt::format("the certificate of the other side is refused: {}{}", X509_verify_cert_error_string(verified),
+    return fmt::format("peer certificate verification failed: {}{}", X509_verify_cert_error_string(verified),
                        cure_for(verified));
   if (reason.contains("alert")) return explain_alert(ssl, reason);
   if (reason_code == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
-    return "the client gave no certificate, which ssl.client.auth=required asks for";
+    return "the client presented no certificate, but ssl.client.auth=required";
   return reason;
 }
 
@@ -58,10 +58,9 @@ bool is_tls(ByteView first_bytes) {
 
 std::string describe_plaintext(ByteView first_bytes, bool is_server) {
   const std::string_view text = as_text(first_bytes);
-  if (!is_server) return "it does not speak TLS; is this port one in plain text?";
-  if (text.starts_with("GET ") || text.starts_with("POST") || text.starts_with("HEAD"))
-    return "HTTP on a listener with TLS";
-  return "plain text on a listener with TLS: set security.protocol=SSL or SASL_SSL in the client";
+  if (!is_server) return "the server does not speak TLS; is this a plaintext listener?";
+  if (text.starts_with("GET ") || text.starts_with("POST") || text.starts_with("HEAD")) return "HTTP on a TLS listener";
+  return "plaintext on a TLS listener: set security.protocol=SSL or SASL_SSL on the client";
 }
 
 }  // namespace moldau::tls

@@ -1,4 +1,4 @@
-// Failures of TLS as sentences that say what to do.
+// Turns TLS failures into actionable error messages.
 #pragma once
 
 #include <string>
@@ -8,12 +8,12 @@
 
 namespace moldau::tls {
 
-// Of the last call, whose error OpenSSL still has.
+// Explains the last failed call, whose error must still be in OpenSSL's error queue.
 [[nodiscard]] std::string explain_failure(const SSL& ssl);
 
 // Whether the first bytes of a connection are TLS.
 [[nodiscard]] bool is_tls(ByteView first_bytes);
-// What they are otherwise.
+// Describes first bytes that are not TLS.
 [[nodiscard]] std::string describe_plaintext(ByteView first_bytes, bool is_server);
 
 }  // namespace moldau::tls

@@ -21,16 +21,18 @@ static std::string text_of(const ASN1_TIME* time) {
 static bool has_signed_itself(const X509* certificate) { return has_signed(*certificate, *certificate); }
 
 result<Identity, std::string> make_identity(KeyStore store) {
-  if (!store.key) return fail(std::string("it holds no private key; append it, or name the file that has both"));
+  if (!store.key)
+    return fail(std::string("it contains no private key; append the key, or use a file with both key and certificate"));
   if (store.certificates.empty())
-    return fail(std::string("it holds a private key, but no certificate; append it, and those of its issuers"));
+    return fail(std::string("it contains a private key but no certificate; append the certificate chain"));
   auto& certificates = store.certificates;
   const auto own = std::ranges::find_if(certificates, [&](const CertificatePtr& each) {
     return X509_check_private_key(each.get(), store.key.get()) == 1;
   });
   ERR_clear_error();
   if (own == certificates.end())
-    return fail(std::string("its private key does not belong to its certificate; put together what was made together"));
+    return fail(
+        std::string("its private key does not match its certificate; use the key that the certificate was issued for"));
   Identity identity{.key = std::move(store.key), .certificate = std::move(*own)};
   certificates.erase(own);
   const ASN1_TIME* end = X509_get0_notAfter(identity.certificate.get());
@@ -38,7 +40,7 @@ result<Identity, std::string> make_identity(KeyStore store) {
     return fail(fmt::format("its certificate expired on {}; get a new one from its issuer", text_of(end)));
   const ASN1_TIME* begin = X509_get0_notBefore(identity.certificate.get());
   if (X509_cmp_current_time(begin) > 0)
-    return fail(fmt::format("its certificate is valid only from {}; check this machine's clock", text_of(begin)));
+    return fail(fmt::format("its certificate is not valid before {}; check this machine's clock", text_of(begin)));
   identity.has_root = has_signed_itself(identity.certificate.get());
   for (const X509* last = identity.certificate.get(); !identity.has_root;) {
     const auto issuer =

@@ -1,4 +1,4 @@
-// What one side of a connection proves who it is with: a private key, its certificate, and those of the issuers.
+// A TLS identity: a private key, its certificate, and the issuer chain.
 #pragma once
 
 #include <string>
@@ -12,12 +12,12 @@ namespace moldau::tls {
 struct Identity {
   KeyPtr key;
   CertificatePtr certificate;
-  Certificates issuers;   // in order, without the one that signed itself
-  bool has_root = false;  // whether the store had that one too
+  Certificates issuers;   // in chain order, excluding the self-signed root
+  bool has_root = false;  // whether the store also contained the root
 };
 
-// Picks the certificate that belongs to the store's key, and the chain of its issuers. The error is the end of a
-// sentence: no key, no certificate that fits it, expired.
+// Selects the certificate that matches the store's key, and builds its issuer chain. The error is a message fragment
+// about the store: no key, no matching certificate, or a certificate outside its validity period.
 [[nodiscard]] result<Identity, std::string> make_identity(KeyStore store);
 
 }  // namespace moldau::tls

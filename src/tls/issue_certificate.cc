@@ -37,7 +37,7 @@ void add_extension(X509* certificate, X509* issuer, int kind, const std::string&
   X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
   const std::unique_ptr<X509_EXTENSION, Free<X509_EXTENSION_free>> extension(
       X509V3_EXT_conf_nid(nullptr, &context, kind, value.c_str()));
-  MOLDAU_ASSERT_MSG(extension != nullptr, "the value of a certificate's extension is malformed");
+  MOLDAU_ASSERT_MSG(extension != nullptr, "malformed certificate extension value");
   MOLDAU_ASSERT(X509_add_ext(certificate, extension.get(), -1) == 1);
 }
 
@@ -56,7 +56,7 @@ struct Signer {
   X509* certificate;
 };
 
-// Signed by itself if there is no signer.
+// Self-signed if there is no signer.
 IssuedCertificate issue(const CertificateOptions& options, const Signer* signer) {
   const KeyPtr key(EVP_EC_gen("P-256"));
   const CertificatePtr certificate(X509_new());
@@ -65,7 +65,7 @@ IssuedCertificate issue(const CertificateOptions& options, const Signer* signer)
   uint64_t serial = 0;
   MOLDAU_ASSERT(RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) == 1);
   ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate.get()), serial >> 1);
-  X509_gmtime_adj(X509_getm_notBefore(certificate.get()), -seconds_per_day);  // for clocks that are slow
+  X509_gmtime_adj(X509_getm_notBefore(certificate.get()), -seconds_per_day);  // allow for clock skew
   X509_gmtime_adj(X509_getm_notAfter(certificate.get()), options.days * seconds_per_day);
   const auto add_to_name = [&](const char* field, const std::string& text) {
     X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate.get()), field, MBSTRING_UTF8,
@@ -85,7 +85,7 @@ IssuedCertificate issue(const CertificateOptions& options, const Signer* signer)
     add_extension(certificate.get(), issuer, NID_subject_alt_name, alternative_names(options.hosts));
   }
   EVP_PKEY* const signing_key = signer == nullptr ? key.get() : signer->key;
-  // Ed25519 hashes by itself.
+  // Ed25519 takes no separate digest.
   const EVP_MD* const digest = EVP_PKEY_get_id(signing_key) == EVP_PKEY_ED25519 ? nullptr : EVP_sha256();
   MOLDAU_ASSERT(X509_sign(certificate.get(), signing_key, digest) > 0);
   return {.key = as_pem([&](BIO* bio) {
@@ -100,14 +100,14 @@ IssuedCertificate issue_authority(const CertificateOptions& options) { return is
 
 result<IssuedCertificate, std::string> issue_certificate(const CertificateOptions& options,
                                                          const IssuedCertificate& authority) {
-  char no_password[] = "";  // otherwise OpenSSL asks on the terminal
+  char no_password[] = "";  // otherwise OpenSSL prompts on the terminal
   const KeyPtr key(PEM_read_bio_PrivateKey(reader_of(authority.key).get(), nullptr, nullptr, no_password));
   const CertificatePtr certificate(
       PEM_read_bio_X509(reader_of(authority.certificate).get(), nullptr, nullptr, nullptr));
-  if (certificate == nullptr) return fail(std::string("the authority's certificate is not PEM"));
-  if (key == nullptr) return fail(std::string("the authority's key is not PEM, or has a password"));
+  if (certificate == nullptr) return fail(std::string("the CA certificate is not valid PEM"));
+  if (key == nullptr) return fail(std::string("the CA key is not valid PEM, or is encrypted"));
   if (X509_check_private_key(certificate.get(), key.get()) != 1)
-    return fail(std::string("the authority's key does not belong to its certificate"));
+    return fail(std::string("the CA key does not match the CA certificate"));
   const Signer signer{key.get(), certificate.get()};
   return issue(options, &signer);
 }

@@ -1,4 +1,4 @@
-// Makes keys and certificates for a node that has none, as PEM text.
+// Generates PEM keys and certificates for a node that has none.
 #pragma once
 
 #include <cstdint>
@@ -10,24 +10,24 @@
 namespace moldau::tls {
 
 struct IssuedCertificate {
-  std::string key;  // PKCS#8, without a password
+  std::string key;  // unencrypted PKCS#8
   std::string certificate;
 };
 
 struct CertificateOptions {
   std::string common_name;
   std::string unit;                // the organizational unit; empty: none
-  std::vector<std::string> hosts;  // names and addresses that it is valid for
+  std::vector<std::string> hosts;  // subject alternative names: DNS names and IP addresses
   int32_t days = 365;
 };
 
-// The root of trust for clients. It signs itself.
+// Generates a self-signed root CA.
 [[nodiscard]] IssuedCertificate issue_authority(const CertificateOptions& options);
-// For a server that also connects to others, signed by `authority`. The error is the end of a sentence: the authority
-// is malformed, or its key has a password or does not belong to its certificate.
+// Generates a certificate for both server and client authentication, signed by `authority`. The error is a message
+// fragment: the CA is malformed, or its key is encrypted or does not match its certificate.
 [[nodiscard]] result<IssuedCertificate, std::string> issue_certificate(const CertificateOptions& options,
                                                                        const IssuedCertificate& authority);
-// The names and addresses that a PEM certificate is valid for; none if it is malformed.
+// The DNS names and IP addresses in a PEM certificate's subject alternative names; empty if it is malformed.
 [[nodiscard]] std::vector<std::string> hosts_of(const std::string& certificate);
 
 }  // namespace moldau::tls

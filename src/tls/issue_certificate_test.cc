@@ -5,7 +5,7 @@
 namespace moldau::tls {
 namespace {
 
-TEST(IssueCertificate, a_certificate_names_the_hosts_that_it_is_valid_for) {
+TEST(IssueCertificate, hosts_become_subject_alternative_names) {
   const IssuedCertificate authority = issue_authority({.common_name = "authority"});
   const auto issued = issue_certificate(
       {.common_name = "node", .unit = "nodes", .hosts = {"a.example", "10.0.0.7", "fe80::1"}}, authority);
@@ -15,7 +15,7 @@ TEST(IssueCertificate, a_certificate_names_the_hosts_that_it_is_valid_for) {
   EXPECT_TRUE(hosts_of("no certificate").empty());
 }
 
-TEST(IssueCertificate, an_authority_must_have_its_own_key) {
+TEST(IssueCertificate, rejects_an_invalid_or_mismatched_ca) {
   const IssuedCertificate one = issue_authority({.common_name = "one"});
   const IssuedCertificate other = issue_authority({.common_name = "other"});
   const auto problem = [](const IssuedCertificate& authority) {
@@ -24,10 +24,9 @@ TEST(IssueCertificate, an_authority_must_have_its_own_key) {
   };
   EXPECT_EQ(problem(one), "issued");
   EXPECT_EQ(problem({.key = other.key, .certificate = one.certificate}),
-            "the authority's key does not belong to its certificate");
-  EXPECT_EQ(problem({.key = "none", .certificate = one.certificate}),
-            "the authority's key is not PEM, or has a password");
-  EXPECT_EQ(problem({.key = one.key, .certificate = "none"}), "the authority's certificate is not PEM");
+            "the CA key does not match the CA certificate");
+  EXPECT_EQ(problem({.key = "none", .certificate = one.certificate}), "the CA key is not valid PEM, or is encrypted");
+  EXPECT_EQ(problem({.key = one.key, .certificate = "none"}), "the CA certificate is not valid PEM");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Java's own store format. All integers are big-endian:
+// Reads the Java KeyStore (JKS) format. All integers are big-endian:
 //
 //   magic 4 | version 4 | count 4 | entries | SHA-1 of (password, "Mighty Aphrodite", everything before)
 //   key entry:         1 4 | alias text | time 8 | size 4 | encrypted key | count 4 | certificates
@@ -6,9 +6,8 @@
 //   certificate:       type text (version 2 only) | size 4 | DER
 //   text:              size 2 | bytes
 //
-// A key is a PKCS#8 EncryptedPrivateKeyInfo. Its data is salt 20 | key XOR stream | SHA-1 of (password, key), where the
-// stream is a chain of SHA-1: each link of (password, the link before), beginning with the salt. A password counts as
-// UTF-16.
+// A key is a PKCS#8 EncryptedPrivateKeyInfo. Its data is salt 20 | key XOR keystream | SHA-1 of (password, key). Each
+// keystream block is the SHA-1 of (password, previous block), starting from the salt. Passwords are encoded as UTF-16.
 #include <openssl/err.h>
 #include <openssl/sha.h>
 #include <openssl/x509.h>
@@ -58,7 +57,7 @@ Bytes utf16(std::string_view password) {
   return wide;
 }
 
-// Reads from the front of the bytes; once they are too few, everything is empty or 0.
+// A sequential reader. After an underflow, every read returns empty or 0.
 class Input {
  public:
   explicit Input(ByteView bytes) : rest_(bytes) {}
@@ -94,7 +93,7 @@ CertificatePtr read_certificate(Input& input, uint32_t version) {
   return CertificatePtr(d2i_X509(nullptr, &at, static_cast<long>(der.size())));
 }
 
-// Null if the password is wrong or the bytes are damaged.
+// Null if the password is wrong or the data is corrupt.
 KeyPtr decrypt_key(ByteView bytes, ByteView password) {
   const auto* at = reinterpret_cast<const unsigned char*>(bytes.data());
   const std::unique_ptr<X509_SIG, Free<X509_SIG_free>> envelope(
@@ -127,14 +126,14 @@ struct Entry {
 };
 
 result<std::vector<Entry>, StoreError> read_entries(ByteView bytes, std::string_view password) {
-  const StoreError damaged{.detail = "it is damaged"};
+  const StoreError damaged{.detail = "it is corrupt"};
   if (bytes.size() < digest_size) return fail(damaged);
   const ByteView content = bytes.first(bytes.size() - digest_size);
-  // Without a password Java reads the certificates unchecked.
+  // Like Java, skip the integrity check if there is no password.
   if (!password.empty() &&
       !equal(sha1({utf16(password), as_bytes("Mighty Aphrodite"), content}), bytes.last(digest_size)))
     return fail(StoreError{.kind = StoreError::Kind::wrong_store_password,
-                           .detail = "the password is wrong, or the file is damaged"});
+                           .detail = "the password is wrong, or the file is corrupt"});
   Input input(content);
   input.number();  // magic
   const uint32_t version = input.number();

@@ -20,7 +20,7 @@ std::string text_of(const Settings& settings, std::string_view key) {
 struct StoreKeys {
   std::string_view location;
   std::string_view password;
-  std::string_view certificates;  // PEM in place of a file
+  std::string_view certificates;  // inline PEM, instead of a file
   std::string_view type;
 };
 constexpr StoreKeys keystore{"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.certificate.chain",
@@ -28,7 +28,7 @@ constexpr StoreKeys keystore{"ssl.keystore.location", "ssl.keystore.password", "
 constexpr StoreKeys truststore{"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates",
                                "ssl.truststore.type"};
 
-// The key that says where a store is, and its file: for errors.
+// The store's config key and path, for error messages.
 std::string place_of(const Settings& settings, const StoreKeys& keys) {
   const std::string* path = settings.find(keys.location);
   if (path == nullptr || settings.find(keys.certificates) != nullptr) return settings.name(keys.certificates);
@@ -38,26 +38,26 @@ std::string place_of(const Settings& settings, const StoreKeys& keys) {
 std::string describe(const Settings& settings, const StoreKeys& keys, const StoreError& error) {
   const std::string place = place_of(settings, keys);
   if (error.kind == StoreError::Kind::wrong_store_password)
-    return fmt::format("{} does not open {}: {}", settings.name(keys.password), place, error.detail);
+    return fmt::format("{} cannot unlock {}: {}", settings.name(keys.password), place, error.detail);
   if (error.kind == StoreError::Kind::wrong_key_password)
-    return fmt::format("{} does not fit {}: {}", settings.name("ssl.key.password"), place, error.detail);
+    return fmt::format("{} cannot unlock the key in {}: {}", settings.name("ssl.key.password"), place, error.detail);
   return fmt::format("{}: {}", place, error.detail);
 }
 
-// Empty if no file is named.
+// Empty if no file is configured.
 task<result<Bytes, std::string>> read_store_file(runtime::Environment& environment, const Settings& settings,
                                                  const StoreKeys& keys) {
-  // The content tells these three apart. Any other type is a store that only Java can open.
+  // These three formats are detected from the content. Only Java can open any other type.
   for (const std::string& type : settings.list(keys.type))
     if (const std::string name = upper_case(type); name != "JKS" && name != "PKCS12" && name != "PEM")
-      co_return fail(
-          fmt::format("{}: {} is none of JKS, PKCS12 and PEM; convert the store with keytool -importkeystore",
-                      settings.name(keys.type), type));
+      co_return fail(fmt::format(
+          "{}: unsupported type {}, expected JKS, PKCS12 or PEM; convert the store with keytool -importkeystore",
+          settings.name(keys.type), type));
   const std::string path = text_of(settings, keys.location);
   if (path.empty()) co_return Bytes{};
   auto bytes = co_await environment.files().read_foreign(path, store_bytes_max);
   if (!bytes)
-    co_return fail(fmt::format("{}: {}. Check the path, and that this user may read it", settings.name(keys.location),
+    co_return fail(fmt::format("{}: {}. Check the path and the file permissions", settings.name(keys.location),
                                bytes.error().message()));
   if (bytes->empty()) co_return fail(fmt::format("{}: it is empty", place_of(settings, keys)));
   co_return *std::move(bytes);
@@ -73,7 +73,7 @@ task<result<std::optional<Identity>, std::string>> load_identity(runtime::Enviro
   if (bytes.empty() && inline_pem.empty()) co_return std::nullopt;
   const std::string password = text_of(settings, keystore.password);
   KeyStoreResult store;
-  // Whoever made the store chose how long decrypting it takes.
+  // Decryption can be arbitrarily slow, depending on the store's iteration count.
   co_await environment.run_off_shard([&] {
     store = inline_pem.empty() ? read_key_store(bytes, {.store = password, .key = key_password})
                                : read_pem_keys(inline_pem, key_password);
@@ -94,7 +94,7 @@ task<result<Certificates, std::string>> load_trust(runtime::Environment& environ
       [&] { trusted = inline_pem.empty() ? read_trust_store(bytes, password) : read_pem_trust(inline_pem); });
   if (!trusted) co_return fail(describe(settings, truststore, trusted.error()));
   if (trusted->empty())
-    co_return fail(fmt::format("{}: it holds no certificate to trust", place_of(settings, truststore)));
+    co_return fail(fmt::format("{}: it contains no trusted certificates", place_of(settings, truststore)));
   co_return *std::move(trusted);
 }
 

@@ -1,5 +1,5 @@
-// The stores that ssl.keystore.* and ssl.truststore.* name: files, or PEM in the settings themselves. Errors are
-// sentences that name the key and the file, and say what to do.
+// Loads the stores configured by ssl.keystore.* and ssl.truststore.*, from files or inline PEM (KIP-651). Errors
+// include the config key, the file and how to fix the problem.
 #pragma once
 
 #include <optional>
@@ -13,10 +13,10 @@ namespace moldau::tls {
 
 constexpr uint64_t store_bytes_max = 16 << 20;
 
-// Nothing if the settings name no key store.
+// Returns nullopt if no keystore is configured.
 [[nodiscard]] runtime::task<result<std::optional<Identity>, std::string>> load_identity(
     runtime::Environment& environment, const Settings& settings);
-// Empty if the settings name no trust store: then those count that the system trusts.
+// Empty if no truststore is configured, in which case the system's trusted CAs apply.
 [[nodiscard]] runtime::task<result<Certificates, std::string>> load_trust(runtime::Environment& environment,
                                                                           const Settings& settings);
 

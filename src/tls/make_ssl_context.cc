@@ -20,11 +20,11 @@ using Done = result<void, std::string>;
 namespace {
 
 constexpr size_t client_certificate_bytes_max = 64 << 10;
-// Java refuses handshake messages above 32 KiB (jdk.tls.maxHandshakeMessageSize).
+// Java rejects handshake messages larger than 32 KiB (jdk.tls.maxHandshakeMessageSize).
 constexpr size_t authority_names_bytes_max = 31 << 10;
 
-// For a keystore without its intermediate authority. OpenSSL would find it by name, and might show an authority that
-// has not signed the certificate, which Java refuses.
+// Completes the chain from the truststore if the keystore lacks its intermediate CA. OpenSSL's automatic chain building
+// matches by name, and might present a CA that did not sign the certificate, which Java rejects.
 void add_trusted_issuer(SSL_CTX& context, const Identity& identity, const Certificates& trusted) {
   SSL_CTX_set_mode(&context, SSL_MODE_NO_AUTO_CHAIN);
   if (identity.has_root || !identity.issuers.empty()) return;
@@ -39,13 +39,12 @@ Done use_identity(SSL_CTX& context, const Settings& settings, const std::optiona
   if (!identity) {
     if (side == Side::client) return {};
     return fail(fmt::format(
-        "{}: a listener with TLS needs a certificate and its private key; set this to a file in PEM, PKCS#12 or JKS",
-        key));
+        "{}: a TLS listener needs a certificate and its private key; set this to a PEM, PKCS#12 or JKS file", key));
   }
   ERR_clear_error();
   if (SSL_CTX_use_certificate(&context, identity->certificate.get()) != 1 ||
       SSL_CTX_use_PrivateKey(&context, identity->key.get()) != 1)
-    return fail(fmt::format("{}: OpenSSL refuses the certificate: {}", key, take_openssl_error()));
+    return fail(fmt::format("{}: OpenSSL rejected the certificate: {}", key, take_openssl_error()));
   for (const CertificatePtr& issuer : identity->issuers) SSL_CTX_add1_chain_cert(&context, issuer.get());
   return {};
 }
@@ -57,7 +56,7 @@ void use_trust(SSL_CTX& context, const Certificates& trusted) {
   }
   X509_STORE* store = SSL_CTX_get_cert_store(&context);
   for (const CertificatePtr& certificate : trusted) X509_STORE_add_cert(store, certificate.get());
-  // As in Java, whatever is in the store is trusted, not only certificates that have signed themselves.
+  // As in Java, every certificate in the truststore is a trust anchor, not only self-signed ones.
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
 }
 
@@ -68,14 +67,15 @@ Done use_protocols(SSL_CTX& context, const Settings& settings) {
   const bool has_2 = std::ranges::find(names, "TLSv1.2") != names.end();
   const bool has_3 = std::ranges::find(names, "TLSv1.3") != names.end();
   if (!has_2 && !has_3)
-    return fail(fmt::format("{}: Moldau has TLSv1.2 and TLSv1.3; older versions are not safe", settings.name(key)));
+    return fail(
+        fmt::format("{}: Moldau supports only TLSv1.2 and TLSv1.3; older versions are insecure", settings.name(key)));
   SSL_CTX_set_min_proto_version(&context, has_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_max_proto_version(&context, has_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
   return use_cipher_suites(context, settings);
 }
 
-// A client with several certificates chooses by these names (RFC 8446, 4.2.4). Naming only some of the authorities
-// would keep the clients of the others from showing theirs.
+// A client with several certificates selects one by these CA names (RFC 8446, 4.2.4). A partial list would stop clients
+// of the omitted CAs from presenting a certificate.
 void name_authorities(SSL_CTX& context, const Settings& settings, const Certificates& trusted) {
   const auto is_less = [](X509* a, X509* b) { return X509_subject_name_cmp(a, b) < 0; };
   std::set<X509*, decltype(is_less)> by_subject;
@@ -85,8 +85,8 @@ void name_authorities(SSL_CTX& context, const Settings& settings, const Certific
       size_bytes += sizeof(uint16_t) + static_cast<size_t>(i2d_X509_NAME(X509_get_subject_name(each.get()), nullptr));
   if (size_bytes > authority_names_bytes_max)
     return log_warning(
-        "{}: the names of its {} certificates do not fit into a certificate request, so it names none. A client with "
-        "several certificates may show the wrong one: trust authorities instead of single clients",
+        "{}: the subjects of its {} certificates do not fit in a TLS CertificateRequest, so none are sent. A client "
+        "with several certificates may present the wrong one: trust CAs instead of individual client certificates",
         settings.name("ssl.truststore.location"), trusted.size());
   for (X509* each : by_subject) SSL_CTX_add_client_CA(&context, each);
 }
@@ -95,7 +95,8 @@ Done use_client_authentication(SSL_CTX& context, const Settings& settings, const
   const std::string* mode = settings.find("ssl.client.auth");
   if (mode == nullptr || *mode == "none") return {};
   if (*mode != "required" && *mode != "requested")
-    return fail(fmt::format("{}: {} is none of required, requested and none", settings.name("ssl.client.auth"), *mode));
+    return fail(
+        fmt::format("{}: {} is invalid; must be required, requested or none", settings.name("ssl.client.auth"), *mode));
   SSL_CTX_set_verify(&context, SSL_VERIFY_PEER | (*mode == "required" ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
   SSL_CTX_set_max_cert_list(&context, client_certificate_bytes_max);
   name_authorities(context, settings, trusted);
@@ -110,7 +111,7 @@ task<result<SslContextPtr, std::string>> make_ssl_context(runtime::Environment& 
   MOLDAU_CO_TRY(const Certificates trusted, co_await load_trust(environment, settings));
   ERR_clear_error();
   SslContextPtr context(SSL_CTX_new(side == Side::server ? TLS_server_method() : TLS_client_method()), SSL_CTX_free);
-  if (!context) co_return fail("OpenSSL cannot start: " + take_openssl_error());
+  if (!context) co_return fail("cannot initialize OpenSSL: " + take_openssl_error());
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE |
                                          SSL_OP_PRIORITIZE_CHACHA | SSL_OP_NO_COMPRESSION);
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
@@ -125,7 +126,7 @@ task<result<SslContextPtr, std::string>> make_ssl_context(runtime::Environment& 
   }
   MOLDAU_CO_CHECK(use_client_authentication(*context, settings, trusted));
   for (const std::string& doubt : doubts_about(settings, *identity, trusted)) log_warning("{}", doubt);
-  // Sessions are resumed by tickets, which need no memory here.
+  // Session resumption uses stateless tickets, so no server-side cache is needed.
   constexpr unsigned char session_context[] = "moldau";
   SSL_CTX_set_session_id_context(context.get(), session_context, sizeof session_context - 1);
   SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);

@@ -1,4 +1,4 @@
-// From Kafka's ssl.* keys to OpenSSL's context: reads the stores, and checks that they fit together.
+// Builds an OpenSSL context from Kafka's ssl.* configs: loads the stores and checks that they are consistent.
 #pragma once
 
 #include "runtime/environment.h"
@@ -9,7 +9,7 @@ namespace moldau::tls {
 
 enum class Side : uint8_t { server, client };
 
-// The error is a sentence that names the key and the file, and says what to do.
+// Errors include the config key, the file and how to fix the problem.
 [[nodiscard]] runtime::task<result<SslContextPtr, std::string>> make_ssl_context(runtime::Environment& environment,
                                                                                  const Settings& settings, Side side);
 

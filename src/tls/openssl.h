@@ -1,4 +1,4 @@
-// OpenSSL's objects as owned pointers, and its errors as text.
+// Smart pointers for OpenSSL objects, and OpenSSL error strings.
 #pragma once
 
 #include <openssl/evp.h>
@@ -25,7 +25,7 @@ using KeyPtr = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
 using CertificatePtr = std::unique_ptr<X509, Free<X509_free>>;
 using BioPtr = std::unique_ptr<BIO, Free<BIO_free>>;
 
-// The newest error of OpenSSL on this thread, such as "certificate verify failed"; empties its list of errors.
+// Returns this thread's latest OpenSSL error, such as "certificate verify failed", and clears the error queue.
 [[nodiscard]] std::string take_openssl_error();
 
 }  // namespace moldau::tls

@@ -19,7 +19,7 @@ struct Block {
   std::string_view body;
 };
 
-// The next block at `*at`, which moves behind it. Text between the blocks is ignored.
+// Finds the next block from `position` and advances past it. Text between blocks is ignored.
 bool next_block(std::string_view text, size_t& at, Block& block) {
   const size_t begin = text.find(begin_mark, at);
   if (begin == std::string_view::npos) return false;
@@ -34,7 +34,8 @@ bool next_block(std::string_view text, size_t& at, Block& block) {
   return true;
 }
 
-// As OpenSSL reads it, with short lines. A body with headers (an old encrypted key) keeps the lines that it has.
+// Rewraps a block to the line length that OpenSSL expects. A body with headers (a legacy encrypted key) keeps its line
+// breaks.
 std::string in_lines(const Block& block) {
   std::string text = std::string(begin_mark) + std::string(block.label) + std::string(dashes) + "\n";
   if (block.body.contains(':')) {
@@ -67,7 +68,8 @@ result<CertificatePtr, StoreError> read_certificate(const Block& block) {
   const BioPtr bio(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
   ERR_clear_error();
   CertificatePtr certificate(PEM_read_bio_X509_AUX(bio.get(), nullptr, nullptr, nullptr));
-  if (!certificate) return fail(StoreError{.detail = "a certificate in it cannot be read: " + take_openssl_error()});
+  if (!certificate)
+    return fail(StoreError{.detail = "one of its certificates cannot be parsed: " + take_openssl_error()});
   return certificate;
 }
 
@@ -79,7 +81,7 @@ result<KeyPtr, StoreError> read_key(const Block& block, std::string_view passwor
   if (key) return key;
   const std::string reason = take_openssl_error();
   if (!block.label.contains("ENCRYPTED") && !block.body.contains("ENCRYPTED"))
-    return fail(StoreError{.detail = "its private key cannot be read: " + reason});
+    return fail(StoreError{.detail = "its private key cannot be parsed: " + reason});
   return fail(
       StoreError{.kind = StoreError::Kind::wrong_key_password,
                  .detail = password.empty() ? "its private key is encrypted" : "its private key cannot be decrypted"});
@@ -95,12 +97,12 @@ KeyStoreResult read_pem_keys(std::string_view text, std::string_view key_passwor
       MOLDAU_TRY(CertificatePtr certificate, read_certificate(block));
       store.certificates.push_back(std::move(certificate));
     } else if (block.label.ends_with("PRIVATE KEY")) {
-      if (store.key) return fail(StoreError{.detail = "it holds two private keys; leave only one in it"});
+      if (store.key) return fail(StoreError{.detail = "it contains more than one private key; remove all but one"});
       MOLDAU_TRY(store.key, read_key(block, key_password));
     }
   }
   if (!store.key && store.certificates.empty())
-    return fail(StoreError{.detail = "it holds neither a certificate nor a private key"});
+    return fail(StoreError{.detail = "it contains neither a certificate nor a private key"});
   return store;
 }
 

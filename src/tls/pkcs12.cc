@@ -10,10 +10,10 @@
 namespace moldau::tls {
 namespace {
 
-// A file that the password opens.
+// A parsed PKCS#12 file and its password.
 struct Opened {
   std::unique_ptr<PKCS12, Free<PKCS12_free>> file;
-  std::optional<std::string> password;  // nullopt: none at all, which is not the empty one
+  std::optional<std::string> password;  // nullopt: no password, which differs from an empty password
 
   [[nodiscard]] const char* text() const { return password ? password->c_str() : nullptr; }
 };
@@ -22,7 +22,7 @@ result<Opened, StoreError> open(ByteView bytes, std::string_view password) {
   ERR_clear_error();
   const auto* at = reinterpret_cast<const unsigned char*>(bytes.data());
   Opened opened{.file{d2i_PKCS12(nullptr, &at, static_cast<long>(bytes.size()))}, .password = std::string(password)};
-  if (!opened.file) return fail(StoreError{.detail = "it is damaged, or neither PEM nor PKCS#12 nor JKS"});
+  if (!opened.file) return fail(StoreError{.detail = "it is corrupt, or not in PEM, PKCS#12 or JKS format"});
   if (PKCS12_mac_present(opened.file.get()) != 1 || PKCS12_verify_mac(opened.file.get(), opened.text(), -1) == 1)
     return opened;
   if (password.empty() && PKCS12_verify_mac(opened.file.get(), nullptr, 0) == 1) {
@@ -36,12 +36,12 @@ result<Opened, StoreError> open(ByteView bytes, std::string_view password) {
 
 StoreError unreadable() {
   return {.detail = "it cannot be read (" + take_openssl_error() +
-                    "). If an old program wrote it, install OpenSSL's legacy provider, or convert it: keytool "
+                    "). If it uses legacy encryption, install OpenSSL's legacy provider, or convert it: keytool "
                     "-importkeystore -srckeystore OLD -destkeystore NEW -deststoretype PKCS12"};
 }
 
-// Runs `read`, and if that fails once more with the ciphers of old keytool and openssl (RC2-40), which OpenSSL 3 has in
-// a module of its own. Nothing else in the process gets to use them: they go with the end of this call.
+// Runs `read`, and on failure retries with OpenSSL 3's legacy provider, which has the ciphers that old keytool and
+// openssl versions used (RC2-40). The provider is unloaded on return, so that nothing else in the process uses them.
 template <class Read>
 bool read_with_old_ciphers_too(Read read) {
   if (read()) return true;
@@ -49,7 +49,7 @@ bool read_with_old_ciphers_too(Read read) {
   return legacy != nullptr && read();
 }
 
-// Java marks the certificates that it trusts with an attribute of its own.
+// Java marks trusted certificates with a proprietary bag attribute.
 bool is_marked_as_trusted(const PKCS12_SAFEBAG* bag) {
   const STACK_OF(X509_ATTRIBUTE)* attributes = PKCS12_SAFEBAG_get0_attrs(bag);
   for (int i = 0; i < sk_X509_ATTRIBUTE_num(attributes); ++i) {
@@ -61,7 +61,7 @@ bool is_marked_as_trusted(const PKCS12_SAFEBAG* bag) {
 }
 
 struct Found {
-  Certificates trusted;  // marked, or the first of a key
+  Certificates trusted;  // marked as trusted, or a key's leaf certificate
   Certificates others;
   bool has_key = false;
 };
@@ -118,7 +118,7 @@ TrustResult read_pkcs12_trust(ByteView bytes, std::string_view password) {
   const bool is_readable = read_with_old_ciphers_too([&] { return read_bags(opened, parts, found); });
   sk_PKCS7_pop_free(parts, PKCS7_free);
   if (!is_readable) return fail(unreadable());
-  // Other programs mark nothing; what stands without a key can only be meant as trusted.
+  // Other tools do not mark certificates. In a store without a key, they can only be meant as trust anchors.
   if (!found.has_key && found.trusted.empty()) return std::move(found.others);
   return std::move(found.trusted);
 }

@@ -1,5 +1,4 @@
-// Kafka's ssl.* keys as text, for one listener or one client. Values are checked where they are used
-// (make_ssl_context.h).
+// The raw ssl.* configs of one listener or client. Values are validated where they are used (make_ssl_context.h).
 #pragma once
 
 #include <functional>
@@ -15,16 +14,17 @@ class Settings {
   using Given = std::map<std::string, std::string, std::less<>>;
 
   Settings() = default;
-  // Takes the ssl.* keys of `given`. One that begins with `prefix` (listener.name.NAME.) hides the same key without.
+  // Copies the ssl.* keys from `configs`. A key that starts with `prefix` (listener.name.NAME.) overrides the
+  // unprefixed key.
   explicit Settings(const Given& given, std::string_view prefix = {});
 
   // Null if the key is not set, or empty.
   [[nodiscard]] const std::string* find(std::string_view key) const;
-  // Whether it was set to nothing, to switch off what the default asks for.
+  // Whether the key was explicitly set to an empty value, to disable its default.
   [[nodiscard]] bool is_emptied(std::string_view key) const;
-  // The entries of a list.
+  // Splits a comma-separated value.
   [[nodiscard]] std::vector<std::string> list(std::string_view key) const;
-  // The key as it was given, with its prefix: for errors.
+  // The key as configured, including any prefix; for error messages.
   [[nodiscard]] std::string name(std::string_view key) const;
 
   friend bool operator==(const Settings&, const Settings&) = default;

@@ -18,7 +18,7 @@ result<Format, StoreError> format_of(ByteView bytes) {
         .detail = "it is a JCEKS store. Convert it: keytool -importkeystore -srckeystore OLD -srcstoretype JCEKS "
                   "-destkeystore NEW -deststoretype PKCS12"});
   if (!bytes.empty() && bytes.front() == asn1_sequence) return Format::pkcs12;
-  return fail(StoreError{.detail = bytes.empty() ? "it is empty" : "it is neither PEM nor PKCS#12 nor JKS"});
+  return fail(StoreError{.detail = bytes.empty() ? "it is empty" : "it is not in PEM, PKCS#12 or JKS format"});
 }
 
 }  // namespace

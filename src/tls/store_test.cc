@@ -64,7 +64,7 @@ TEST(Store, reads_pkcs12) {
 }
 
 // openssl pkcs12 -export -legacy: certificates under RC2-40.
-TEST(Store, reads_pkcs12_of_old_programs) {
+TEST(Store, reads_legacy_pkcs12) {
   const std::string bytes = read_testdata("legacy.p12");
   const auto store = read_key_store(as_bytes(bytes), {.store = "store-secret", .key = ""});
   ASSERT_TRUE(store.has_value()) << store.error().detail;
@@ -74,10 +74,10 @@ TEST(Store, reads_pkcs12_of_old_programs) {
   ASSERT_TRUE(trusted.has_value()) << trusted.error().detail;
   EXPECT_EQ(trusted->size(), 1U);
   const EVP_CIPHER* old = EVP_CIPHER_fetch(nullptr, "RC2-40-CBC", nullptr);
-  EXPECT_EQ(old, nullptr) << "the old ciphers serve this alone";
+  EXPECT_EQ(old, nullptr) << "the legacy provider must be unloaded";
 }
 
-TEST(Store, reads_javas_own_format) {
+TEST(Store, reads_jks) {
   const std::string bytes = read_testdata("keystore.jks");
   const auto store = read_key_store(as_bytes(bytes), {.store = "store-secret", .key = "key-secret"});
   ASSERT_TRUE(store.has_value()) << store.error().detail;
@@ -96,17 +96,17 @@ size_t trusted_in(std::string_view bytes, std::string_view password) {
   return trusted ? trusted->size() : 0;
 }
 
-TEST(TrustStore, trusts_what_java_trusts) {
+TEST(TrustStore, trusts_the_same_certificates_as_java) {
   EXPECT_EQ(trusted_in(read_testdata("truststore.jks"), "store-secret"), 1U);
   EXPECT_EQ(trusted_in(read_testdata("truststore.p12"), "store-secret"), 2U);
   EXPECT_EQ(trusted_in(root.certificate_pem() + leaf.key_pem("unknown") + middle.certificate_pem(), ""), 2U);
-  // Of a private key's certificates, the issuers are not meant as trusted.
+  // The issuers in a private key's chain are not trusted.
   EXPECT_EQ(trusted_in(leaf.pkcs12("secret", {middle, root}), "secret"), 1U);
   EXPECT_EQ(trusted_in(read_testdata("keystore.jks"), "store-secret"), 1U);
   EXPECT_EQ(kind_of(read_trust_store(as_bytes(read_testdata("truststore.p12")), "wrong")), Kind::wrong_store_password);
 }
 
-TEST(Store, refuses_cut_and_foreign_files_without_a_crash) {
+TEST(Store, rejects_truncated_and_unrelated_files) {
   EXPECT_EQ(kind_of(read_key_store({}, {})), Kind::malformed);
   EXPECT_EQ(kind_of(read_key_store(as_bytes("process.roles=broker"), {})), Kind::malformed);
   for (const std::string& whole : {read_testdata("keystore.jks"), leaf.pkcs12("", {})})
@@ -114,7 +114,7 @@ TEST(Store, refuses_cut_and_foreign_files_without_a_crash) {
       EXPECT_FALSE(read_key_store(as_bytes(whole).first(size), {}).has_value()) << size;
 }
 
-TEST(Identity, says_what_does_not_fit) {
+TEST(Identity, reports_missing_mismatched_and_expired_entries) {
   const auto problem = [](const std::string& text) {
     auto store = read_pem_keys(text, "");
     EXPECT_TRUE(store.has_value());
@@ -122,9 +122,10 @@ TEST(Identity, says_what_does_not_fit) {
     return identity ? std::string() : identity.error();
   };
   EXPECT_EQ(problem(leaf.key_pem() + leaf.certificate_pem()), "");
-  EXPECT_EQ(problem(leaf.certificate_pem()), "it holds no private key; append it, or name the file that has both");
-  EXPECT_EQ(problem(leaf.key_pem()), "it holds a private key, but no certificate; append it, and those of its issuers");
-  EXPECT_TRUE(problem(leaf.key_pem() + root.certificate_pem()).contains("does not belong"));
+  EXPECT_EQ(problem(leaf.certificate_pem()),
+            "it contains no private key; append the key, or use a file with both key and certificate");
+  EXPECT_EQ(problem(leaf.key_pem()), "it contains a private key but no certificate; append the certificate chain");
+  EXPECT_TRUE(problem(leaf.key_pem() + root.certificate_pem()).contains("does not match"));
   const TestCertificate old =
       make_certificate({.name = {{"CN", "old"}}, .valid_from_s = -2 * 86400, .valid_to_s = -86400}, &root);
   EXPECT_TRUE(problem(old.key_pem() + old.certificate_pem()).starts_with("its certificate expired on 2"));

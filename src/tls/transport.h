@@ -1,5 +1,5 @@
-// Transport: the memory that OpenSSL reads from and writes to in place of a socket. Owned by a Connection, which moves
-// the bytes between it and the network.
+// Transport: an in-memory BIO that OpenSSL uses instead of a socket. Owned by a Connection, which moves bytes between
+// it and the network.
 #pragma once
 
 #include <memory>
@@ -19,13 +19,13 @@ class Transport {
   // Makes `ssl` use this object, which must outlive it.
   void attach(SSL& ssl);
 
-  // Space for the next bytes from the network; only when all earlier ones have been read. An idle connection keeps
-  // little memory: the space grows with what arrives at once, and shrinks again.
+  // Returns the buffer for the next network read. All earlier input must have been consumed. The buffer grows and
+  // shrinks with the read size, so an idle connection uses little memory.
   [[nodiscard]] MutableByteView space();
   void filled(size_t size_bytes);
   [[nodiscard]] ByteView arrived() const { return {input_.get() + begin_, end_ - begin_}; }
 
-  // What OpenSSL wants to have sent. Takes it away.
+  // Removes and returns the output that is waiting to be sent.
   [[nodiscard]] Bytes take_output() { return std::exchange(output_, {}); }
   [[nodiscard]] size_t unsent_bytes() const { return output_.size(); }
 

@@ -9,10 +9,10 @@
 namespace moldau::tls {
 namespace {
 
-// Of the certificates that a peer presents; Java's limit (jdk.tls.maxCertificateChainLength).
+// How many of the peer's certificates are considered; matches Java's jdk.tls.maxCertificateChainLength.
 constexpr int max_searched_certificates = 10;
 
-// From a certificate up to a trusted one.
+// From a certificate up to a trust anchor.
 using CertificatePath = std::vector<std::shared_ptr<X509>>;
 
 std::shared_ptr<X509> share_certificate(X509* certificate) {
@@ -36,8 +36,8 @@ std::shared_ptr<X509> find_trusted_issuer(X509_STORE_CTX& context, const X509& c
   return found;
 }
 
-// Empty if there is none. The search goes down from the trusted certificates, so that signatures are checked only with
-// keys of authorities: a peer could choose a key that takes long.
+// Empty if there is no path. Searches downward from the trust anchors, so that signatures are verified only with
+// trusted keys: a peer could otherwise supply a key that is very slow to verify with.
 CertificatePath find_certificate_path(X509_STORE_CTX& context) {
   X509* const leaf = X509_STORE_CTX_get0_cert(&context);
   std::vector<X509*> pending{leaf};
@@ -65,8 +65,8 @@ CertificatePath find_certificate_path(X509_STORE_CTX& context) {
   return {};
 }
 
-// OpenSSL has no call that validates a given path. But with nothing to build one from, it reports the missing issuer
-// to this callback, and then validates the chain as the callback leaves it. Every later error stands.
+// OpenSSL has no API to validate a given path. With no certificates to build one from, however, it reports the missing
+// issuer to this callback and then validates whatever chain the callback supplies. Later errors are not overridden.
 int supply_certificate_path(int is_ok, X509_STORE_CTX* context) {
   const auto& path = *static_cast<const CertificatePath*>(X509_STORE_CTX_get_app_data(context));
   STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(context);
@@ -102,7 +102,7 @@ int verify_peer_chain(X509_STORE_CTX* context, void* pinned) {
     X509_STORE_CTX_set_error(context, error);
     is_valid = error == X509_V_OK;
   }
-  ERR_pop_to_mark();  // SSL_get_error() would take the failed attempts for an error of the connection
+  ERR_pop_to_mark();  // otherwise SSL_get_error() would report the failed attempts as a connection error
   return is_valid ? 1 : 0;
 }
 

@@ -1,19 +1,20 @@
-// Verification of a peer's certificates that accepts what Java accepts.
+// Peer certificate verification that accepts the same chains as Java.
 //
-// Without key identifiers (RFC 5280, 4.2.1.1), OpenSSL finds a certificate's issuer by name alone. So it takes a
-// certificate with the subject of its issuer for self-signed, and of two authorities with one name it tries only the
-// first. Where OpenSSL fails, the path is therefore built by signatures, and OpenSSL validates that one in full. Any
-// thread.
+// Without key identifiers (RFC 5280, 4.2.1.1), OpenSSL finds a certificate's issuer by name alone. It then mistakes a
+// certificate that has its issuer's subject for self-signed, and tries only the first of two CAs with the same name.
+// When OpenSSL fails, the path is therefore built from signatures and passed to OpenSSL for full validation.
+// Thread-safe.
 #pragma once
 
 #include "tls/openssl.h"
 
 namespace moldau::tls {
 
-// Has `context` verify peers in this way. A peer that has the `pinned` certificate needs nothing else.
+// Installs this verification in `context`. A peer that presents the `pinned` certificate is accepted without further
+// checks.
 void use_chain_verification(SSL_CTX& context, X509* pinned = nullptr);
 
-// Whether `issuer` has the name of the certificate's issuer, and its key has signed the certificate.
+// Whether `issuer`'s subject matches the certificate's issuer name and its key verifies the signature.
 [[nodiscard]] bool has_signed(const X509& issuer, const X509& certificate);
 
 }  // namespace moldau::tls
