@@ -12,13 +12,13 @@ namespace moldau::transactions {
 
 namespace {
 
-constexpr int64_t retry_interval_ms = 500;  // after a record could not be written
-// Records and markers take several times the memory of their transactions, so timers make only a few at once.
+constexpr int64_t retry_interval_ms = 500;  // after a failed append
+// Records and markers use several times the memory of their transactions, so timers produce them in small batches.
 constexpr size_t tombstone_batch_bytes = 64 << 10;
 constexpr size_t max_aborting_partitions = 1000;
 constexpr int64_t abort_pause_ms = 100;
 
-// What clients are told when a record cannot be written. All of them try again then.
+// Maps an append error to the error returned to clients.
 ErrorCode storing_failed(ErrorCode error) {
   switch (error) {
     case ErrorCode::not_leader_or_follower:
@@ -38,7 +38,7 @@ Response refusal_of(const Request& request, ErrorCode error) {
   return Answer{.error = error};
 }
 
-// The producer with which the client goes on after this step.
+// The producer id and epoch that the client uses after this transition.
 Producer next_producer(const Transaction& transaction) {
   if (transaction.next_id != no_producer_id) return {transaction.next_id, ProducerEpoch(0)};
   return transaction.producer;
@@ -139,8 +139,8 @@ void Coordinator::serve(Turn& turn, const InitProducer& request) {
   Entry* entry = find(request.transactional_id);
   if (entry != nullptr && entry->is_busy()) return turn.refuse(ErrorCode::concurrent_transactions);
   if (entry != nullptr && entry->now.state == TransactionState::ongoing) {
-    // The client repeats its request until the transaction is aborted. A producer that was replaced may not abort that
-    // of its successor.
+    // Abort the ongoing transaction; the client retries until that completes. A fenced producer must not be able to
+    // abort its successor's transaction.
     if (request.asked.expected && *request.asked.expected != entry->now.producer)
       return turn.refuse(ErrorCode::producer_fenced);
     return write(turn, request.transactional_id, *entry, abort_and_fence(entry->now, version(), turn.now_ms),
@@ -170,7 +170,7 @@ void Coordinator::serve(Turn& turn, const AddPartitions& request) {
     serve_waiting(turn, request.transactional_id, *entry);
 }
 
-// Adds the partitions of all that wait with one record.
+// Adds the partitions of all deferred requests with a single record.
 void Coordinator::serve_waiting(Turn& turn, const std::string& transactional_id, Entry& entry) {
   std::vector<ReplyToken> tokens;
   Partitions added;
@@ -271,7 +271,8 @@ void Coordinator::take_effect(Turn& turn, const std::string& transactional_id) {
   if (!entry.is_busy()) serve_waiting(turn, transactional_id, entry);
 }
 
-// Does what follows from the state of a transaction. No client waits for it.
+// Starts the background work that the transaction's state requires. Markers are requested only here, after the prepare
+// record is committed, so that a new coordinator cannot reach a different outcome (KIP-98).
 void Coordinator::go_on(Turn& turn, const std::string& transactional_id, Entry& entry) {
   const Transaction& now = entry.now;
   if (now.state == TransactionState::ongoing && !abort_at_ms_) abort_at_ms_ = turn.now_ms + config_.abort_interval_ms;
@@ -304,7 +305,7 @@ Output Coordinator::on_append_failed(AppendId first, ErrorCode error, int64_t no
     for (const std::string& transactional_id : at->second) {
       Entry& entry = *find(transactional_id);
       const Writing failed = std::move(*std::exchange(entry.writing, std::nullopt));
-      // Those behind the first failed only because of it.
+      // Later appends failed only because the first did.
       const ErrorCode told = at->first == first ? storing_failed(error) : ErrorCode::coordinator_not_available;
       turn.answer(failed.tokens, {.error = told});
       refuse_waiting(turn, entry, ErrorCode::coordinator_not_available);
@@ -382,7 +383,8 @@ void Coordinator::abort_late(Turn& turn) {
       return;
     }
     partitions += entry.now.partitions.size() + id.size() / 256;  // a partition takes about that many bytes
-    log_info("transaction of '{}' aborted after its timeout of {} ms", id, entry.now.timeout_ms);
+    log_info("aborting the transaction of transactional id '{}': exceeded transaction.timeout.ms of {} ms", id,
+             entry.now.timeout_ms);
     write(turn, id, entry, abort_and_fence(entry.now, version(), turn.now_ms));
   }
 }

@@ -1,16 +1,14 @@
 // The transaction coordinator for one partition of __transaction_state.
 //
-// A state machine without I/O, for coordinators::CoordinatorHost; groups/coordinator_shard.h describes how the caller
-// uses such a machine. Two things are special here:
+// A state machine without I/O, driven by coordinators::CoordinatorHost; groups/coordinator_shard.h documents the
+// interface. This coordinator has two additions:
 //
-// - Some steps need a new producer id. The reply says so (Answer::needs_producer_id). Get one, put it into the Call and
-//   repeat the request.
-// - Output::markers asks for the markers that end a transaction in its partitions. Report those that are written with
-//   on_markers_written().
+// - If a result has needs_producer_id set, allocate a producer id, put it in the Call, and resubmit the request.
+// - Output::markers requests transaction markers. Report written markers with on_markers_written().
 //
-// A transaction changes only when its record is committed. Until then it is busy, and also until its markers are
-// written. Requests to add partitions wait for a moment, because a client that has ended one transaction begins the
-// next at once; all others get CONCURRENT_TRANSACTIONS.
+// A state transition takes effect only when its record is committed. The transactional id is busy until then, and while
+// its markers are being written. Requests to add partitions wait briefly, because clients start the next transaction
+// right after ending one; other requests get CONCURRENT_TRANSACTIONS.
 #pragma once
 
 #include <deque>
@@ -27,9 +25,9 @@
 namespace moldau::transactions {
 
 using ReplyToken = uint64_t;
-using AppendId = uint64_t;  // consecutive numbers; 0: none
+using AppendId = uint64_t;  // sequential; 0 means none
 
-// The broker's settings, with Kafka's names and defaults.
+// The broker configs, with Kafka's defaults.
 struct TransactionsConfig {
   int64_t abort_interval_ms = 10'000;          // transaction.abort.timed.out.transaction.cleanup.interval.ms
   int64_t expiration_ms = 604'800'000;         // transactional.id.expiration.ms
@@ -42,7 +40,7 @@ struct Call {
   ProducerId fresh_id = no_producer_id;
 };
 
-// --- requests: valid ones only, for ids of this partition ---
+// --- requests: already validated, for transactional ids of this partition ---
 
 struct InitProducer {
   std::string transactional_id;
@@ -52,9 +50,9 @@ struct AddPartitions {
   std::string transactional_id;
   Producer producer;
   Partitions partitions;
-  int8_t version = 0;  // transaction.version as the client uses it
+  int8_t version = 0;  // the client's transaction.version
 };
-// Asks whether partitions take part in the ongoing transaction.
+// Checks whether partitions are part of the ongoing transaction (KIP-890).
 struct VerifyPartitions {
   std::string transactional_id;
   Producer producer;
@@ -67,7 +65,7 @@ struct EndTransaction {
 struct Describe {
   std::string transactional_id;
 };
-// Asks for the next transactions in the order of their ids. An empty page is the last.
+// Requests the next page of transactions, sorted by transactional id. An empty page ends the listing.
 struct List {
   std::optional<std::string> after{};
 };
@@ -77,9 +75,9 @@ using Request = std::variant<InitProducer, AddPartitions, VerifyPartitions, EndT
 
 struct Answer {
   ErrorCode error = ErrorCode::none;
-  Producer producer;               // with which the client goes on, after InitProducer and EndTransaction
-  bool needs_producer_id = false;  // nothing was done: ask again with Call::fresh_id
-  Partitions missing;              // those that VerifyPartitions did not find
+  Producer producer;               // the id and epoch to use after InitProducer or EndTransaction
+  bool needs_producer_id = false;  // nothing was done; resubmit with Call::new_producer_id
+  Partitions missing;              // the partitions that failed VerifyPartitions
 };
 struct Described {
   ErrorCode error = ErrorCode::none;
@@ -107,7 +105,7 @@ struct Append {
   AppendId id = 0;
   std::vector<TransactionRecord> records;
 };
-// Markers to write, one in each partition.
+// Transaction markers to write, one per partition.
 struct Markers {
   std::string transactional_id;
   Producer producer;
@@ -142,7 +140,7 @@ class Coordinator {
   Output on_committed(AppendId id, int64_t now_ms);
   Output on_append_failed(AppendId id, ErrorCode error, int64_t now_ms);
   Output on_commit_timed_out(AppendId id, int64_t now_ms);
-  // `producer` is that of the markers.
+  // `producer` is the id and epoch in the markers.
   Output on_markers_written(const std::string& transactional_id, const Producer& producer, const Partitions& written,
                             int64_t now_ms);
 
@@ -150,16 +148,16 @@ class Coordinator {
   [[nodiscard]] std::optional<int64_t> next_deadline() const;
   Output tick(int64_t now_ms);
 
-  // Visits every transaction as it is committed.
+  // Visits the committed state of every transactional id.
   void for_each(const std::function<void(const std::string& transactional_id, const Transaction&)>& visit) const;
 
  private:
   enum class Status : uint8_t { loading, running, unloaded };
-  // A step whose record is not committed yet.
+  // A state transition whose record is not committed yet.
   struct Writing {
     AppendId id = 0;
-    std::optional<Transaction> next;  // null: the transactional id expires
-    std::vector<ReplyToken> tokens;   // of the clients that wait
+    std::optional<Transaction> next;  // null if the transactional id is expiring
+    std::vector<ReplyToken> tokens;   // the waiting requests
     ErrorCode answer = ErrorCode::none;
   };
   struct Waiting {
@@ -170,9 +168,9 @@ class Coordinator {
   struct Entry {
     Transaction now;
     std::optional<Writing> writing;
-    Partitions unmarked;           // of a prepared transaction
-    std::vector<Waiting> waiting;  // until it is not busy
-    // False between the creation of a transactional id and its first record.
+    Partitions unmarked;           // partitions of a prepared transaction that still need a marker
+    std::vector<Waiting> waiting;  // deferred until the entry is no longer busy
+    // False until the first record of a new transactional id is committed.
     [[nodiscard]] bool is_committed() const { return now.producer.epoch != no_producer_epoch; }
     [[nodiscard]] bool is_busy() const { return writing.has_value() || now.is_prepared(); }
   };
@@ -193,7 +191,7 @@ class Coordinator {
   void take_effect(Turn& turn, const std::string& transactional_id);
   void go_on(Turn& turn, const std::string& transactional_id, Entry& entry);
   void abort_late(Turn& turn);
-  // Writes one batch of tombstones for the ids after `after`. Its commit starts the next.
+  // Appends one batch of tombstones for expired ids greater than `after`. Its commit triggers the next batch.
   void expire_idle(Turn& turn, const std::string& after);
   [[nodiscard]] int8_t version() const;
 
@@ -202,14 +200,14 @@ class Coordinator {
   Status status_ = Status::loading;
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<AppendId, std::vector<std::string>> in_flight_;  // the transactional ids of each append
-  std::set<std::string> to_complete_;                       // whose last record could not be written
+  std::set<std::string> to_complete_;                       // ids whose completion record must be retried
   AppendId last_append_ = 0;
   AppendId expiring_ = 0;
-  AppendId loading_ = 0;  // of the records that are loaded, but not known to be committed
+  AppendId loading_ = 0;  // covers the loaded records above the high watermark
   std::optional<int64_t> abort_at_ms_;
   std::optional<int64_t> expire_at_ms_;
   std::optional<int64_t> retry_at_ms_;
-  std::deque<std::pair<int64_t, std::string>> waits_;  // deadlines of requests that wait, earliest first
+  std::deque<std::pair<int64_t, std::string>> waits_;  // deadlines of deferred requests, earliest first
 };
 
 }  // namespace moldau::transactions

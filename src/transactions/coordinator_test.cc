@@ -18,7 +18,7 @@ struct World {
 
   TransactionsConfig config;
   std::unique_ptr<Coordinator> coordinator;
-  std::vector<TransactionRecord> log;  // what is committed
+  std::vector<TransactionRecord> log;  // committed records
   std::vector<Append> in_flight;
   std::map<ReplyToken, Response> replies;
   std::vector<Markers> markers;
@@ -61,7 +61,7 @@ struct World {
     while (coordinator->next_deadline() && *coordinator->next_deadline() <= now_ms) take(coordinator->tick(now_ms));
   }
   const Answer& answer(ReplyToken token) {
-    EXPECT_TRUE(replies.contains(token)) << "no reply yet";
+    EXPECT_TRUE(replies.contains(token)) << "no response yet";
     return std::get<Answer>(replies.at(token));
   }
   Answer ask(const Request& request, ProducerId fresh = no_producer_id) {
@@ -81,14 +81,14 @@ struct World {
   }
 };
 
-TEST(Coordinator, takes_a_transaction_from_its_first_partition_to_its_markers) {
+TEST(Coordinator, runs_a_transaction_to_completion) {
   World world;
   EXPECT_TRUE(world.ask(InitProducer{"id", {.timeout_ms = 60'000}}).needs_producer_id);
   const Producer producer = world.init();
   EXPECT_EQ(producer, (Producer{ProducerId(7), ProducerEpoch(0)}));
   EXPECT_EQ(world.add(producer), ErrorCode::none);
   const Answer ended = world.ask(EndTransaction{"id", {producer, true, v2}});
-  EXPECT_EQ(ended.error, ErrorCode::none) << "it answers before the markers are written";
+  EXPECT_EQ(ended.error, ErrorCode::none) << "the response precedes the markers";
   EXPECT_EQ(ended.producer.epoch, ProducerEpoch(1));
   ASSERT_THAT(world.markers, SizeIs(1));
   EXPECT_EQ(world.markers[0].partitions, some);
@@ -114,7 +114,7 @@ TEST(Coordinator, completes_only_after_the_last_marker) {
   EXPECT_EQ(world.state(), TransactionState::complete_abort);
 }
 
-TEST(Coordinator, goes_on_with_the_markers_after_a_restart) {
+TEST(Coordinator, resumes_writing_markers_after_a_restart) {
   World world;
   const Producer producer = world.init();
   world.add(producer);
@@ -125,8 +125,8 @@ TEST(Coordinator, goes_on_with_the_markers_after_a_restart) {
   EXPECT_EQ(world.state(), TransactionState::complete_commit);
 }
 
-// What is in the log above the high watermark may still be lost with another leader.
-TEST(Coordinator, sends_no_markers_for_a_decision_that_is_not_committed) {
+// Records above the high watermark may still be lost in a leader change.
+TEST(Coordinator, sends_no_markers_for_an_uncommitted_decision) {
   World world;
   const Producer producer = world.init();
   world.add(producer);
@@ -142,7 +142,7 @@ TEST(Coordinator, sends_no_markers_for_a_decision_that_is_not_committed) {
   EXPECT_THAT(loading.on_committed(uncommitted, world.now_ms).markers, SizeIs(1));
 }
 
-TEST(Coordinator, a_new_producer_aborts_the_transaction_of_the_old_one) {
+TEST(Coordinator, new_producer_aborts_the_old_producers_transaction) {
   World world;
   const Producer old = world.init();
   world.add(old);
@@ -156,7 +156,7 @@ TEST(Coordinator, a_new_producer_aborts_the_transaction_of_the_old_one) {
   EXPECT_EQ(world.add(old), ErrorCode::producer_fenced);
 }
 
-TEST(Coordinator, a_replaced_producer_cannot_abort_the_transaction_of_its_successor) {
+TEST(Coordinator, fenced_producer_cannot_abort_its_successors_transaction) {
   World world;
   const Producer old = world.init();
   const Producer successor = world.ask(InitProducer{"id", {.timeout_ms = 60'000}}).producer;
@@ -165,7 +165,7 @@ TEST(Coordinator, a_replaced_producer_cannot_abort_the_transaction_of_its_succes
   EXPECT_EQ(world.state(), TransactionState::ongoing);
 }
 
-TEST(Coordinator, requests_to_add_partitions_wait_until_the_last_transaction_has_ended) {
+TEST(Coordinator, add_partitions_waits_for_the_previous_transaction_to_complete) {
   World world;
   const Producer producer = world.init();
   world.add(producer);
@@ -177,7 +177,7 @@ TEST(Coordinator, requests_to_add_partitions_wait_until_the_last_transaction_has
   world.write_markers();
   EXPECT_EQ(world.answer(one).error, ErrorCode::none);
   EXPECT_EQ(world.answer(other).error, ErrorCode::none);
-  EXPECT_EQ(world.log.size(), records + 2) << "one record completes the last transaction, one begins the next";
+  EXPECT_EQ(world.log.size(), records + 2) << "one record completes the previous transaction, and one starts the next";
   EXPECT_EQ(world.state(), TransactionState::ongoing);
 
   world.ask(EndTransaction{"id", {next, true, v2}});
@@ -188,7 +188,7 @@ TEST(Coordinator, requests_to_add_partitions_wait_until_the_last_transaction_has
   EXPECT_EQ(world.answer(late).error, ErrorCode::concurrent_transactions);
 }
 
-TEST(Coordinator, says_which_partitions_take_part) {
+TEST(Coordinator, verifies_partitions) {
   World world;
   const Producer producer = world.init();
   world.add(producer, {{"t", 0}});
@@ -197,7 +197,7 @@ TEST(Coordinator, says_which_partitions_take_part) {
   EXPECT_EQ(world.ask(VerifyPartitions{"other", producer, some}).error, ErrorCode::invalid_producer_id_mapping);
 }
 
-TEST(Coordinator, aborts_what_has_timed_out) {
+TEST(Coordinator, aborts_timed_out_transactions) {
   World world;
   const Producer producer = world.init();
   world.add(producer);
@@ -211,7 +211,7 @@ TEST(Coordinator, aborts_what_has_timed_out) {
   EXPECT_EQ(world.ask(EndTransaction{"id", {producer, false, v2}}).producer.epoch, ProducerEpoch(1));
 }
 
-TEST(Coordinator, forgets_ids_that_nobody_uses_but_none_with_a_transaction) {
+TEST(Coordinator, expires_idle_transactional_ids_but_not_ongoing_transactions) {
   World world({.expiration_ms = 10'000'000, .expiration_interval_ms = 1'000'000});
   world.init("idle");
   const Producer producer = world.ask(InitProducer{"id", {.timeout_ms = INT32_MAX}}, ProducerId(8)).producer;
@@ -225,7 +225,7 @@ TEST(Coordinator, forgets_ids_that_nobody_uses_but_none_with_a_transaction) {
   EXPECT_THAT(std::get<Listed>(world.replies.at(world.send(List{}))).transactions, SizeIs(1));
 }
 
-TEST(Coordinator, a_record_that_is_not_written_changes_nothing) {
+TEST(Coordinator, failed_append_changes_nothing) {
   World world;
   const Producer producer = world.init();
   world.add(producer);
@@ -236,7 +236,7 @@ TEST(Coordinator, a_record_that_is_not_written_changes_nothing) {
   EXPECT_EQ(world.state(), TransactionState::ongoing);
   EXPECT_EQ(world.ask(EndTransaction{"id", {producer, true, v2}}).error, ErrorCode::none);
 
-  // The last record of a transaction is tried again, because no client asks for it.
+  // The coordinator retries the completion record itself, because no client will.
   world.take(world.coordinator->on_markers_written("id", world.markers.at(0).producer, some, world.now_ms));
   const AppendId last = std::exchange(world.in_flight, {}).at(0).id;
   world.take(world.coordinator->on_append_failed(last, ErrorCode::request_timed_out, world.now_ms));
@@ -245,7 +245,7 @@ TEST(Coordinator, a_record_that_is_not_written_changes_nothing) {
   EXPECT_EQ(world.state(), TransactionState::complete_commit);
 }
 
-TEST(Coordinator, a_record_that_is_late_may_still_take_effect) {
+TEST(Coordinator, timed_out_append_may_still_take_effect) {
   World world;
   const ReplyToken token = world.send(InitProducer{"id", {.timeout_ms = 60'000}}, ProducerId(7));
   world.take(world.coordinator->on_commit_timed_out(world.in_flight.at(0).id, world.now_ms));
@@ -255,7 +255,7 @@ TEST(Coordinator, a_record_that_is_late_may_still_take_effect) {
   EXPECT_EQ(world.init().epoch, ProducerEpoch(1));
 }
 
-TEST(Coordinator, answers_all_that_wait_when_another_takes_over) {
+TEST(Coordinator, unload_fails_all_pending_requests) {
   World world;
   const Producer producer = world.init();
   const ReplyToken first = world.send(AddPartitions{"id", producer, some, v2});
@@ -266,7 +266,7 @@ TEST(Coordinator, answers_all_that_wait_when_another_takes_over) {
   EXPECT_EQ(world.ask(EndTransaction{"id", {producer, true, v2}}).error, ErrorCode::not_coordinator);
 }
 
-TEST(Coordinator, expires_long_ids_a_small_batch_at_a_time) {
+TEST(Coordinator, expires_long_ids_in_small_batches) {
   World world;
   for (int i = 0; i < 50; ++i) world.init(std::string(30'000, 'x') + std::to_string(i));
   world.pass(world.config.expiration_ms);
@@ -277,7 +277,7 @@ TEST(Coordinator, expires_long_ids_a_small_batch_at_a_time) {
   EXPECT_THAT(std::get<Listed>(world.replies.at(world.send(List{}))).transactions, SizeIs(0));
 }
 
-TEST(Coordinator, aborts_large_transactions_one_after_the_other) {
+TEST(Coordinator, aborts_large_transactions_one_at_a_time) {
   World world;
   Partitions many;
   for (int32_t partition = 0; partition < 1000; ++partition) many.insert({"t", partition});

@@ -26,7 +26,7 @@ class ProducerIds {
   [[nodiscard]] bool should_request_block(int64_t now_ms);
   // Processes the controller's response. After an error or an invalid block, the next request waits 50 ms.
   void on_block(const protocol::AllocateProducerIdsResponse& response, int64_t now_ms);
-  // The request timed out: the next one may be sent at once.
+  // Called when the request times out. The next request may be sent immediately.
   void on_block_timed_out() { is_requested_ = false; }
 
  private:
@@ -42,8 +42,8 @@ class ProducerIds {
   int64_t retry_at_ms_ = 0;
 };
 
-// Answers InitProducerId. Requests with a transactional id get UNSUPPORTED_VERSION, because there is no transaction
-// coordinator yet. Call `ids.should_request_block()` afterwards.
+// Handles InitProducerId for idempotent producers. Requests with a transactional id belong to the transaction
+// coordinator and get UNSUPPORTED_VERSION here. Call `ids.should_request_block()` afterward.
 [[nodiscard]] protocol::InitProducerIdResponse init_producer_id(const protocol::InitProducerIdRequest& request,
                                                                 ProducerIds& ids);
 

@@ -22,7 +22,7 @@ protocol::InitProducerIdRequest idempotent() {
   return request;
 }
 
-TEST(ProducerIds, are_taken_in_order_across_blocks) {
+TEST(ProducerIds, are_allocated_in_order_across_blocks) {
   ProducerIds ids;
   EXPECT_FALSE(ids.take());
   EXPECT_TRUE(ids.should_request_block(0));
@@ -47,7 +47,7 @@ TEST(ProducerIds, retry_later_after_an_error_but_immediately_after_a_timeout) {
   EXPECT_TRUE(ids.should_request_block(150));
 }
 
-TEST(ProducerIds, of_an_invalid_block_are_not_used) {
+TEST(ProducerIds, invalid_block_is_ignored) {
   ProducerIds ids;
   for (const auto& bad : {block(-1, 10), block(0, 0), block(0, -5), block(INT64_MAX - 4, 10)}) {
     ids.on_block(bad, 0);
@@ -59,7 +59,7 @@ TEST(ProducerIds, of_an_invalid_block_are_not_used) {
   EXPECT_FALSE(ids.take());
 }
 
-TEST(InitProducerId, answers_as_kafka_does) {
+TEST(InitProducerId, responses_match_kafka) {
   ProducerIds ids;
   EXPECT_EQ(init_producer_id(idempotent(), ids).error_code, ErrorCode::coordinator_load_in_progress);
   ids.on_block(block(7, 10), 0);

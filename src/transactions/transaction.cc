@@ -15,10 +15,10 @@ bool has_completed(const Transaction& now) {
   return now.state == TransactionState::complete_commit || now.state == TransactionState::complete_abort;
 }
 
-// Whether the request has been served already. Its client has not received the answer, and so it still uses the
-// producer from before.
+// Whether this is a retry of a completed request. The client missed the response, so it still uses the previous
+// producer id and epoch.
 bool is_repeated(const Transaction& now, const Producer& producer) {
-  // Where epochs do not rise with the end of a transaction, the one before belonged to a producer that is fenced now.
+  // Without per-transaction epoch bumps, the previous epoch belongs to a producer that is now fenced.
   const bool raised_epoch = now.version >= version_with_epoch_bump || MOLDAU_MUTANT("epoch-of-old-client-given-away");
   if (!has_completed(now) || !raised_epoch) return false;
   if (producer.id == now.producer.id) return now.producer.epoch == producer.epoch + 1;
@@ -26,7 +26,7 @@ bool is_repeated(const Transaction& now, const Producer& producer) {
          now.producer.epoch == ProducerEpoch(0);
 }
 
-// Raises the epoch, or takes `fresh` once the transaction has ended.
+// Bumps the epoch. If it is exhausted, the producer switches to `new_id` when the transaction completes.
 void raise_epoch(Transaction& next, ProducerId fresh) {
   next.last_epoch = next.producer.epoch;
   if (next.is_epoch_exhausted()) {
@@ -53,7 +53,7 @@ std::string_view name_of(TransactionState state) {
     case TransactionState::complete_abort:
       return "CompleteAbort";
   }
-  MOLDAU_UNREACHABLE("a transaction in an unknown state");
+  MOLDAU_UNREACHABLE("unknown transaction state");
 }
 
 bool Transaction::is_epoch_exhausted() const { return producer.epoch >= last_epoch_of_clients; }
@@ -64,8 +64,8 @@ Step init_producer(const Transaction& now, const ProducerRequest& asked, Produce
       .producer = now.producer, .previous_id = now.producer.id, .timeout_ms = asked.timeout_ms, .updated_ms = now_ms};
   const bool is_new = now.producer.epoch == no_producer_epoch;
   if (asked.expected && !is_new && *asked.expected != now.producer) {
-    // The client repeats a request whose answer it has not received. A producer that was initialized meanwhile would
-    // have removed the last epoch.
+    // KIP-360: allow only a retry whose response was lost. Another producer initializing in between would have cleared
+    // last_epoch.
     const Producer& expected = *asked.expected;
     const bool is_same_id =
         expected.id == now.producer.id || (expected.id == now.previous_id && expected.epoch >= last_epoch_of_clients);
@@ -89,7 +89,7 @@ Step init_producer(const Transaction& now, const ProducerRequest& asked, Produce
 
 ErrorCode check_producer(const Transaction& now, const Producer& producer) {
   if (producer.id != now.producer.id) return ErrorCode::invalid_producer_id_mapping;
-  // No client was ever given the epoch that fences the last one.
+  // The highest epoch is used only for fencing and is never given to a client.
   const bool is_current = producer.epoch == now.producer.epoch && producer.epoch <= last_epoch_of_clients;
   return is_current ? ErrorCode::none : ErrorCode::producer_fenced;
 }
@@ -116,11 +116,12 @@ result<std::optional<Transaction>, ErrorCode> end(const Transaction& now, const 
 
   if (now.state != TransactionState::ongoing) {
     const auto wanted = asked.commits ? TransactionState::complete_commit : TransactionState::complete_abort;
-    // Without epochs of their own, the request that ended the last transaction looks like this one. An epoch that is
-    // beyond those of clients comes from a fence, and the producer needs another id.
+    // Without per-transaction epochs, this looks like a retry of the previous EndTxn. An epoch above the client maximum
+    // results from fencing, and the producer needs a new id.
     const bool is_usable = now.producer.epoch <= last_epoch_of_clients;
     if (now.state == wanted && (repeated ? is_usable : !raises_epoch)) return std::optional<Transaction>();
-    // A client that leaves it to the leaders to add partitions does not know whether one has.
+    // With implicit partition adds, the client cannot know whether a transaction has started, so it may abort an empty
+    // transaction (KIP-890).
     const bool may_end_nothing = raises_epoch && !asked.commits && (!repeated || now.state == wanted);
     if (!may_end_nothing) return fail(ErrorCode::invalid_txn_state);
   }
@@ -136,8 +137,8 @@ result<std::optional<Transaction>, ErrorCode> end(const Transaction& now, const 
 Transaction abort_and_fence(const Transaction& now, int8_t version, int64_t now_ms) {
   MOLDAU_ASSERT(now.state == TransactionState::ongoing);
   Transaction next = now;
-  // Apache Kafka lets a client have the last epoch. Leaders take a marker with the same one only from old coordinators,
-  // and the next producer gets another id.
+  // Apache Kafka may have given a client the highest epoch, which cannot be bumped. Leaders accept a marker with an
+  // unchanged epoch only below transaction version 2, so downgrade it. The next producer gets a new id.
   const bool is_last = now.producer.epoch > last_epoch_of_clients;
   if (is_last)
     version = 0;

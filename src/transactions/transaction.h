@@ -1,8 +1,8 @@
-// The state of one transactional id, and the steps that change it (KIP-98, KIP-360, KIP-890).
+// The state of one transactional id, and its state transitions (KIP-98, KIP-360, KIP-890).
 //
-// A step is a pure function. It returns the next state, which takes effect once its record is committed, or the error
-// for the client. While a record is being written, and while markers are, the coordinator begins no other step, so only
-// complete() starts from a prepared state.
+// A transition is a pure function. It returns either the next state, which takes effect once its record is committed,
+// or the error for the client. The coordinator starts no other transition while a record or markers are being written,
+// so only complete() starts from a prepared state.
 #pragma once
 
 #include <compare>
@@ -20,7 +20,7 @@ namespace moldau::transactions {
 
 using protocol::ErrorCode;
 
-// The values are those of the log.
+// The numeric values are stored in __transaction_state.
 enum class TransactionState : int8_t {
   empty = 0,
   ongoing = 1,
@@ -29,7 +29,7 @@ enum class TransactionState : int8_t {
   complete_commit = 4,
   complete_abort = 5,
 };
-// As in responses: "PrepareCommit".
+// The name used in responses, such as "PrepareCommit".
 [[nodiscard]] std::string_view name_of(TransactionState state);
 
 struct TopicPartition {
@@ -45,27 +45,26 @@ struct Producer {
   friend bool operator==(const Producer&, const Producer&) = default;
 };
 
-// From this level of transaction.version on, the producer's epoch rises with each transaction, and leaders add their
-// partitions to it (KIP-890).
+// Starting with this transaction.version, the producer epoch is bumped after every transaction, which fences late
+// requests, and partition leaders add partitions implicitly (KIP-890).
 inline constexpr int8_t version_with_epoch_bump = 2;
 
 struct Transaction {
   Producer producer;
-  ProducerId previous_id = no_producer_id;       // of the same client, before its epochs were used up
-  ProducerId next_id = no_producer_id;           // likewise, after the transaction has ended
-  ProducerEpoch last_epoch = no_producer_epoch;  // of the same client; not in the log
+  ProducerId previous_id = no_producer_id;       // the client's producer id before epoch exhaustion
+  ProducerId next_id = no_producer_id;           // on epoch exhaustion, its id after this transaction
+  ProducerEpoch last_epoch = no_producer_epoch;  // the client's previous epoch; not persisted
   int32_t timeout_ms = 0;
   TransactionState state = TransactionState::empty;
   Partitions partitions;
-  int64_t start_ms = -1;  // -1: none has begun yet
+  int64_t start_ms = -1;  // -1 if no transaction has started
   int64_t updated_ms = -1;
-  int8_t version = 0;  // transaction.version as the client uses it
+  int8_t version = 0;  // the client's transaction.version
 
   [[nodiscard]] bool is_prepared() const {
     return state == TransactionState::prepare_commit || state == TransactionState::prepare_abort;
   }
-  // Whether the next step that raises the epoch must change the producer id instead. One epoch is left, to fence the
-  // producer.
+  // Whether the next epoch bump must rotate the producer id instead. The highest epoch is reserved for fencing.
   [[nodiscard]] bool is_epoch_exhausted() const;
   friend bool operator==(const Transaction&, const Transaction&) = default;
 };
@@ -74,10 +73,10 @@ using Step = result<Transaction, ErrorCode>;
 
 struct ProducerRequest {
   int32_t timeout_ms = 0;
-  std::optional<Producer> expected;  // what a client has that recovers from an error (KIP-360)
+  std::optional<Producer> expected;  // the current id and epoch of a client recovering from an error (KIP-360)
 };
-// InitProducerId, unless a transaction is ongoing. `fresh` is a new producer id, used if the epochs are exhausted. A
-// new transactional id begins with a Transaction that has `fresh` and no epoch.
+// Handles InitProducerId when no transaction is ongoing. `new_id` is used if the epoch is exhausted. A new
+// transactional id starts from a Transaction with `new_id` and no epoch.
 [[nodiscard]] Step init_producer(const Transaction& now, const ProducerRequest& asked, ProducerId fresh,
                                  int64_t now_ms);
 
@@ -92,15 +91,15 @@ struct EndRequest {
   bool commits = false;
   int8_t version = 0;
 };
-// EndTxn. Returns null if the transaction has ended in this way already and the client only repeats its request.
+// Handles EndTxn. Returns null for a retry of a request that already ended the transaction with the same outcome.
 [[nodiscard]] result<std::optional<Transaction>, ErrorCode> end(const Transaction& now, const EndRequest& asked,
                                                                 ProducerId fresh, int64_t now_ms);
 
-// Aborts an ongoing transaction without its producer, which is fenced by a higher epoch: it has timed out, or another
-// producer takes its place.
+// Aborts an ongoing transaction and fences its producer with an epoch bump, on timeout or when another producer takes
+// over.
 [[nodiscard]] Transaction abort_and_fence(const Transaction& now, int8_t version, int64_t now_ms);
 
-// All markers are written.
+// Completes a prepared transaction once all markers are written.
 [[nodiscard]] Transaction complete(const Transaction& now, int64_t now_ms);
 
 }  // namespace moldau::transactions

@@ -52,12 +52,12 @@ static result<Transaction, std::string> parse_value(ByteView bytes) {
   protocol::Reader reader(bytes);
   const int16_t version = reader.int16();
   if (bytes.size() < sizeof version || !TransactionLogValue::valid_versions.contains(version))
-    return fail(fmt::format("unsupported version {} of a transaction", version));
+    return fail(fmt::format("unsupported version {} of TransactionLogValue", version));
   const auto value = protocol::decode<TransactionLogValue>(reader, version);
-  if (!value) return fail("transaction: " + value.error().to_string());
+  if (!value) return fail("invalid TransactionLogValue: " + value.error().to_string());
   if (value->transaction_status < 0 ||
       value->transaction_status > static_cast<int8_t>(TransactionState::complete_abort))
-    return fail(fmt::format("a transaction in the unknown state {}", value->transaction_status));
+    return fail(fmt::format("unknown transaction state {}", value->transaction_status));
   Transaction transaction{.producer = {ProducerId(value->producer_id), ProducerEpoch(value->producer_epoch)},
                           .previous_id = ProducerId(value->previous_producer_id),
                           .next_id = ProducerId(value->next_producer_id),
@@ -77,7 +77,7 @@ result<std::optional<ParsedTransaction>, std::string> parse_transaction_record(B
   protocol::Reader reader(key);
   if (reader.int16() != TransactionLogKey::record_type) return std::optional<ParsedTransaction>();
   auto id = protocol::decode<TransactionLogKey>(reader, 0);
-  if (!id) return fail("key of a transaction: " + id.error().to_string());
+  if (!id) return fail("invalid TransactionLogKey: " + id.error().to_string());
   ParsedTransaction parsed{.transactional_id = std::move(id->transactional_id)};
   if (value) {
     MOLDAU_TRY(parsed.transaction, parse_value(*value));

@@ -12,20 +12,20 @@ namespace moldau::transactions {
 
 struct TransactionRecord {
   Bytes key;
-  std::optional<Bytes> value;  // null: the id has expired
+  std::optional<Bytes> value;  // null for a tombstone: the id has expired
 };
 
-// `level` is that of the feature transaction.version: from 1 on, values have the fields that KIP-890 needs. `before` is
-// the producer id before this step.
+// `level` is the finalized transaction.version; at 1 and above, values include the KIP-890 fields. `previous_id` is the
+// producer id before this transition.
 [[nodiscard]] TransactionRecord transaction_record(const std::string& transactional_id, const Transaction& transaction,
                                                    ProducerId before, int16_t level);
 [[nodiscard]] TransactionRecord transaction_tombstone(const std::string& transactional_id);
 
 struct ParsedTransaction {
   std::string transactional_id;
-  std::optional<Transaction> transaction;  // null: the id has expired
+  std::optional<Transaction> transaction;  // null for a tombstone: the id has expired
 };
-// Returns null for a record type that is not known. The error says why the bytes are not a valid record, for the log.
+// Returns null for an unknown record type. For a malformed record, returns an error message to log.
 [[nodiscard]] result<std::optional<ParsedTransaction>, std::string> parse_transaction_record(
     ByteView key, std::optional<ByteView> value);
 

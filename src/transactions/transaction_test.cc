@@ -28,7 +28,7 @@ ErrorCode end_error(TransactionState state, int epoch, bool commits, int8_t vers
 
 // --- InitProducerId ---
 
-TEST(Transaction, a_new_id_begins_at_epoch_0_and_each_new_producer_raises_it) {
+TEST(Transaction, epoch_starts_at_0_and_is_bumped_for_each_new_producer) {
   const auto first = init_producer({.producer = {.id = fresh}}, {.timeout_ms = 1000}, fresh, 7);
   EXPECT_EQ(first->producer, producer(9, 0));
   EXPECT_EQ(first->state, TransactionState::empty);
@@ -36,18 +36,18 @@ TEST(Transaction, a_new_id_begins_at_epoch_0_and_each_new_producer_raises_it) {
   EXPECT_EQ(init_producer(*first, {}, no_producer_id, 8)->producer, producer(9, 1));
 }
 
-TEST(Transaction, a_producer_that_recovers_keeps_its_place_only_if_no_other_took_it) {
+TEST(Transaction, recovering_producer_gets_an_epoch_bump_unless_fenced) {
   const Transaction now = in_state(TransactionState::complete_abort);
   const auto raised = init_producer(now, {.expected = producer(1, 5)}, no_producer_id, 1);
   EXPECT_EQ(raised->producer, producer(1, 6));
   EXPECT_EQ(init_producer(*raised, {.expected = producer(1, 5)}, no_producer_id, 2)->producer, producer(1, 6))
-      << "it repeats the request";
+      << "a retry";
   const auto other = init_producer(*raised, {}, no_producer_id, 3);
   EXPECT_EQ(init_producer(*other, {.expected = producer(1, 6)}, no_producer_id, 4).error(), ErrorCode::producer_fenced);
   EXPECT_EQ(init_producer(now, {.expected = producer(2, 5)}, no_producer_id, 1).error(), ErrorCode::producer_fenced);
 }
 
-TEST(Transaction, exhausted_epochs_bring_a_new_producer_id) {
+TEST(Transaction, epoch_exhaustion_rotates_the_producer_id) {
   const Transaction last = in_state(TransactionState::complete_commit, 32766);
   EXPECT_EQ(init_producer(last, {}, fresh, 1)->producer, producer(9, 0));
   const auto recovered = init_producer(last, {.expected = producer(1, 32766)}, fresh, 1);
@@ -57,7 +57,7 @@ TEST(Transaction, exhausted_epochs_bring_a_new_producer_id) {
 
 // --- EndTxn ---
 
-TEST(Transaction, old_clients_end_it_as_Kafka_says) {
+TEST(Transaction, end_txn_for_v1_clients_matches_kafka) {
   using enum TransactionState;
   const auto ended = end(in_state(ongoing), {producer(1, 5), true, 0}, no_producer_id, 3);
   EXPECT_EQ((*ended)->state, prepare_commit);
@@ -70,33 +70,32 @@ TEST(Transaction, old_clients_end_it_as_Kafka_says) {
   EXPECT_EQ(end(in_state(complete_abort), {producer(1, 5), false, 0}, no_producer_id, 3), std::nullopt);
 }
 
-TEST(Transaction, each_end_raises_the_epoch_of_new_clients) {
+TEST(Transaction, end_txn_bumps_the_epoch_for_v2_clients) {
   using enum TransactionState;
   const auto ended = end(in_state(ongoing), {producer(1, 5), false, new_client}, no_producer_id, 3);
   EXPECT_EQ((*ended)->state, prepare_abort);
   EXPECT_EQ((*ended)->producer, producer(1, 6));
   const Transaction over = complete(**ended, 4);
   EXPECT_EQ(over.state, complete_abort);
-  EXPECT_EQ(end(over, {producer(1, 5), false, new_client}, no_producer_id, 5), std::nullopt)
-      << "it repeats the request";
+  EXPECT_EQ(end(over, {producer(1, 5), false, new_client}, no_producer_id, 5), std::nullopt) << "a retry";
   EXPECT_EQ(end(over, {producer(1, 5), true, new_client}, no_producer_id, 5).error(), ErrorCode::invalid_txn_state);
 }
 
-TEST(Transaction, a_late_end_does_not_end_the_next_transaction) {
+TEST(Transaction, late_end_txn_does_not_end_the_next_transaction) {
   const auto ended = end(in_state(TransactionState::ongoing), {producer(1, 5), true, new_client}, no_producer_id, 3);
   const auto next = add_partitions(complete(**ended, 4), both, new_client, 5);
   EXPECT_EQ(end(*next, {producer(1, 5), true, new_client}, no_producer_id, 6).error(), ErrorCode::producer_fenced);
 }
 
-// Its epoch is one below that of the old client, as if it repeated the request that ended this transaction.
-TEST(Transaction, a_fenced_new_client_does_not_get_the_epoch_of_an_old_one) {
+// Its epoch is one below the v1 client's, so its request looks like a retry of the EndTxn that ended this transaction.
+TEST(Transaction, fenced_v2_client_does_not_get_the_epoch_of_a_v1_client) {
   const Transaction ended_by_old_client = in_state(TransactionState::complete_abort);
   EXPECT_EQ(end(ended_by_old_client, {producer(1, 4), false, new_client}, fresh, 1).error(),
             ErrorCode::producer_fenced);
 }
 
-// A client that leaves it to leaders to add partitions cannot know whether one has.
-TEST(Transaction, new_clients_may_abort_what_has_not_begun) {
+// With implicit partition adds, the client cannot know whether a transaction has started.
+TEST(Transaction, v2_clients_may_abort_an_empty_transaction) {
   using enum TransactionState;
   for (const TransactionState state : {empty, complete_commit, complete_abort}) {
     const auto ended = end(in_state(state), {producer(1, 5), false, new_client}, no_producer_id, 3);
@@ -108,17 +107,16 @@ TEST(Transaction, new_clients_may_abort_what_has_not_begun) {
   }
 }
 
-TEST(Transaction, the_last_epoch_ends_with_a_new_producer_id) {
+TEST(Transaction, end_txn_at_the_max_epoch_rotates_the_producer_id) {
   const auto ended = end(in_state(TransactionState::ongoing, 32766), {producer(1, 32766), true, new_client}, fresh, 3);
   EXPECT_EQ((*ended)->producer, producer(1, 32767)) << "for the markers";
   EXPECT_EQ((*ended)->next_id, fresh);
   const Transaction over = complete(**ended, 4);
   EXPECT_EQ(over.producer, producer(9, 0));
-  EXPECT_EQ(end(over, {producer(1, 32766), true, new_client}, no_producer_id, 5), std::nullopt)
-      << "it repeats the request";
+  EXPECT_EQ(end(over, {producer(1, 32766), true, new_client}, no_producer_id, 5), std::nullopt) << "a retry";
 }
 
-// The Java client does that after its transaction has timed out.
+// The Java client aborts after its transaction has timed out.
 TEST(Transaction, an_abort_after_the_timeout_succeeds) {
   const Transaction fenced = complete(abort_and_fence(in_state(TransactionState::ongoing), new_client, 3), 4);
   EXPECT_EQ(fenced.producer, producer(1, 6));
@@ -134,16 +132,16 @@ TEST(Transaction, an_abort_after_the_timeout_succeeds) {
 }
 
 // Apache Kafka may leave such a transaction in its log.
-TEST(Transaction, one_with_the_last_epoch_can_be_aborted) {
+TEST(Transaction, can_be_aborted_at_the_max_epoch) {
   const Transaction aborted = abort_and_fence(in_state(TransactionState::ongoing, 32767), new_client, 3);
   EXPECT_EQ(aborted.producer, producer(1, 32767));
-  EXPECT_EQ(aborted.version, 0) << "leaders would refuse the marker";
+  EXPECT_EQ(aborted.version, 0) << "leaders would reject the marker";
   EXPECT_EQ(init_producer(complete(aborted, 4), {}, fresh, 5)->producer, producer(9, 0));
 }
 
 // --- records ---
 
-TEST(TransactionRecord, survives_the_log) {
+TEST(TransactionRecord, round_trips) {
   for (const int16_t level : {0, 1, 2}) {
     Transaction written = in_state(TransactionState::ongoing);
     written.start_ms = 100;
@@ -159,7 +157,7 @@ TEST(TransactionRecord, survives_the_log) {
   }
 }
 
-TEST(TransactionRecord, says_what_is_wrong_with_invalid_bytes) {
+TEST(TransactionRecord, reports_malformed_records) {
   const TransactionRecord good = transaction_record("id", in_state(TransactionState::empty), no_producer_id, 1);
   Bytes value = *good.value;
   value[1] = std::byte{7};
