@@ -1,4 +1,4 @@
-"""The options of all suites, and the fixture `world`, which gives each case a folder, ports and nodes of its own."""
+"""Options common to all suites, and the `world` fixture, which gives each test its own directory, ports and nodes."""
 import gc
 import os
 import pathlib
@@ -11,22 +11,22 @@ import pytest
 
 from tests.harness import apache_kafka, processes
 from tests.harness.node import ROOT
-from tests.harness.results import command_of, folder_of
+from tests.harness.results import command_of, artifact_directory_of
 from tests.harness.tools import Tools
 from tests.harness.world import World
 
 HAS_FAILED = pytest.StashKey[bool]()
 
 OPTIONS = {
-    "--seed": {"type": int, "default": 1, "help": "of the random choices of each case"},
-    "--shards": {"type": int, "default": 4, "help": "of each node, unless the case chooses"},
+    "--seed": {"type": int, "default": 1, "help": "random seed for each test"},
+    "--shards": {"type": int, "default": 4, "help": "shards per node, unless the test overrides it"},
     "--target": {"choices": ("moldau", "kafka"), "default": "moldau",
-                 "help": "the nodes under test; kafka checks a case itself"},
-    "--kafka": {"default": apache_kafka.VERSION, "metavar": "VERSION", "help": "of Apache Kafka in clusters"},
-    "--record": {"action": "store_true", "help": "write what the cases saw: tests/data/golden, docs/compatibility.md"},
-    "--campaign": {"action": "store_true", "help": "also run the cases that are marked `campaign`"},
+                 "help": "the implementation under test; use kafka to validate the test itself"},
+    "--kafka": {"default": apache_kafka.VERSION, "metavar": "VERSION", "help": "Apache Kafka version to use in clusters"},
+    "--record": {"action": "store_true", "help": "record the observed results in tests/data/golden and docs/compatibility.md"},
+    "--campaign": {"action": "store_true", "help": "also run the tests marked `campaign`"},
     "--scale": {"type": int, "default": 1, "help": "multiplies the number of kills, moves and faults"},
-    "--earlier": {"metavar": "PROGRAM", "help": "an earlier build of moldau, to upgrade a cluster from"},
+    "--earlier": {"metavar": "PROGRAM", "help": "an older moldau binary to upgrade a cluster from"},
 }
 
 
@@ -36,13 +36,13 @@ def pytest_addoption(parser):
 
 
 def pytest_configure():
-    # Installers may need the environment's proxy, but requests to nodes must not take it.
+    # Installers may need the environment's proxy, but requests to nodes must bypass it.
     urllib.request.install_opener(urllib.request.build_opener(urllib.request.ProxyHandler({})))
     os.environ["no_proxy"] = ",".join(filter(None, ["127.0.0.1", "localhost", os.environ.get("no_proxy")]))
 
 
 def changed_options(config):
-    """Yields the words of those OPTIONS that differ from their defaults."""
+    """Yields the command-line arguments for the OPTIONS that differ from their defaults."""
     for option, arguments in OPTIONS.items():
         value = config.getoption(option)
         if value and value != arguments.get("default"):
@@ -50,15 +50,17 @@ def changed_options(config):
 
 
 def pytest_collection_modifyitems(config, items):
-    """Tells tests/report which skips are expected, how to repeat each case, and where its files stay if it fails."""
+    """Records the properties that tests/report needs: expected skips, and each test's rerun command and artifact
+    directory.
+    """
     results = pathlib.Path(config.option.xmlpath).parent if config.option.xmlpath else ROOT / "build" / "test-results"
     for item in items:
         for marker, applies in (("campaign", not config.option.campaign), ("moldau_only", config.option.target == "kafka")):
             if applies and (mark := item.get_closest_marker(marker)):
                 item.add_marker(pytest.mark.skip(reason=f"{marker}: {mark.args[0]}"))
                 item.user_properties.append(("expected_skip", marker))
-        command, folder = command_of(item.nodeid, changed_options(config)), folder_of(results, item.nodeid)
-        item.user_properties += [("command", command), ("folder", str(folder)), ("seed", config.option.seed)]
+        command, directory = command_of(item.nodeid, changed_options(config)), artifact_directory_of(results, item.nodeid)
+        item.user_properties += [("command", command), ("folder", str(directory)), ("seed", config.option.seed)]
 
 
 @pytest.hookimpl(wrapper=True)
@@ -70,8 +72,8 @@ def pytest_runtest_makereport(item):
 
 @pytest.fixture(scope="session")
 def tools(pytestconfig):
-    """Kafka's tools and Java client. The cases of a process share their JVM, which starts with the first call."""
-    shared = Tools(pytestconfig.option.kafka, environment=dict(os.environ))  # before any case has marked it
+    """Kafka's tools and Java client. All tests in a process share one JVM, which starts on first use."""
+    shared = Tools(pytestconfig.option.kafka, environment=dict(os.environ))  # copied before any test adds its marker
     yield shared
     shared.close()
 
@@ -83,34 +85,34 @@ def shards(pytestconfig):
 
 @pytest.fixture
 def program():
-    """The build of the node; None is build/release/moldau."""
+    """The node binary; None means build/release/moldau."""
 
 
 @pytest.fixture
 def world_class():
-    """Cases that need more than a World override this fixture with a subclass."""
+    """Tests that need more than a World override this fixture with a subclass."""
     return World
 
 
 @pytest.fixture
 def world(request, world_class, tools, shards, program):
-    """A World. Afterwards all processes of the case are gone, and so is its folder, unless the case has failed."""
+    """Yields a World. Teardown kills all of the test's processes and, unless the test failed, deletes its directory."""
     item, options = request.node, request.config.option
-    kept = pathlib.Path(dict(item.user_properties)["folder"])
-    subprocess.run(["rm", "-rf", kept], check=True)
-    # Not below build/, which servers that run as another user may be unable to reach.
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="moldau-test-"))
-    kept.parent.mkdir(parents=True, exist_ok=True)
-    kept.symlink_to(folder)  # for tests/report, should this process crash
+    artifacts = pathlib.Path(dict(item.user_properties)["folder"])
+    subprocess.run(["rm", "-rf", artifacts], check=True)
+    # Not under build/, which may be inaccessible to servers that run as another user.
+    directory = pathlib.Path(tempfile.mkdtemp(prefix="moldau-test-"))
+    artifacts.parent.mkdir(parents=True, exist_ok=True)
+    artifacts.symlink_to(directory)  # for tests/report, in case this process crashes
     random.seed(options.seed)
     has_failed = True
     try:
-        with processes.killed_afterwards(), world_class(folder, options, tools, shards, program) as here:
-            yield here
+        with processes.kill_on_exit(), world_class(directory, options, tools, shards, program) as instance:
+            yield instance
         has_failed = item.stash[HAS_FAILED]
     finally:
-        gc.collect()  # clients that the case has not closed would keep connecting to its ports
+        gc.collect()  # clients that the test did not close would keep connecting to its ports
         if has_failed:
             tools.close()  # a tool may still be running
-        subprocess.run(["rm", "-rf", kept], check=True)  # the link, or what a second run of this case has left
-        subprocess.run(["mv", folder, kept] if has_failed else ["rm", "-rf", folder], check=True)
+        subprocess.run(["rm", "-rf", artifacts], check=True)  # the symlink, or leftovers from another run of this test
+        subprocess.run(["mv", directory, artifacts] if has_failed else ["rm", "-rf", directory], check=True)
