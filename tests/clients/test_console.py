@@ -1,4 +1,4 @@
-"""Uses the console in Chromium, as a person does."""
+"""End-to-end tests of the console in Chromium."""
 import contextlib
 import functools
 import subprocess
@@ -9,10 +9,10 @@ import pytest
 from tests.harness.browser import Browser
 from tests.harness.checks import check, equal
 from tests.harness.clients import Librdkafka, Record
-from tests.harness.network import only_loopback
+from tests.harness.network import loopback_only
 from tests.harness.node import ROOT
 from tests.harness.requests import create_topic
-from tests.harness.share_groups import begin_at_first, worker
+from tests.harness.share_groups import start_from_earliest, worker
 from tests.harness.world import World
 
 
@@ -20,7 +20,7 @@ class BrowserWorld(World):
     def __init__(self, *args):
         super().__init__(*args)
         # Chromium aborts its requests, even to loopback, whenever any interface or address changes (ERR_NETWORK_CHANGED).
-        self.enter_context(only_loopback())
+        self.enter_context(loopback_only())
 
     @functools.cached_property
     def node(self):
@@ -45,13 +45,13 @@ def world_class():
 
 
 @pytest.fixture(autouse=True)
-def no_script_fails(world):
+def no_script_errors(world):
     yield
-    equal(world.browser.problems, [], "errors of the page's scripts")
+    equal(world.browser.problems, [], "script errors on the page")
 
 
 def expect_accessible(world, *views):
-    """Checks each view in light and dark, and leaves the last one open."""
+    """Checks each view in light and dark mode, and leaves the last view open."""
     script = ROOT / "build" / "clients" / "axe.js"
     browser = world.browser
     for scheme in ("light", "dark"):
@@ -64,72 +64,72 @@ def expect_accessible(world, *views):
             equal(found, [], f"violations in #/{view}, {scheme}")
 
 
-def test_look(world):
-    """It shows topics, finds a record, and shows all of it."""
+def test_browse_records(world):
+    """The console lists topics, finds a record, and shows its details."""
     world.open("topics")
     browser = world.browser
     browser.wait("document.querySelector('tbody a')?.textContent === 'orders'", "the topic is listed")
     world.open("topics/orders")
     browser.wait("document.querySelector('.records tbody tr')?.innerText.includes('unread')", "the newest record comes first")
-    browser.run("const f = [...document.querySelectorAll('label.field')].find(l => l.textContent === 'Value has').querySelector('input');"
+    browser.run("const f = [...document.querySelectorAll('label.field')].find(l => l.textContent === 'Value contains').querySelector('input');"
                 "f.value = '\"order\": 17}'; f.dispatchEvent(new Event('input', {bubbles: true}))")
     browser.press("Show")
-    browser.wait("document.querySelectorAll('.records tbody tr').length === 1", "one record fits")
+    browser.wait("document.querySelectorAll('.records tbody tr').length === 1", "one record matches")
     browser.run("document.querySelector('.records tbody button').click()")
     browser.wait("document.querySelector('.details pre + *, .details pre')", "its details open")
     check('"order": 17' in browser.text(), "the value is not shown")
 
 
 def test_write(world):
-    """A record that is written while it follows the topic appears on top."""
+    """A record produced while the console follows the topic appears at the top."""
     world.open("topics/orders")
     browser = world.browser
     browser.wait("document.querySelector('.records tbody tr')", "the newest records")
     Librdkafka().produce(world.node.bootstrap, "orders", [Record(None, b"in between")])
     browser.press("Follow")
-    browser.wait("document.querySelector('.records')?.innerText.includes('in between')", "a record of before it began to follow")
-    browser.press("Write a record")
+    browser.wait("document.querySelector('.records')?.innerText.includes('in between')", "the record produced before following started appears")
+    browser.press("Produce a record")
     browser.fill("key", "mine")
     browser.fill("value", "fresh")
-    browser.press("Write")
-    browser.wait("document.querySelector('dialog .good')", "the dialog tells where the record is")
+    browser.press("Produce")
+    browser.wait("document.querySelector('dialog .good')", "the dialog shows the record's partition and offset")
     browser.fill("partition", "99")
-    browser.press("Write")
-    browser.wait("document.querySelector('dialog [role=alert]') && !document.querySelector('dialog .good')", "it tells only of the next attempt")
-    browser.problems.clear()  # the browser notes the refusal
+    browser.press("Produce")
+    browser.wait("document.querySelector('dialog [role=alert]') && !document.querySelector('dialog .good')", "only the result of the latest attempt is shown")
+    browser.problems.clear()  # the browser logs the rejected request
     browser.press("Cancel")
     browser.wait("document.querySelector('.records tbody tr')?.innerText.includes('fresh')", "the record appears")
 
 
-def test_move(world):
-    """A group's offsets are moved after a look at where they would go."""
+def test_reset_offsets(world):
+    """A group's offsets are reset after a preview."""
     world.open("groups/billing")
     browser = world.browser
-    browser.press("Move offsets")
-    browser.press("Show where it would go on")
-    browser.press("Move")
+    browser.press("Reset offsets")
+    browser.press("Preview")
+    browser.press("Reset")
     browser.wait("!document.querySelector('dialog') && [...document.querySelectorAll('main tbody tr')].every(r => r.cells[2].textContent === '0')",
-                 "the group is at the beginning")
+                 "the offsets are reset to earliest")
 
 
 def test_queue(world):
-    """It shows what a share group has in flight, changes its settings, and sends its dead letters back."""
+    """The console shows a share group's in-flight records, changes its configs, and redrives its dead letters."""
     browser, node = world.browser, world.node
     create_topic(node.port, "jobs")
     create_topic(node.port, "dlq.jobs", configs={"errors.deadletterqueue.group.enable": "true"})
-    begin_at_first(node, "workers", "errors.deadletterqueue.topic.name=dlq.jobs", "errors.deadletterqueue.copy.record.enable=true")
+    start_from_earliest(node, "workers", "errors.deadletterqueue.topic.name=dlq.jobs", "errors.deadletterqueue.copy.record.enable=true")
     Librdkafka().produce(node.bootstrap, "jobs", [Record(None, b"reject 1", partition=0)])
     member = worker(node, "jobs", "workers")
     try:
         world.open("topics/dlq.jobs")
-        browser.wait("document.querySelector('.letters tbody')?.innerText.includes('reject 1')", "the letter is listed")
+        browser.wait("document.querySelector('.letters tbody')?.innerText.includes('reject 1')", "the dead letter is listed")
         Librdkafka().produce(node.bootstrap, "jobs", [Record(None, b"hold 2", partition=0)])
         world.open("groups/workers")
         browser.wait("/jobs-0@1\\s+1\\s+locked, \\d+ s left/.test(document.querySelector('.in-flight')?.innerText)", "the locked record is listed")
         expect_accessible(world, "groups/workers", "topics/dlq.jobs")
-        browser.press("Send back")
-        browser.press("Send all")
-        browser.wait("/Sent back 1 record\\.\\s+No dead letter is waiting/.test(document.body.innerText)", "the page tells the outcome")
+        browser.press("Resend")
+        browser.press("Resend all")
+        browser.wait("/Resent 1 record\\.\\s+No pending dead letters/.test(document.body.innerText)", "the page shows the result")
     finally:
         member.kill()
     world.open("groups/workers/settings")
@@ -137,10 +137,10 @@ def test_queue(world):
     browser.run("document.querySelector('[aria-label=\"Change share.delivery.count.limit\"]').click()")
     browser.wait("document.querySelector('dialog')", "a dialog")
     browser.fill("value", "7")
-    time.sleep(3.5)  # the page refreshes its data meanwhile, and must leave the field alone
+    time.sleep(3.5)  # the page refreshes its data meanwhile and must not overwrite the field
     browser.press("Save")
     browser.wait("/share.delivery.count.limit\\s+7\\s+group/.test(document.body.innerText)", "the new value is shown")
-    browser.press("Set another")
+    browser.press("Add setting")
     browser.fill("name", "moldau.share.order")
     browser.fill("value", "key")
     browser.press("Save")
@@ -148,12 +148,14 @@ def test_queue(world):
 
 
 def test_schedule(world):
-    """It shows what waits in a schedule topic and why delivery stalls, and changes settings that are described as read-only."""
+    """The console shows a schedule topic's pending records and stall reason, and changes configs that are described
+    as read-only.
+    """
     browser = world.browser
     world.create("later", moldau_schedule_target="orders")
     Librdkafka().produce(world.bootstrap, "later", [Record(None, b"waits", [("moldau.deliver.at", b"4118083200000")])] * 3)
     world.open("topics/later")
-    browser.wait(r"/^0\s+3\s+0\s+0\s+0\s+2100-/.test(document.querySelector('.schedule tbody')?.innerText)", "three records wait")
+    browser.wait(r"/^0\s+3\s+0\s+0\s+0\s+2100-/.test(document.querySelector('.schedule tbody')?.innerText)", "three records are pending")
     check("delivered to orders" in browser.text(), "the target is not shown")
     expect_accessible(world, "topics/later")
     world.open("topics/later/settings")
@@ -169,7 +171,7 @@ def test_schedule(world):
 
 
 def test_huge(world):
-    """It shows a record of 50 MB next to small ones."""
+    """The console shows a 50 MB record next to small records."""
     client, node = Librdkafka(), world.node
     create_topic(node.port, "huge", configs={"max.message.bytes": "60000000"})
     client.produce(node.bootstrap, "huge", [Record(b"before", b"small")])
@@ -181,75 +183,75 @@ def test_huge(world):
     browser.wait("document.querySelector('.details')?.innerText.includes('50 MB')", "the record opens")
 
 
-def test_address(world):
-    """The address of a search shows the same records to somebody else."""
+def test_shareable_url(world):
+    """The URL of a search reproduces its results."""
     world.open("topics/orders")
     browser = world.browser
     browser.wait("document.querySelector('.records tbody tr')", "the newest records")
-    browser.run("const f = [...document.querySelectorAll('label.field')].find(l => l.textContent === 'Value has').querySelector('input');"
+    browser.run("const f = [...document.querySelectorAll('label.field')].find(l => l.textContent === 'Value contains').querySelector('input');"
                 "f.value = '\"order\": 17}'; f.dispatchEvent(new Event('input', {bubbles: true}))")
     browser.press("Show")
-    browser.wait("document.querySelectorAll('.records tbody tr').length === 1", "one record fits")
+    browser.wait("document.querySelectorAll('.records tbody tr').length === 1", "one record matches")
     view = browser.run("return location.hash").removeprefix("#/")
     world.open(view)
     browser.wait("document.querySelectorAll('.records tbody tr').length === 1", "the same record")
     world.open("topics/orders/records?from=offset&at=3&partitions=0")
-    browser.wait("document.querySelector('.records .details')?.previousSibling.cells[2].textContent === '3'", "the record with this offset, opened")
+    browser.wait("document.querySelector('.records .details')?.previousSibling.cells[2].textContent === '3'", "the record at this offset is expanded")
 
 
 def test_copy(world):
-    """It copies a command that reaches this node."""
+    """The copied command includes this node's bootstrap address."""
     world.open("groups/billing")
     browser = world.browser
     browser.run("delete Navigator.prototype.clipboard; addEventListener('copy', () => window.copied = String(getSelection()))")  # as on plain http
     browser.wait("document.querySelector('.command button')", "a command")
-    browser.call("Emulation.setFocusEmulationEnabled", enabled=True)  # only a page with the focus may copy
+    browser.call("Emulation.setFocusEmulationEnabled", enabled=True)  # only a focused page may copy
     browser.call("Runtime.evaluate", expression="document.querySelector('.command button').click()", userGesture=True)
-    browser.wait("window.copied && document.querySelector('.command button').textContent === 'Copied'", "the button says so")
-    equal(browser.run("return window.copied"), f"moldau group describe billing -b 127.0.0.1:{world.node.port}", "what is copied")
+    browser.wait("window.copied && document.querySelector('.command button').textContent === 'Copied'", "the button confirms the copy")
+    equal(browser.run("return window.copied"), f"moldau group describe billing -b 127.0.0.1:{world.node.port}", "the copied text")
 
 
-def test_nothing_fits(world):
-    """It says that no record fits a filter."""
+def test_no_matching_records(world):
+    """The console reports that no record matches a filter."""
     world.open("topics/orders")
     browser = world.browser
     browser.wait("document.querySelector('.records tbody tr')", "the newest records")
-    browser.run("const f = [...document.querySelectorAll('label.field')].find(l => l.textContent === 'Key has').querySelector('input');"
+    browser.run("const f = [...document.querySelectorAll('label.field')].find(l => l.textContent === 'Key contains').querySelector('input');"
                 "f.value = 'nobody'; f.dispatchEvent(new Event('input', {bubbles: true}))")
     browser.press("Show")
-    browser.wait("document.querySelector('main').innerText.includes('No record')", "the page says so")
+    browser.wait("document.querySelector('main').innerText.includes('No record')", "the page reports no matches")
 
 
 def test_deleted(world):
-    """It says that a topic was deleted while it was watched, and shows it again when it is back."""
+    """The console reports that a followed topic was deleted, and shows it again once it is recreated."""
     create_topic(world.node.port, "brief")
     world.open("topics/brief")
     browser = world.browser
     browser.press("Follow")
     subprocess.run([world.node.program, "topic", "delete", "brief", "--yes", "-b", world.node.bootstrap], check=True, stdout=subprocess.DEVNULL)
-    browser.wait("document.querySelector('[role=alert]')?.textContent.includes('no such topic')", "the page says so")
+    browser.wait("document.querySelector('[role=alert]')?.textContent.includes('no such topic')", "the page reports the missing topic")
     create_topic(world.node.port, "brief")
     Librdkafka().produce(world.node.bootstrap, "brief", [Record(b"key", b"again")])
     browser.wait("!document.querySelector('[role=alert]') && document.querySelector('.records')?.innerText.includes('again')",
                  "the new topic and its record are shown")
-    browser.problems.clear()  # the browser notes answers of 404
+    browser.problems.clear()  # the browser logs 404 responses
 
 
 def test_restart(world):
-    """It says that the node is gone, and goes on when it is back."""
+    """The console reports an unreachable node and recovers when the node is back."""
     world.open("topics")
     browser = world.browser
     browser.wait("document.querySelector('tbody a')", "the topics")
     world.node.stop()
-    browser.wait("document.querySelector('[role=alert]')?.textContent.includes('does not answer')", "the page says so")
-    check("orders" in browser.text(), "what was known is gone")
+    browser.wait("document.querySelector('[role=alert]')?.textContent.includes('is not responding')", "the page reports the unreachable node")
+    check("orders" in browser.text(), "previously loaded data is no longer shown")
     world.node.start()
     browser.wait("!document.querySelector('[role=alert]')", "the message is gone")
-    browser.problems.clear()  # the browser notes requests without an answer
+    browser.problems.clear()  # the browser logs failed requests
 
 
 def test_read_only(world):
-    """A read-only console says so, and offers no change."""
+    """A read-only console is labeled as such and offers no write actions."""
     world.node = world.start_node(moldau_console_access="read-only")
     Librdkafka().produce(world.node.bootstrap, "orders", [Record(b"key", b"value")])
     Librdkafka().consume(world.node.bootstrap, "orders", 1, group="billing")
@@ -260,17 +262,17 @@ def test_read_only(world):
         equal(set(buttons) - {"Copy"}, set(), f"the buttons of {view}")
 
 
-def test_foreign_name(world):
-    """A page whose own name points at the node reads nothing, even if its script disguises the browser."""
+def test_dns_rebinding(world):
+    """A page whose host name resolves to the node cannot read from it, even if its script spoofs request headers."""
     world.browser.go(f"http://foreign.localhost:{world.node.port + 2}/health")  # Chromium resolves such names itself
-    world.browser.wait("document.body?.innerText.includes('moldau.http.allowed.hosts')", "the refusal")
-    disguised = "{referrerPolicy: 'no-referrer', headers: {'User-Agent': 'Prometheus', 'Accept-Language': '', 'X-Moldau': '1'}}"
+    world.browser.wait("document.body?.innerText.includes('moldau.http.allowed.hosts')", "the request is rejected")
+    spoofed = "{referrerPolicy: 'no-referrer', headers: {'User-Agent': 'Prometheus', 'Accept-Language': '', 'X-Moldau': '1'}}"
     for path in ("/metrics", "/api/topics"):
-        equal(world.browser.run(f"return (await fetch('{path}', {disguised})).status"), 421, path)
-    world.browser.problems.clear()  # the browser notes the refusals
+        equal(world.browser.run(f"return (await fetch('{path}', {spoofed})).status"), 421, path)
+    world.browser.problems.clear()  # the browser logs the rejected requests
 
 
 def test_accessible(world):
-    """Every view passes an accessibility check, in light and dark."""
+    """Every view passes an accessibility check in light and dark mode."""
     expect_accessible(world, "", "topics", "topics/orders", "topics/orders/partitions", "topics/orders/groups", "topics/orders/settings",
                       "groups", "groups/billing", "groups/billing/settings", "brokers", "brokers/1")

@@ -1,4 +1,4 @@
-"""Every program in examples/ does what its page says: each `run` kills, slows and checks its own."""
+"""Every example in examples/ behaves as documented. Each `run` script injects its own faults and checks the results."""
 import os
 import subprocess
 
@@ -10,8 +10,8 @@ from tests.harness.node import ROOT
 
 @pytest.mark.parametrize("example", sorted(run.parent.name for run in ROOT.glob("examples/*/run")))
 def test_example(world, example):
-    world.folder.chmod(0o755)  # for PostgreSQL's user
-    environment = {**os.environ, "PORT": str(world.port), "FOLDER": str(world.folder / "files"), "MIN_TIMEOUT": str(TIMEOUT)}
-    with open(world.folder / "run.log", "wb") as log:
-        done = subprocess.run([ROOT / "examples" / example / "run"], env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-    equal(done.returncode, 0, f"the exit code of examples/{example}/run")
+    world.directory.chmod(0o755)  # for PostgreSQL's user
+    environment = {**os.environ, "PORT": str(world.port), "FOLDER": str(world.directory / "files"), "MIN_TIMEOUT": str(TIMEOUT)}
+    with open(world.directory / "run.log", "wb") as log:
+        result = subprocess.run([ROOT / "examples" / example / "run"], env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+    equal(result.returncode, 0, f"the exit code of examples/{example}/run")

@@ -22,18 +22,20 @@ def at_time(milliseconds):
 
 @pytest.mark.parametrize("name", ["clean", "killed", "damaged"])
 def test_served(world, name):
-    """Clients see what they saw of Apache Kafka after a clean stop, after SIGKILL, and after it recovered a damaged directory."""
-    told = json.loads(gzip.decompress((LOGDIRS / f"{name}.json.gz").read_bytes()))
-    folder = world.folder / name
-    with tarfile.open(LOGDIRS / f"{name}.tar.gz") as packed:
-        packed.extractall(folder, filter="data")
+    """Clients see the same data as from Apache Kafka after a clean shutdown, after SIGKILL, and after recovery of a
+    corrupt directory.
+    """
+    captured = json.loads(gzip.decompress((LOGDIRS / f"{name}.json.gz").read_bytes()))
+    directory = world.directory / name
+    with tarfile.open(LOGDIRS / f"{name}.tar.gz") as archive:
+        archive.extractall(directory, filter="data")
     properties = {k: str(v).replace(":21010", f":{world.port}").replace(":21011", f":{world.port + 1}")
-                  for k, v in told["brokerProperties"].items() if k != "log.dirs"}
+                  for k, v in captured["brokerProperties"].items() if k != "log.dirs"}
     if world.target == "moldau":
-        properties.pop("authorizer.class.name", None)  # Moldau has no authorizer yet, and refuses to start with one
+        properties.pop("authorizer.class.name", None)  # this test runs Moldau without an authorizer
     # A JVM starts too slowly under libfaketime, so Apache Kafka passes this test only as long as retention keeps the directories' records.
-    environment = at_time(told["capturedAtMs"]) if world.target == "moldau" else None
-    with Node(world.target, folder, world.port, properties, world.shards, environment) as node:
+    environment = at_time(captured["capturedAtMs"]) if world.target == "moldau" else None
+    with Node(world.target, directory, world.port, properties, world.shards, environment) as node:
         node.start()
-        found = unexpected(told, capture(world, node))
+        found = unexpected(captured, capture(world, node))
         check(not found, f"{len(found)} differences from what Apache Kafka showed:\n" + "\n".join(found[:40]))

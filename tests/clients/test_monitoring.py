@@ -1,4 +1,5 @@
-"""Checks the dashboards and alert rules in monitoring/ with a real Prometheus, which reads two nodes with topics, a group and TLS.
+"""Checks the dashboards and alert rules in monitoring/ with a real Prometheus that scrapes two nodes with topics, a
+group and TLS.
 """
 import functools
 import json
@@ -18,48 +19,48 @@ from tests.harness.world import World
 MONITORING = ROOT / "monitoring"
 RULES = MONITORING / "prometheus" / "moldau.rules.yml"
 DASHBOARDS = sorted((MONITORING / "grafana").glob("*.json"))
-UNREAD = 40  # records that the group has not read, in all partitions
-# What Grafana puts in place of its variables.
+UNREAD = 40  # the group's total lag, in records
+# The values that Grafana substitutes for its variables.
 VARIABLES = {"$__rate_interval": "10s", "$job": "moldau", "$topic": ".*", "$group": ".*"}
 
 
 class MonitoredWorld(World):
     @functools.cached_property
     def nodes(self):
-        certificate = Authority(self.folder / "tls").issue("localhost")
-        first = Node("moldau", self.folder / "node-1", self.port, {
+        certificate = Authority(self.directory / "tls").issue("localhost")
+        first = Node("moldau", self.directory / "node-1", self.port, {
             "listeners": f"PLAINTEXT://127.0.0.1:{self.port},SSL://127.0.0.1:{self.port + 3},CONTROLLER://127.0.0.1:{self.port + 1}",
             "advertised.listeners": f"PLAINTEXT://127.0.0.1:{self.port},SSL://127.0.0.1:{self.port + 3},CONTROLLER://127.0.0.1:{self.port + 1}",
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
             "ssl.keystore.type": "PEM", "ssl.keystore.location": str(certificate.both)})
-        second = Node("moldau", self.folder / "node-2", self.port + 10, {
+        second = Node("moldau", self.directory / "node-2", self.port + 10, {
             "process.roles": "broker", "node.id": "2", "listeners": f"PLAINTEXT://127.0.0.1:{self.port + 10}",
             "advertised.listeners": f"PLAINTEXT://127.0.0.1:{self.port + 10}",
             "controller.quorum.bootstrap.servers": f"127.0.0.1:{self.port + 1}"})
         for node in (first, second):
             self.enter_context(node).start()
         unread = "".join(f"{n}:plum\n" for n in range(UNREAD))
-        for words, stdin in ((("topic", "create", "orders", "-p", "4", "-r", "2"), ""), (("produce", "orders"), "apple\npear\n"),
+        for args, stdin in ((("topic", "create", "orders", "-p", "4", "-r", "2"), ""), (("produce", "orders"), "apple\npear\n"),
                              (("consume", "orders", "-g", "billing", "--from-beginning", "-e"), ""), (("produce", "orders", "-K", ":"), unread)):
-            subprocess.run([moldau_binary(), *words, "-b", first.bootstrap], input=stdin, stdout=subprocess.DEVNULL, text=True, check=True,
+            subprocess.run([moldau_binary(), *args, "-b", first.bootstrap], input=stdin, stdout=subprocess.DEVNULL, text=True, check=True,
                            timeout=TIMEOUT)
         return first, second
 
     @functools.cached_property
     def prometheus(self):
-        """The address of a Prometheus that reads the nodes."""
+        """The address of a Prometheus server that scrapes the nodes."""
         nodes = json.dumps([f"127.0.0.1:{node.port + 2}" for node in self.nodes])
-        (self.folder / "prometheus.yml").write_text(
+        (self.directory / "prometheus.yml").write_text(
             "global: {scrape_interval: 1s}\n"
             f"scrape_configs: [{{job_name: moldau, static_configs: [{{targets: {nodes}}}]}}]\n")
         address = f"127.0.0.1:{self.port + 20}"
-        subprocess.Popen(["prometheus", f"--config.file={self.folder}/prometheus.yml", f"--storage.tsdb.path={self.folder}/tsdb",
+        subprocess.Popen(["prometheus", f"--config.file={self.directory}/prometheus.yml", f"--storage.tsdb.path={self.directory}/tsdb",
                           f"--web.listen-address={address}"], stderr=subprocess.DEVNULL)
         return address
 
-    def ask(self, query):
-        with urllib.request.urlopen(f"http://{self.prometheus}/api/v1/query?{urllib.parse.urlencode({'query': query})}", timeout=TIMEOUT) as answer:
-            return json.load(answer)["data"]["result"]
+    def run_query(self, query):
+        with urllib.request.urlopen(f"http://{self.prometheus}/api/v1/query?{urllib.parse.urlencode({'query': query})}", timeout=TIMEOUT) as response:
+            return json.load(response)["data"]["result"]
 
 
 @pytest.fixture
@@ -80,31 +81,31 @@ def queries():
 
 def test_rules():
     """The alerts fire when they should, and only then."""
-    for words in (("check", "rules", RULES), ("test", "rules", RULES.with_name("moldau.rules.test.yml"))):
-        done = subprocess.run(["promtool", *words], cwd=RULES.parent, capture_output=True, text=True)
-        equal(done.returncode, 0, f"the exit code of promtool, which said {done.stdout}{done.stderr}")
+    for args in (("check", "rules", RULES), ("test", "rules", RULES.with_name("moldau.rules.test.yml"))):
+        result = subprocess.run(["promtool", *args], cwd=RULES.parent, capture_output=True, text=True)
+        equal(result.returncode, 0, f"the exit code of promtool, which printed {result.stdout}{result.stderr}")
 
 
 def test_runbooks():
-    """Each alert names a page that exists."""
+    """Each alert links to an existing runbook."""
     urls = re.findall(r"runbook_url: https://moldau.example/(\S+)", RULES.read_text())
-    equal(len(urls), RULES.read_text().count("- alert:"), "the number of pages")
+    equal(len(urls), RULES.read_text().count("- alert:"), "the number of runbook URLs")
     for url in urls:
         page, _, heading = url.partition("#")
         equal(not heading or heading in anchors((ROOT / page).read_text()), True, f"{url} has this heading")
 
 
-def test_made():
-    """The dashboards are what monitoring/make_dashboards makes."""
+def test_dashboards_are_up_to_date():
+    """The dashboards match the output of monitoring/make_dashboards."""
     subprocess.run([MONITORING / "make_dashboards", "--check"], check=True)
 
 
 def test_panels(world):
-    """Each panel of the dashboards has something to show."""
+    """Every dashboard panel has data."""
     def without_data():
         try:
-            return [title for title, query in queries() if "ALERTS" not in query and not world.ask(query)]
-        except OSError as error:  # Prometheus has just begun to start
+            return [title for title, query in queries() if "ALERTS" not in query and not world.run_query(query)]
+        except OSError as error:  # Prometheus is still starting
             return error
     settle(without_data)
 
@@ -113,8 +114,8 @@ def test_lag(world):
     """A group's lag includes the partitions that its coordinator does not lead."""
     def unread():
         urls = (f"http://127.0.0.1:{node.port + 2}/metrics" for node in world.nodes)
-        served = "".join(urllib.request.urlopen(url, timeout=TIMEOUT).read().decode() for url in urls)
-        return sum(int(n) for n in re.findall(r"^moldau_group_lag_records\{.*\} (\d+)$", served, re.M))
+        metrics = "".join(urllib.request.urlopen(url, timeout=TIMEOUT).read().decode() for url in urls)
+        return sum(int(n) for n in re.findall(r"^moldau_group_lag_records\{.*\} (\d+)$", metrics, re.M))
     eventually(lambda: unread() == UNREAD, f"the lag is {UNREAD} records")  # a follower learns the high watermark with its next fetch
 
 
@@ -123,8 +124,8 @@ def test_metrics(world):
     urls = [f"http://127.0.0.1:{node.port + 2}/metrics" for node in world.nodes]
 
     def missing():
-        done = subprocess.run([MONITORING / "missing_metrics", RULES, *DASHBOARDS, "--at", *urls], stdout=subprocess.PIPE, text=True)
-        check(done.stdout, "missing_metrics names nothing, not even the metric of truncated records")
-        # A replica has truncated records only after it had followed a leader that was replaced.
-        return [line for line in done.stdout.splitlines() if not line.endswith(" moldau_truncated_records_total")]
+        result = subprocess.run([MONITORING / "missing_metrics", RULES, *DASHBOARDS, "--at", *urls], stdout=subprocess.PIPE, text=True)
+        check(result.stdout, "missing_metrics reported nothing, not even moldau_truncated_records_total")
+        # A replica truncates records only after a leader change.
+        return [line for line in result.stdout.splitlines() if not line.endswith(" moldau_truncated_records_total")]
     settle(missing)

@@ -1,7 +1,7 @@
-"""The table of clients and programs in docs/compatibility.md, and how its rows are made.
+"""Generates the table of clients and programs in docs/compatibility.md.
 
-@program declares a row and the case that makes it. What a run saw is kept in results.json, by name; `page()` puts it
-into the page. The clients also make the table of the partitions that they choose for a key.
+@program declares a row and its test. Results are stored by name in results.json, and `page()` renders them into
+the page. The client tests also generate the key-to-partition table.
 """
 import fcntl
 import functools
@@ -17,15 +17,16 @@ HERE = pathlib.Path(__file__).resolve().parent
 RESULTS = HERE / "results.json"
 PAGE = ROOT / "docs" / "compatibility.md"
 SECTIONS = {"client": "Clients", "processing": "Connectors and stream processing",
-            "collector": "Collectors of logs and metrics", "tool": "Consoles, exporters and tools"}
-KEYS = ["user-42", "a", "0", "order-2", ""]  # of the table of partitions
+            "collector": "Log and metrics collectors", "tool": "Consoles, exporters and tools"}
+KEYS = ["user-42", "a", "0", "order-2", ""]  # for the key-to-partition table
 NOT_TRIED = {}
 
 
 def program(name, version, kind, tried, light=False):
-    """Declares a row. `version` is what its case installs, and `tried` says in a few words what it does with it. Only `light`
-    cases run outside a campaign. A case returns None, a note for the table, or a list with the partition of each of KEYS,
-    None where it varies."""
+    """Declares a row. `version` is the version that the test installs, and `tried` summarizes the test. Only `light`
+    tests run outside a campaign. A test returns None, a note for the table, or a list with the partition of each
+    of KEYS (None where it varies).
+    """
     assert kind in SECTIONS
 
     def declare(function):
@@ -43,12 +44,12 @@ def program(name, version, kind, tried, light=False):
 
 
 def not_tried(name, reason):
-    """Declares a program that users bring, but that cannot be installed from a public registry."""
+    """Declares a commonly used program that cannot be installed from a public registry."""
     NOT_TRIED[name] = reason
 
 
 def record(world, name, row):
-    """With --record, puts a row into results.json and the page."""
+    """With --record, writes a row to results.json and the page."""
     if not world.options.record or world.target != "moldau":
         return
     with open(RESULTS) as file:
@@ -75,25 +76,25 @@ def tables():
 
 
 def partitions_of_keys():
-    """Returns the table of the partitions that clients choose. Those that agree share a row."""
-    alike = {}
+    """Returns the key-to-partition table. Clients with the same mapping share a row."""
+    by_mapping = {}
     for name, row in json.loads(RESULTS.read_text()).items():
         if "partitions" in row:
-            alike.setdefault(tuple(row["partitions"]), []).append(name)
+            by_mapping.setdefault(tuple(row["partitions"]), []).append(name)
     titles = [f"`{key}`" if key else "empty key" for key in KEYS]
     lines = [f"| client | {' | '.join(titles)} |", "|---" * (len(KEYS) + 1) + "|"]
-    for partitions, names in sorted(alike.items(), key=lambda row: -len(row[1])):
+    for partitions, names in sorted(by_mapping.items(), key=lambda row: -len(row[1])):
         lines.append(f"| {', '.join(names)} | {' | '.join('varies' if p is None else str(p) for p in partitions)} |")
     return "\n".join(lines)
 
 
 def page():
-    """Returns docs/compatibility.md with the tables that results.json gives."""
-    for cases in HERE.glob("test_*.py"):  # they fill NOT_TRIED
+    """Returns docs/compatibility.md with its tables regenerated from results.json."""
+    for cases in HERE.glob("test_*.py"):  # importing them fills NOT_TRIED
         importlib.import_module(f"{__package__}.{cases.stem}")
     text = PAGE.read_text()
-    tables_by_mark = {"made by tests/clients/ecosystem": tables(), "partitions, made by tests/clients/ecosystem": partitions_of_keys()}
-    for mark, made in tables_by_mark.items():
+    tables_by_marker = {"made by tests/clients/ecosystem": tables(), "partitions, made by tests/clients/ecosystem": partitions_of_keys()}
+    for mark, table in tables_by_marker.items():
         before, _, rest = text.partition(f"<!-- {mark} -->\n")
-        text = f"{before}<!-- {mark} -->\n\n{made}\n\n<!-- end -->{rest.partition('<!-- end -->')[2]}"
+        text = f"{before}<!-- {mark} -->\n\n{table}\n\n<!-- end -->{rest.partition('<!-- end -->')[2]}"
     return text

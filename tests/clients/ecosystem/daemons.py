@@ -1,4 +1,4 @@
-"""Runs a program that a case needs beside the node."""
+"""Runs a background program alongside the node."""
 import contextlib
 import signal
 import subprocess
@@ -7,18 +7,20 @@ from tests.harness.checks import TIMEOUT
 
 
 @contextlib.contextmanager
-def daemon(folder, *command, stop=signal.SIGTERM):
-    """Runs a program in the folder until the block ends. If that fails, the error has the last lines of its output."""
-    log = folder / "output.log"
+def daemon(directory, *command, stop=signal.SIGTERM):
+    """Runs a program in `directory` until the block exits. If the block fails, the error includes the tail of the
+    program's output.
+    """
+    log = directory / "output.log"
     with open(log, "wb") as output:
-        process = subprocess.Popen(list(map(str, command)), cwd=folder, stdin=subprocess.DEVNULL, stdout=output,
+        process = subprocess.Popen(list(map(str, command)), cwd=directory, stdin=subprocess.DEVNULL, stdout=output,
                                    stderr=output)
     try:
         yield process
     except Exception as error:
-        ended = f"ended with code {process.returncode}" if process.poll() is not None else "runs"
-        said = "\n".join(log.read_text(errors="replace").splitlines()[-20:])
-        raise AssertionError(f"{error}\n{command[0]} {ended}; it said:\n{said}") from error
+        status = f"exited with code {process.returncode}" if process.poll() is not None else "is still running"
+        tail = "\n".join(log.read_text(errors="replace").splitlines()[-20:])
+        raise AssertionError(f"{error}\n{command[0]} {status}; its output:\n{tail}") from error
     finally:
         process.send_signal(stop)
         try:

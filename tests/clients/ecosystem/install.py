@@ -1,4 +1,4 @@
-"""Installs the programs of the suite into build/programs. What is there already stays."""
+"""Installs the suite's programs into build/programs, reusing existing installations."""
 import contextlib
 import os
 import shutil
@@ -14,36 +14,36 @@ CLIENTS = PROGRAMS / "clients"
 GO = ROOT / "tools" / "go"
 
 
-def run(command, folder):
-    """Runs a step of an installation."""
-    done = subprocess.run(list(map(str, command)), cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+def run(command, directory):
+    """Runs an installation step."""
+    result = subprocess.run(list(map(str, command)), cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True)
-    if done.returncode:
-        raise AssertionError(f"cannot install: {' '.join(map(str, command))}\n{done.stdout[-2000:]}")
+    if result.returncode:
+        raise AssertionError(f"cannot install: {' '.join(map(str, command))}\n{result.stdout[-2000:]}")
 
 
 def once(name, steps):
-    """Returns the folder build/programs/NAME, which `steps(folder)` has filled."""
-    folder = INSTALLED / name
-    if not folder.exists():
+    """Returns build/programs/NAME, populating it with `steps(directory)` on first use."""
+    directory = INSTALLED / name
+    if not directory.exists():
         partial = INSTALLED / f"{name}.{os.getpid()}"
         partial.mkdir(parents=True)
         try:
             steps(partial)
-            with contextlib.suppress(OSError):  # another case was faster
-                partial.rename(folder)
+            with contextlib.suppress(OSError):  # another test won the race
+                partial.rename(directory)
         finally:
             shutil.rmtree(partial, ignore_errors=True)
-    return folder
+    return directory
 
 
 def go_program(package, module, version, tags=""):
     """Builds a program that is published as a Go module, and returns its path."""
     name = package.rsplit("/", 1)[-1]
 
-    def build(folder):
-        (folder / "go.mod").write_text(f"module local\n\ngo 1.26.0\n\nrequire {module} {version}\n")
-        run([GO, "build", "-mod=mod", f"-tags={tags}", "-o", name, package], folder)
+    def build(directory):
+        (directory / "go.mod").write_text(f"module local\n\ngo 1.26.0\n\nrequire {module} {version}\n")
+        run([GO, "build", "-mod=mod", f"-tags={tags}", "-o", name, package], directory)
     return once(f"{name}-{version}", build) / name
 
 
@@ -62,38 +62,38 @@ def rust_client(name):
 
 
 def node_client(name, version):
-    """Installs what the client tests/programs/clients/NAME needs, and returns the path of its program."""
-    def install(folder):
-        shutil.copytree(CLIENTS / name, folder, dirs_exist_ok=True)
-        run(["npm", "ci", "--no-audit", "--no-fund"], folder)
+    """Installs the dependencies of tests/programs/clients/NAME, and returns the client's path."""
+    def install(directory):
+        shutil.copytree(CLIENTS / name, directory, dirs_exist_ok=True)
+        run(["npm", "ci", "--no-audit", "--no-fund"], directory)
     return once(f"{name}-{version}", install) / "client.js"
 
 
 def on_path(name, version):
-    """Returns the path of a program that has no package which the suite could install."""
+    """Returns the path of a program that the suite cannot install itself."""
     if not shutil.which(name):
         pytest.skip(f"needs {name} {version} on the PATH")
     return shutil.which(name)
 
 
 def unpacked(name, *packages):
-    """Unpacks Debian packages that cannot be installed beside others, and returns the folder."""
-    def steps(folder):
-        run(["apt-get", "download", *packages], folder)
-        for package in folder.glob("*.deb"):
-            run(["dpkg-deb", "--extract", package, folder], folder)
+    """Unpacks Debian packages that conflict with installed packages, and returns the directory."""
+    def steps(directory):
+        run(["apt-get", "download", *packages], directory)
+        for package in directory.glob("*.deb"):
+            run(["dpkg-deb", "--extract", package, directory], directory)
     return once(name, steps)
 
 
 def conda_program(name, version):
-    """Installs a program that Debian has only in an old version, and returns its folder of programs."""
+    """Installs a program whose Debian version is too old, and returns its bin directory."""
     if not shutil.which("micromamba"):
         pytest.skip("needs micromamba (https://mamba.readthedocs.io)")
     create = ["micromamba", "create", "-yq", "--override-channels", "-c", "conda-forge", f"{name}={version}", "-p"]
-    return once(f"{name}-{version}", lambda folder: run([*create, folder], folder)) / "bin"
+    return once(f"{name}-{version}", lambda directory: run([*create, directory], directory)) / "bin"
 
 
 def python_packages(*requirements):
-    """Returns a folder for PYTHONPATH that has these packages."""
+    """Returns a PYTHONPATH directory that contains these packages."""
     pip = [sys.executable, "-m", "pip", "install", "-q", "--target"]
-    return once(requirements[0].replace("==", "-"), lambda folder: run([*pip, folder, *requirements], folder))
+    return once(requirements[0].replace("==", "-"), lambda directory: run([*pip, directory, *requirements], directory))

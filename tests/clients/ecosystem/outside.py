@@ -1,4 +1,4 @@
-"""What a node shows of the programs' work."""
+"""Verifies a program's effects by querying the node."""
 from confluent_kafka import ConsumerGroupTopicPartitions
 from confluent_kafka.admin import AdminClient
 
@@ -8,5 +8,5 @@ from tests.harness.checks import TIMEOUT
 def offsets(node, group):
     """Returns the offset that a group has committed for each partition that it has read from."""
     admin = AdminClient({"bootstrap.servers": node.bootstrap})
-    asked = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])
-    return {p.partition: p.offset for p in asked[group].result(TIMEOUT).topic_partitions if p.offset > 0}
+    futures = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])
+    return {p.partition: p.offset for p in futures[group].result(TIMEOUT).topic_partitions if p.offset > 0}

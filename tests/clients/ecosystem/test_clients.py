@@ -1,6 +1,6 @@
-"""Clients in several languages. Each writes records with keys, reads them as a member of a group, and commits.
+"""Clients in several languages. Each produces keyed records, consumes them in a consumer group, and commits offsets.
 
-The partitions of the keys make the second table of the page.
+The chosen partitions form the key-to-partition table in docs/compatibility.md.
 """
 import subprocess
 import sys
@@ -14,53 +14,53 @@ from tests.harness.clients import Record
 from tests.harness.node import moldau_binary
 from tests.harness.records import create_topics
 
-TRIED = "writes records with keys, reads them as a member of a group, and commits"
+TRIED = "produces keyed records, consumes them in a group, and commits offsets"
 PARTITIONS = 12
 
-# Some clients ignore keys and take the partitions in turn; some draw lots for an empty key, but keep to a partition for a
-# while. So a producer writes each key twice, and there are several producers.
+# Some clients ignore keys and use round-robin; others pick a random but sticky partition for an empty key. To detect
+# both, each producer writes each key twice, and there are several producers.
 PRODUCERS = 4
 
 
-def places(records):
+def positions(records):
     return sorted((r.partition, r.offset, r.content()) for r in records)
 
 
-def places_of_keys(records):
-    """Returns the partition of each of KEYS, or None where records of one key are in several."""
-    places = {key: {r.partition for r in records if r.key == key.encode()} for key in KEYS}
-    return [places[key].pop() if len(places[key]) == 1 else None for key in KEYS]
+def partitions_of_keys(records):
+    """Returns the partition of each of KEYS, or None if a key's records span several partitions."""
+    key_partitions = {key: {r.partition for r in records if r.key == key.encode()} for key in KEYS}
+    return [key_partitions[key].pop() if len(key_partitions[key]) == 1 else None for key in KEYS]
 
 
 def round_trip(world, client):
-    """Has a client write, read and commit. Returns the partitions of KEYS."""
+    """Produces, consumes and commits with a client. Returns the partitions of KEYS."""
     batch = [Record(key.encode(), f"{key} {number}".encode()) for number in range(2) for key in KEYS]
     sent = batch * PRODUCERS
-    with world.start_node() as running:
-        create_topics(running, "orders", partitions=PARTITIONS)
+    with world.start_node() as node:
+        create_topics(node, "orders", partitions=PARTITIONS)
         for _ in range(PRODUCERS):
-            client.produce(running.bootstrap, "orders", batch)
-        stored = clients.Librdkafka().consume(running.bootstrap, "orders", len(sent))
+            client.produce(node.bootstrap, "orders", batch)
+        stored = clients.Librdkafka().consume(node.bootstrap, "orders", len(sent))
         equal(sorted(r.content() for r in stored), sorted(r.content() for r in sent), "the records in the topic")
-        read = client.consume(running.bootstrap, "orders", len(sent), group="shop")
-        equal(places(read), places(stored), "what the member read")
-        ends = {}
+        read = client.consume(node.bootstrap, "orders", len(sent), group="shop")
+        equal(positions(read), positions(stored), "the consumed records")
+        end_offsets = {}
         for r in stored:
-            ends[r.partition] = max(ends.get(r.partition, 0), r.offset + 1)
-        equal(offsets(running, "shop"), ends, "the committed offsets")
-    return places_of_keys(stored)
+            end_offsets[r.partition] = max(end_offsets.get(r.partition, 0), r.offset + 1)
+        equal(offsets(node, "shop"), end_offsets, "the committed offsets")
+    return partitions_of_keys(stored)
 
 
 @program("Java client", apache_kafka.VERSION, "client", TRIED, light=True)
 def test_java(world):
-    places = round_trip(world, clients.Java(world.tools))
-    with world.start_node() as running:  # the page says that `moldau produce` chooses the same partitions
-        create_topics(running, "orders", partitions=PARTITIONS)
-        subprocess.run([moldau_binary(), "produce", "orders", "-K", ":", "--bootstrap-server", running.bootstrap],
+    key_partitions = round_trip(world, clients.Java(world.tools))
+    with world.start_node() as node:  # the page says that `moldau produce` chooses the same partitions
+        create_topics(node, "orders", partitions=PARTITIONS)
+        subprocess.run([moldau_binary(), "produce", "orders", "-K", ":", "--bootstrap-server", node.bootstrap],
                        input="".join(f"{key}:value\n" for key in KEYS), text=True, check=True, timeout=TIMEOUT)
-        stored = clients.Librdkafka().consume(running.bootstrap, "orders", len(KEYS))
-    equal(places_of_keys(stored), places, "the partitions that `moldau produce` chooses")
-    return places
+        stored = clients.Librdkafka().consume(node.bootstrap, "orders", len(KEYS))
+    equal(partitions_of_keys(stored), key_partitions, "the partitions that `moldau produce` chooses")
+    return key_partitions
 
 
 @program("librdkafka (confluent-kafka)", "2.16.1", "client", TRIED, light=True)
@@ -102,7 +102,7 @@ def test_kafka_go(world):
 
 @program("@platformatic/kafka", "2.15.0", "client", TRIED)
 def test_platformatic(world):
-    node = install.conda_program("nodejs", "24")  # the client needs 22
+    node = install.conda_program("nodejs", "24")  # the client needs Node.js 22 or later
     program = install.node_client("platformatic", "2.15.0")
     return round_trip(world, clients.Program("@platformatic/kafka", [str(node / "node"), str(program)]))
 
@@ -116,15 +116,15 @@ def test_rdkafka(world):
 def test_rskafka(world):
     client = clients.Program("rskafka", [str(install.rust_client("rskafka"))])
     sent = [Record(key.encode(), b"value") for key in KEYS]
-    with world.start_node() as running:
-        create_topics(running, "orders", partitions=PARTITIONS)
-        client.produce(running.bootstrap, "orders", sent)
-        stored = clients.Librdkafka().consume(running.bootstrap, "orders", len(sent))
-        read = client.consume(running.bootstrap, "orders", len(sent))
-    wanted = [(0, offset, record.content()) for offset, record in enumerate(sent)]
-    equal(places(stored), wanted, "the records in the topic")
-    equal(places(read), wanted, "what it read")
-    return "has no groups, and the caller chooses the partition of a record"
+    with world.start_node() as node:
+        create_topics(node, "orders", partitions=PARTITIONS)
+        client.produce(node.bootstrap, "orders", sent)
+        stored = clients.Librdkafka().consume(node.bootstrap, "orders", len(sent))
+        read = client.consume(node.bootstrap, "orders", len(sent))
+    expected = [(0, offset, record.content()) for offset, record in enumerate(sent)]
+    equal(positions(stored), expected, "the records in the topic")
+    equal(positions(read), expected, "the consumed records")
+    return "has no consumer groups, and the caller chooses each record's partition"
 
 
 for name, source in {"Confluent.Kafka (.NET)": "NuGet", "rdkafka-ruby, ruby-kafka": "RubyGems", "php-rdkafka": "PECL",

@@ -1,4 +1,4 @@
-"""Kafka Connect, and what runs in it."""
+"""Kafka Connect and its connectors."""
 import json
 
 from tests.clients.ecosystem.catalog import program
@@ -12,9 +12,9 @@ from tests.harness.records import committed, create_topics
          "a distributed worker copies a file into a topic, and the topic into a file")
 def test_connect(world):
     lines = [f"line {number}" for number in range(1000)]
-    source, sink = world.folder / "source.txt", world.folder / "sink.txt"
+    source, sink = world.directory / "source.txt", world.directory / "sink.txt"
     source.write_text("".join(f"{line}\n" for line in lines))
-    with world.start_node() as node, Worker(world.folder / "connect", node, world.port + 10, FILES) as worker:
+    with world.start_node() as node, Worker(world.directory / "connect", node, world.port + 10, FILES) as worker:
         create_topics(node, "lines", partitions=1)
         worker.start()
         worker.run("source", {"connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
@@ -33,10 +33,10 @@ JSON = {f"{part}.converter{name}": value for part in ("key", "value")
 
 
 @program("Debezium", DEBEZIUM, "processing",
-         "publishes the rows of a PostgreSQL table, and then each change exactly once, although Connect is killed")
+         "publishes the rows of a PostgreSQL table, and then each change exactly once despite a Connect crash")
 def test_debezium(world):
-    with world.start_node() as node, Postgres(world.folder / "postgres", world.port + 11, wal_level="logical") as database, \
-            Worker(world.folder / "debezium", node, world.port + 10,
+    with world.start_node() as node, Postgres(world.directory / "postgres", world.port + 11, wal_level="logical") as database, \
+            Worker(world.directory / "debezium", node, world.port + 10,
                    f"io.debezium:debezium-connector-postgres:{DEBEZIUM}",
                    {"exactly.once.source.support": "enabled", **JSON}) as worker:
         database.sql("CREATE TABLE fruit (name text PRIMARY KEY, pieces int)")
@@ -53,17 +53,17 @@ def test_debezium(world):
                 change = json.loads(value) if value else {}
                 yield json.loads(key)["name"], change.get("op"), (change.get("after") or {}).get("pieces")
 
-        wanted = [("apple", "r", 1), ("pear", "r", 2)]
+        expected = [("apple", "r", 1), ("pear", "r", 2)]
         worker.expect(lambda: len(list(changes())) >= 2, "the rows are in the topic")
         database.sql("UPDATE fruit SET pieces = 3 WHERE name = 'apple'")
-        wanted += [("apple", "u", 3)]
+        expected += [("apple", "u", 3)]
         worker.expect(lambda: len(list(changes())) >= 3, "the update is in the topic")
         worker.kill()
         database.sql("DELETE FROM fruit WHERE name = 'pear'")
         database.sql("INSERT INTO fruit VALUES ('plum', 4)")
-        wanted += [("pear", "d", None), ("pear", None, None), ("plum", "c", 4)]
+        expected += [("pear", "d", None), ("pear", None, None), ("plum", "c", 4)]
         worker.start()
-        worker.expect(lambda: len(list(changes())) >= len(wanted), "the changes made meanwhile are in the topic")
-        equal(list(changes()), wanted, "the changes in the topic")
-    return ("set `exactly.once.support=required`: otherwise, a kill soon after the snapshot repeats it, without the "
+        worker.expect(lambda: len(list(changes())) >= len(expected), "the changes made during the outage are in the topic")
+        equal(list(changes()), expected, "the changes in the topic")
+    return ("set `exactly.once.support=required`: otherwise, a crash soon after the snapshot repeats it, without the "
             "deletes made meanwhile")

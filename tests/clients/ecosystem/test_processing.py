@@ -1,11 +1,11 @@
-"""Programs that process streams of records."""
+"""Stream processors."""
 import pathlib
 import sys
 
 from tests.clients.ecosystem.catalog import not_tried, program
 from tests.clients.ecosystem.install import python_packages
 from tests.clients.exactly_once import flink_copy, shop
-from tests.clients.exactly_once.kills import kill_at_work
+from tests.clients.exactly_once.kills import kill_under_load
 from tests.harness import maven
 from tests.harness.application import INSTALLED, Application
 from tests.harness.checks import check
@@ -15,32 +15,32 @@ APPLICATIONS = pathlib.Path(__file__).resolve().parent / "applications"
 
 
 @program("Kafka Streams", shop.VERSION, "processing",
-         "counts words and joins two topics exactly once, although the program and the node are killed")
+         "counts words and joins two topics exactly once despite application and node crashes")
 def test_streams(world):
     with world.start_node() as node:
-        shop.run_shop(world.folder / "shop", node, lambda restart: kill_at_work(node, "counts", 2, restart))
+        shop.run_shop(world.directory / "shop", node, lambda restart: kill_under_load(node, "counts", 2, restart))
 
 
 @program("Flink", flink_copy.VERSION, "processing",
-         "copies a topic exactly once, although the program and the node are killed")
+         "copies a topic exactly once despite application and node crashes")
 def test_flink(world):
     with world.start_node() as node:
-        flink_copy.run_copy(world.folder / "copy", node, kills=2)
+        flink_copy.run_copy(world.directory / "copy", node, kills=2)
 
 
 def python_application(world, name, *requirements):
-    return Application(world.folder / name, name, [sys.executable, APPLICATIONS / f"{name}.py"],
+    return Application(world.directory / name, name, [sys.executable, APPLICATIONS / f"{name}.py"],
                        {"PYTHONPATH": str(python_packages(*requirements))})
 
 
 def count_words(node, application, end, *args):
-    """Has an application count words until their totals are right, ends it, and has it go on with more lines."""
+    """Runs a word count until the totals are correct, stops the application, and restarts it with more input."""
     create_topics(node, "lines", "counts")
     for total in (200, 400):
         write(node, "lines", [next(shop.records_of(number))[2] for number in range(total - 200, total)])
-        wanted = {word: counts[-1] for word, counts in shop.expected_counts(total).items()}
+        expected = {word: counts[-1] for word, counts in shop.expected_counts(total).items()}
         application.start(*args)
-        application.expect(lambda: dict(committed(node, "counts")) == wanted, f"{total} lines are counted", 180)
+        application.expect(lambda: dict(committed(node, "counts")) == expected, f"{total} lines are counted", 180)
         end()
 
 
@@ -48,47 +48,47 @@ SPARK = "4.3.0"
 
 
 @program("Spark Structured Streaming", SPARK, "processing",
-         "counts the words of a topic, is killed, and goes on from its checkpoint")
+         "counts the words of a topic, is killed, and resumes from its checkpoint")
 def test_spark(world):
     connector = INSTALLED / f"spark-sql-kafka-{SPARK}"
     maven.download(connector, f"org.apache.spark:spark-sql-kafka-0-10_2.13:{SPARK}")
     jars = ",".join(map(str, (connector / "lib").glob("*.jar")))
     with world.start_node() as node, python_application(world, "spark_words", f"pyspark=={SPARK}") as application:
-        count_words(node, application, application.kill, node.bootstrap, jars, world.folder / "checkpoints")
+        count_words(node, application, application.kill, node.bootstrap, jars, world.directory / "checkpoints")
 
 
 FAUST = "0.15.3"
 
 
-@program("Faust", FAUST, "processing", "counts the words of a topic, is restarted, and goes on from its changelog")
+@program("Faust", FAUST, "processing", "counts the words of a topic, is restarted, and resumes from its changelog")
 def test_faust(world):
     requirements = (f"faust-streaming=={FAUST}", "aiokafka==0.14.0")
     with world.start_node() as node, python_application(world, "faust_words", *requirements) as application:
         count_words(node, application, application.stop, node.bootstrap)
-    return "pin `aiokafka` to 0.14: newer ones lack a function that Faust calls"
+    return "pin `aiokafka` to 0.14: newer versions lack a function that Faust calls"
 
 
 QUIX = "3.28.1"
 
 
 @program("Quix Streams", QUIX, "processing",
-         "counts the words of a topic exactly once, although the program and the node are killed")
+         "counts the words of a topic exactly once despite application and node crashes")
 def test_quix(world):
     with world.start_node() as node, python_application(world, "quix_words", f"quixstreams=={QUIX}") as application:
         create_topics(node, "lines", "counts")
 
         def restart():
             application.kill()
-            application.start(node.bootstrap, world.folder / "state")
+            application.start(node.bootstrap, world.directory / "state")
 
-        application.start(node.bootstrap, world.folder / "state")
+        application.start(node.bootstrap, world.directory / "state")
         with Input(node, lambda number: [next(shop.records_of(number))]) as lines:
-            kill_at_work(node, "counts", 2, restart)
+            kill_under_load(node, "counts", 2, restart)
             total = lines.finish()
         application.expect(lambda: len(committed(node, "counts")) >= 3 * total, f"{total} lines are counted")
-        seen, wanted = shop.counts(node), shop.expected_counts(total)
-        check(seen == wanted, f"the counts differ: {shop.first_difference(seen, wanted)}")
+        actual, expected = shop.counts(node), shop.expected_counts(total)
+        check(actual == expected, f"the counts differ: {shop.first_difference(actual, expected)}")
 
 
 for name in ("ksqlDB", "Logstash"):
-    not_tried(name, "comes from its makers' own package repository, which the tests do not use")
+    not_tried(name, "comes from the vendor's package repository, which the tests do not use")

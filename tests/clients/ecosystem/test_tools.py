@@ -12,34 +12,34 @@ from tests.harness.checks import TIMEOUT, check, equal
 from tests.harness.clients import Librdkafka
 
 
-def said(*command, stdin=""):
-    """Runs a tool, and returns what it printed."""
+def run_tool(*command, stdin=""):
+    """Runs a tool and returns its output."""
     command = list(map(str, command))
-    done = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=TIMEOUT)
-    check(done.returncode == 0, f"{' '.join(command)} ended with code {done.returncode}:\n{done.stdout}\n{done.stderr}")
-    return done.stdout
+    result = subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=TIMEOUT)
+    check(result.returncode == 0, f"{' '.join(command)} exited with code {result.returncode}:\n{result.stdout}\n{result.stderr}")
+    return result.stdout
 
 
 @program("kcat", "1.7", "tool", "writes records with keys and reads them back", light=True)
 def test_kcat(world):
     with world.start_node() as node:
-        said("kcat", "-b", node.bootstrap, "-t", "fruit", "-P", "-K", ":", stdin="ann:apple\nbob:pear\n")
-        read = said("kcat", "-b", node.bootstrap, "-t", "fruit", "-C", "-e", "-q", "-f", "%k=%s\n")
-    equal(sorted(read.split()), ["ann=apple", "bob=pear"], "what kcat read")
+        run_tool("kcat", "-b", node.bootstrap, "-t", "fruit", "-P", "-K", ":", stdin="ann:apple\nbob:pear\n")
+        read = run_tool("kcat", "-b", node.bootstrap, "-t", "fruit", "-C", "-e", "-q", "-f", "%k=%s\n")
+    equal(sorted(read.split()), ["ann=apple", "bob=pear"], "the consumed records")
 
 
-@program("kaf", "0.2.14", "tool", "creates a topic, writes and reads records, and shows the lag of a group")
+@program("kaf", "0.2.14", "tool", "creates a topic, writes and reads records, and shows consumer lag")
 def test_kaf(world):
     program = install.go_program("github.com/birdayz/kaf/cmd/kaf", "github.com/birdayz/kaf", "v0.2.14")
     with world.start_node() as node:
-        def kaf(*words, stdin=""):
-            return said(program, "--config", world.folder / "kaf.yaml", "-b", node.bootstrap, *words, stdin=stdin)
+        def kaf(*args, stdin=""):
+            return run_tool(program, "--config", world.directory / "kaf.yaml", "-b", node.bootstrap, *args, stdin=stdin)
 
         kaf("topic", "create", "fruit", "--partitions", "3")
         check(re.search(r"^fruit +3 +1", kaf("topics"), re.M), f"its list of topics:\n{kaf('topics')}")
         kaf("produce", "fruit", "--key", "ann", stdin="apple\npear\nplum\n")
         read = kaf("consume", "fruit", "--output", "raw", "--offset", "oldest")
-        equal(read.split(), ["apple", "pear", "plum"], "what it read")
+        equal(read.split(), ["apple", "pear", "plum"], "the consumed records")
         Librdkafka().consume(node.bootstrap, "fruit", 3, group="shop")
         kaf("produce", "fruit", "--key", "ann", stdin="cherry\nfig\n")
         (partition, committed), = offsets(node, "shop").items()
@@ -67,42 +67,42 @@ spec:
 def test_topicctl(world):
     module = "github.com/segmentio/topicctl"
     program = install.go_program(f"{module}/cmd/topicctl", module, "v1.20.0")
-    cluster, topic = world.folder / "cluster.yaml", world.folder / "fruit.yaml"
+    cluster, topic = world.directory / "cluster.yaml", world.directory / "fruit.yaml"
     with world.start_node() as node:
         cluster.write_text(CLUSTER.format(node.bootstrap))
         admin = AdminClient({"bootstrap.servers": node.bootstrap})
-        for wanted in ({"partitions": 3, "retention_minutes": 100}, {"partitions": 6, "retention_minutes": 90}):
-            topic.write_text(TOPIC.format(**wanted))
-            said(program, "apply", "--no-spinner", "--skip-confirm", "--sleep-loop-duration", "100ms",
+        for expected in ({"partitions": 3, "retention_minutes": 100}, {"partitions": 6, "retention_minutes": 90}):
+            topic.write_text(TOPIC.format(**expected))
+            run_tool(program, "apply", "--no-spinner", "--skip-confirm", "--sleep-loop-duration", "100ms",
                  "--cluster-config", cluster, topic)
             partitions = admin.list_topics("fruit", 10).topics["fruit"].partitions
-            equal(len(partitions), wanted["partitions"], "the number of partitions")
+            equal(len(partitions), expected["partitions"], "the number of partitions")
             resource = ConfigResource(ConfigResource.Type.TOPIC, "fruit")
             settings = admin.describe_configs([resource])[resource].result(TIMEOUT)
-            equal(settings["retention.ms"].value, str(wanted["retention_minutes"] * 60_000), "the retention")
-        said(program, "check", "--no-spinner", "--cluster-config", cluster, topic)
-    return "`topicctl check` reports a difference unless the file sets `min.insync.replicas`, also with Kafka 4"
+            equal(settings["retention.ms"].value, str(expected["retention_minutes"] * 60_000), "the retention")
+        run_tool(program, "check", "--no-spinner", "--cluster-config", cluster, topic)
+    return "`topicctl check` reports a difference unless the file sets `min.insync.replicas`, as with Kafka 4"
 
 
-@program("kafkactl", "5.20.0", "tool", "writes and reads records, shows the lag of a group, and resets its offsets")
+@program("kafkactl", "5.20.0", "tool", "writes and reads records, shows consumer lag, and resets offsets")
 def test_kafkactl(world):
     program = install.on_path("kafkactl", "5.20.0")
     with world.start_node() as node:
-        def kafkactl(*words, stdin=""):
-            return said("env", f"BROKERS={node.bootstrap}", f"HOME={world.folder}", program, *words, stdin=stdin)
+        def kafkactl(*args, stdin=""):
+            return run_tool("env", f"BROKERS={node.bootstrap}", f"HOME={world.directory}", program, *args, stdin=stdin)
 
         kafkactl("create", "topic", "fruit", "--partitions", "3")
         kafkactl("produce", "fruit", "--separator", ":", stdin="ann:apple\nbob:pear\neve:plum\n")
         read = kafkactl("consume", "fruit", "--from-beginning", "--exit", "--print-keys")
-        equal(sorted(read.split()), ["ann#apple", "bob#pear", "eve#plum"], "what it read")
+        equal(sorted(read.split()), ["ann#apple", "bob#pear", "eve#plum"], "the consumed records")
         Librdkafka().consume(node.bootstrap, "fruit", 3, group="shop")
         kafkactl("produce", "fruit", "--separator", ":", stdin="ann:cherry\n")
         group = json.loads(kafkactl("describe", "consumer-group", "shop", "--output", "json"))
-        equal(sum(topic["totalLag"] for topic in group["Topics"]), 1, "the lag of the group")
+        equal(sum(topic["totalLag"] for topic in group["Topics"]), 1, "the group's lag")
         kafkactl("reset", "offset", "shop", "--topic", "fruit", "--oldest", "--execute")
-        equal(offsets(node, "shop"), {}, "the offsets after their reset")
+        equal(offsets(node, "shop"), {}, "the offsets after the reset")
 
 
 for name in ("AKHQ", "Kafdrop", "kafbat UI", "Redpanda Console", "rpk"):
     not_tried(name, "comes only as a container image or from GitHub, which the tests do not use")
-not_tried("Redpanda Connect (Benthos)", "parts of it have a licence that is not open source")
+not_tried("Redpanda Connect (Benthos)", "parts of it have a license that is not open source")

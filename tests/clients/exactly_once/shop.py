@@ -1,4 +1,4 @@
-"""Runs java/Shop.java, a program of Kafka Streams, and compares what it wrote with what it should have written."""
+"""Runs java/Shop.java, a Kafka Streams application, and compares its output with the expected output."""
 import collections
 import contextlib
 import pathlib
@@ -31,23 +31,24 @@ def counts(node):
     return dict(by_word)
 
 
-def first_difference(seen, wanted):
-    return next((f"{key}: {seen.get(key)} instead of {value}"[:1500] for key, value in wanted.items() if seen.get(key) != value),
-                f"unexpected keys: {seen.keys() - wanted.keys()}")
+def first_difference(actual, expected):
+    return next((f"{key}: {actual.get(key)} instead of {value}"[:1500] for key, value in expected.items() if actual.get(key) != value),
+                f"unexpected keys: {actual.keys() - expected.keys()}")
 
 
-def run_shop(folder, node, disturb, guarantee="exactly_once_v2", protocol="classic", replicas=1, create=create_topics):
-    """Fails if the output differs from that of a program that nobody disturbs. `disturb` gets a function that kills an
-    instance and starts it again. With the protocol "streams" (KIP-1071), two instances share the work.
-    `create` gets the node and the names of the topics to create."""
-    folder.mkdir()
-    with contextlib.ExitStack() as running:
-        shops = [running.enter_context(JavaApplication(folder / name, SHOP, f"org.apache.kafka:kafka-streams:{VERSION}"))
+def run_shop(directory, node, disturb, guarantee="exactly_once_v2", protocol="classic", replicas=1, create=create_topics):
+    """Fails if the output differs from that of a fault-free run. `disturb` receives a function that kills and
+    restarts an instance. With the "streams" protocol (KIP-1071), two instances share the work. `create` receives
+    the node and the names of the topics to create.
+    """
+    directory.mkdir()
+    with contextlib.ExitStack() as stack:
+        shops = [stack.enter_context(JavaApplication(directory / name, SHOP, f"org.apache.kafka:kafka-streams:{VERSION}"))
                  for name in ("one", "two")[:1 if protocol == "classic" else 2]]
         create(node, "lines", "orders", "payments", "counts", "paid")
 
         def start(shop):
-            shop.start(node.bootstrap, shop.folder / "state", guarantee, protocol, str(replicas))
+            shop.start(node.bootstrap, shop.directory / "state", guarantee, protocol, str(replicas))
 
         def restart():
             shops[0].kill()
@@ -62,9 +63,9 @@ def run_shop(folder, node, disturb, guarantee="exactly_once_v2", protocol="class
                    f"{numbers} lines are counted and {numbers} orders are paid")
         for shop in shops:
             shop.stop()
-        seen, wanted = counts(node), expected_counts(numbers)
-        check(seen == wanted, f"the counts differ: {first_difference(seen, wanted)}")
+        actual, expected = counts(node), expected_counts(numbers)
+        check(actual == expected, f"the counts differ: {first_difference(actual, expected)}")
         paid = collections.Counter(committed(node, "paid"))
-        wanted = collections.Counter((f"{n}", f"order-{n} payment-{n}") for n in range(numbers))
-        check(paid == wanted, f"the join differs: {(paid - wanted).total()} too many, {(wanted - paid).total()} missing")
-        print(f"    {numbers} lines, orders and payments; {sum(shop.said().count('a thread is replaced') for shop in shops)} threads were replaced")
+        expected = collections.Counter((f"{n}", f"order-{n} payment-{n}") for n in range(numbers))
+        check(paid == expected, f"the join differs: {(paid - expected).total()} extra, {(expected - paid).total()} missing")
+        print(f"    {numbers} lines, orders and payments; {sum(shop.output().count('a thread is replaced') for shop in shops)} threads were replaced")

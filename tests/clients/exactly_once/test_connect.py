@@ -1,15 +1,15 @@
-"""A distributed worker of Kafka Connect with a source connector that must work exactly once."""
+"""A distributed Kafka Connect worker with an exactly-once source connector."""
 import threading
 import time
 
-from tests.clients.exactly_once.kills import kill_at_work
+from tests.clients.exactly_once.kills import kill_under_load
 from tests.harness.checks import equal, eventually
 from tests.harness.connect import FILES, Worker
 from tests.harness.records import committed, create_topics
 
 PROPERTIES = {
     "exactly.once.source.support": "enabled",
-    # The group gives the tasks of a killed worker to its successor after these.
+    # These determine how soon a killed worker's tasks are reassigned.
     "session.timeout.ms": 2000, "heartbeat.interval.ms": 500, "scheduled.rebalance.max.delay.ms": 0,
 }
 
@@ -42,10 +42,10 @@ class File:
 
 
 def test_connect(world):
-    """A source connector writes each line of a file once, although its worker and the node are killed."""
+    """A source connector writes each line of a file exactly once despite worker and node crashes."""
     with world.start_node(group_min_session_timeout_ms=1000) as node, \
-            Worker(world.folder / "worker", node, world.port + 10, FILES, PROPERTIES) as worker, \
-            File(world.folder / "lines.txt") as file:
+            Worker(world.directory / "worker", node, world.port + 10, FILES, PROPERTIES) as worker, \
+            File(world.directory / "lines.txt") as file:
         create_topics(node, "from-file", partitions=1)
 
         def restart():
@@ -56,9 +56,9 @@ def test_connect(world):
         worker.run("lines", {"connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
                              "file": str(file.path), "topic": "from-file", "exactly.once.support": "required",
                              "transaction.boundary": "poll"})
-        kill_at_work(node, "from-file", 3 * world.options.scale, restart)
+        kill_under_load(node, "from-file", 3 * world.options.scale, restart)
         lines = file.finish()
         eventually(lambda: len(committed(node, "from-file")) >= len(lines), f"{len(lines)} lines are in the topic")
-        time.sleep(1)  # for records that nobody expects
+        time.sleep(1)  # allow unexpected records to arrive
         equal([value for _, value in committed(node, "from-file")], lines, "the topic")
         print(f"    {len(lines)} lines")

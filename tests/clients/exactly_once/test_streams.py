@@ -1,22 +1,22 @@
-"""Kafka Streams with exactly_once_v2 and both of its protocols."""
+"""Kafka Streams with exactly_once_v2 and both group protocols."""
 
-from tests.clients.exactly_once.kills import kill_at_work
+from tests.clients.exactly_once.kills import kill_under_load
 from tests.clients.exactly_once.shop import run_shop
 
 
 def kills(world, node):
-    return lambda restart: kill_at_work(node, "counts", 2 * world.options.scale, restart)
+    return lambda restart: kill_under_load(node, "counts", 2 * world.options.scale, restart)
 
 
 def test_streams(world):
-    """Word counts and a join are as if nobody had killed the node and the application."""
+    """Word counts and a join are unaffected by node and application crashes."""
     with world.start_node() as node:
-        run_shop(world.folder / "shop", node, kills(world, node))
+        run_shop(world.directory / "shop", node, kills(world, node))
 
 
 def test_streams_group(world):
     """Two instances of a streams group share the same work, and one takes over when the other is killed."""
-    quick = {"group_streams_min_session_timeout_ms": 6000, "group_streams_session_timeout_ms": 6000,
+    short_timeouts = {"group_streams_min_session_timeout_ms": 6000, "group_streams_session_timeout_ms": 6000,
              "group_streams_min_heartbeat_interval_ms": 1000, "group_streams_heartbeat_interval_ms": 1000}
-    with world.start_node(**quick) as node:
-        run_shop(world.folder / "shops", node, kills(world, node), protocol="streams")
+    with world.start_node(**short_timeouts) as node:
+        run_shop(world.directory / "shops", node, kills(world, node), protocol="streams")

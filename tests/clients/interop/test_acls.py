@@ -1,17 +1,17 @@
-"""ACLs: kafka-acls manages them as on Apache Kafka, and a client that they stop hears so."""
+"""ACLs: kafka-acls manages them as on Apache Kafka, and denied clients get authorization errors."""
 
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
 
 
 def test_manage(world):
-    """kafka-acls adds, lists and removes them, and clients are stopped at once."""
+    """kafka-acls adds, lists and removes ACLs, which take effect immediately."""
     world.node = world.start_node(AUTHORIZER)
     with world.transcript("acls") as t:
         def acls(*args):
             t.run("kafka-acls", *args, ordered=False)
 
-        # The first ACL on the cluster closes it to all others, the nodes included.
+        # The first cluster ACL denies all other principals, including the nodes.
         acls("--add", "--allow-principal", "User:ANONYMOUS", "--operation", "all", "--cluster")
         acls("--add", "--allow-principal", "User:ann", "--producer", "--topic", "orders", "--transactional-id", "t")
         acls("--add", "--allow-principal", "User:bob", "--consumer", "--topic", "ord", "--group", "g", "--resource-pattern-type", "prefixed")

@@ -1,4 +1,4 @@
-"""kafka-consumer-groups on a group without members: every way to reset offsets, and deleting."""
+"""kafka-consumer-groups on an empty group: every offset reset mode, and deletion."""
 import datetime
 
 from confluent_kafka import Consumer, TopicPartition
@@ -29,10 +29,10 @@ def test_group_tool(world):
         t.run("kafka-consumer-groups", "--list", keep="^tool-group")
         reset = ("--reset-offsets", *group, "--topic", "tool")
         t.run("kafka-consumer-groups", *reset, "--to-earliest", "--dry-run")
-        for how in (("--to-earliest",), ("--to-latest",), ("--shift-by", "-5"), ("--shift-by", "99"), ("--to-offset", "3"),
+        for mode in (("--to-earliest",), ("--to-latest",), ("--shift-by", "-5"), ("--shift-by", "99"), ("--to-offset", "3"),
                     ("--to-offset", "999"), ("--to-datetime", iso(START + 10_500)), ("--to-datetime", iso(START + 999_000)),
                     ("--by-duration", "PT1S"), ("--to-current",)):
-            t.run("kafka-consumer-groups", *reset, *how, "--execute")
+            t.run("kafka-consumer-groups", *reset, *mode, "--execute")
         t.run("kafka-consumer-groups", "--reset-offsets", *group, "--topic", "tool:1", "--to-offset", "2", "--execute")
         t.run("kafka-consumer-groups", "--reset-offsets", *group, "--all-topics", "--to-latest", "--export", "--dry-run")
         t.run("kafka-consumer-groups", "--describe", *group)

@@ -1,4 +1,4 @@
-"""Consumer groups: the assignment of partitions when members join, die, stall and return."""
+"""Consumer groups: partition assignment when members join, crash, stall and rejoin."""
 import contextlib
 import json
 import time
@@ -22,7 +22,7 @@ def owners(members):
     return [m.owned() for m in members]
 
 
-def settled(members, partitions):
+def is_stable(members, partitions):
     """True if each partition has exactly one owner."""
     owned = sum(owners(members), [])
     return sorted(owned) == list(range(partitions))
@@ -34,27 +34,27 @@ def test_fourth_takes_over(world):
     write(world, "three", 30, 3)
     with contextlib.ExitStack() as stack:
         members = [stack.enter_context(Member(world, "three", "three-group", commit="after")) for _ in range(3)]
-        eventually(lambda: settled(members, 3) and all(len(o) == 1 for o in owners(members)), "each of three owns one partition")
-        eventually(lambda: sum(len(m.said("committed")) for m in members) >= 30, "the 30 records are committed")
+        eventually(lambda: is_stable(members, 3) and all(len(o) == 1 for o in owners(members)), "each of the three members owns one partition")
+        eventually(lambda: sum(len(m.events_of("committed")) for m in members) >= 30, "the 30 records are committed")
         spare = stack.enter_context(Member(world, "three", "three-group", commit="after"))
-        everyone = [*members, spare]
-        eventually(lambda: spare.said("assigned") and settled(everyone, 3), "the fourth joined")
-        victim = next(m for m in everyone if m.owned())
-        idle = next(m for m in everyone if not m.owned())
+        all_members = [*members, spare]
+        eventually(lambda: spare.events_of("assigned") and is_stable(all_members, 3), "the fourth member joined")
+        victim = next(m for m in all_members if m.owned())
+        idle = next(m for m in all_members if not m.owned())
         victim.kill()
-        survivors = [m for m in everyone if m is not victim]
-        eventually(lambda: settled(survivors, 3) and idle.owned(), "the idle one took over")
+        survivors = [m for m in all_members if m is not victim]
+        eventually(lambda: is_stable(survivors, 3) and idle.owned(), "the idle member took over")
         write(world, "three", 30, 3)
-        eventually(lambda: len(set().union(*(m.records() for m in everyone))) == 60, "all 60 records were read")
-        again = [r for i, m in enumerate(everyone) for r in m.records() if any(r in o.records() for o in everyone[:i])]
-        equal(again, [], "records that two members read though they were committed")
+        eventually(lambda: len(set().union(*(m.records() for m in all_members))) == 60, "all 60 records were read")
+        duplicates = [r for i, m in enumerate(all_members) for r in m.records() if any(r in o.records() for o in all_members[:i])]
+        equal(duplicates, [], "committed records that two members consumed")
 
 
 def test_cooperative_java(world):
     """Cooperative members (Java) keep all partitions that need not move."""
     cooperative = {"partition.assignment.strategy": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"}
-    steps = scripted(world, "coop-java", 6, cooperative)
-    equal(steps[0]["owned"], {"a": [0, 1, 2, 3, 4, 5]}, "a alone")
+    steps = run_script(world, "coop-java", 6, cooperative)
+    equal(steps[0]["owned"], {"a": [0, 1, 2, 3, 4, 5]}, "the assignment with only member a")
     equal(len(steps[1]["taken"]["a"]), 3, f"partitions that a lost when b joined: {steps[1]}")
     equal(sorted(len(t) for t in steps[2]["taken"].values()), [0, 1, 1], f"partitions that moved when c joined: {steps[2]}")
     equal(sum(len(t) for t in steps[3]["taken"].values()), 0, f"partitions that the others lost when b left: {steps[3]}")
@@ -64,11 +64,11 @@ def test_eager_java(world):
     """Eager members (Java: range, round robin, sticky) share all partitions after each change."""
     for assignor in ("Range", "RoundRobin", "Sticky"):
         strategy = {"partition.assignment.strategy": f"org.apache.kafka.clients.consumer.{assignor}Assignor"}
-        steps = scripted(world, f"eager-{assignor.lower()}", 4, strategy, [{"join": "a"}, {"join": "b"}, {"leave": "a"}])
+        steps = run_script(world, f"eager-{assignor.lower()}", 4, strategy, [{"join": "a"}, {"join": "b"}, {"leave": "a"}])
         equal([sorted(len(o) for o in s["owned"].values()) for s in steps], [[4], [2, 2], [4]], f"{assignor}: {steps}")
 
 
-def scripted(world, topic, partitions, settings, steps=({"join": "a"}, {"join": "b"}, {"join": "c"}, {"leave": "b"})):
+def run_script(world, topic, partitions, settings, steps=({"join": "a"}, {"join": "b"}, {"join": "c"}, {"leave": "b"})):
     world.create(topic, partitions)
     options = {"bootstrap": world.bootstrap, "topic": topic, "group": topic, "partitions": partitions, "steps": list(steps),
                "settings": {"heartbeat.interval.ms": "300", **settings}}
@@ -81,39 +81,41 @@ def test_cooperative_librdkafka(world):
     settings = {"partition.assignment.strategy": "cooperative-sticky"}
     with contextlib.ExitStack() as stack:
         first = stack.enter_context(Member(world, "coop-rd", "coop-rd", **settings))
-        eventually(lambda: settled([first], 6), "the first owns all")
+        eventually(lambda: is_stable([first], 6), "the first member owns all partitions")
         second = stack.enter_context(Member(world, "coop-rd", "coop-rd", **settings))
-        eventually(lambda: settled([first, second], 6) and len(second.owned()) == 3, "two share")
-        taken = sum(first.said("revoked"), [])
-        equal(len(taken), 3, f"partitions taken from the first: {first.events}")
-        equal(sorted(taken), second.owned(), "the second member owns the revoked partitions")
+        eventually(lambda: is_stable([first, second], 6) and len(second.owned()) == 3, "both members own partitions")
+        revoked = sum(first.events_of("revoked"), [])
+        equal(len(revoked), 3, f"partitions revoked from the first member: {first.events}")
+        equal(sorted(revoked), second.owned(), "the second member owns the revoked partitions")
 
 
 def test_static_member(world):
-    """A static member that returns in time gets its partitions back without a rebalance."""
+    """A static member that rejoins within its session timeout gets its partitions back without a rebalance
+    (KIP-345).
+    """
     world.create("static", 4)
     with contextlib.ExitStack() as stack:
         one = stack.enter_context(Member(world, "static", "static", group_instance_id="one", session_timeout_ms=TIMEOUT * 1000))
-        eventually(lambda: settled([one], 4), "the first owns all")
+        eventually(lambda: is_stable([one], 4), "the first member owns all partitions")
         two = stack.enter_context(Member(world, "static", "static", group_instance_id="two", session_timeout_ms=TIMEOUT * 1000))
-        eventually(lambda: settled([one, two], 4) and len(two.owned()) == 2, "two share")
+        eventually(lambda: is_stable([one, two], 4) and len(two.owned()) == 2, "both members own partitions")
         owned, events = two.owned(), len(one.events)
         two.kill()
-        back = stack.enter_context(Member(world, "static", "static", group_instance_id="two", session_timeout_ms=TIMEOUT * 1000))
-        eventually(lambda: back.owned() == owned, "the member owns its old partitions")
+        rejoined = stack.enter_context(Member(world, "static", "static", group_instance_id="two", session_timeout_ms=TIMEOUT * 1000))
+        eventually(lambda: rejoined.owned() == owned, "the member owns its old partitions")
         time.sleep(1)
         equal(one.events[events:], [], "events of the other member")
 
 
 def test_static_fencing(world):
-    """A second member with the same static id fences the first."""
+    """A second member with the same group.instance.id fences the first."""
     world.create("fenced", 2)
     with contextlib.ExitStack() as stack:
         first = stack.enter_context(Member(world, "fenced", "fenced", group_instance_id="same"))
-        eventually(lambda: settled([first], 2), "the first owns both")
+        eventually(lambda: is_stable([first], 2), "the first member owns both partitions")
         second = stack.enter_context(Member(world, "fenced", "fenced", group_instance_id="same"))
-        eventually(lambda: settled([second], 2), "the second owns both")
-        eventually(lambda: "_FATAL" in first.said("error") or first.process.poll() is not None, f"the first is fenced: {first.events}")
+        eventually(lambda: is_stable([second], 2), "the second member owns both partitions")
+        eventually(lambda: "_FATAL" in first.events_of("error") or first.process.poll() is not None, f"the first member is fenced: {first.events}")
 
 
 def test_stalled_member(world):
@@ -123,10 +125,10 @@ def test_stalled_member(world):
     with contextlib.ExitStack() as stack:
         # librdkafka leaves the group if the application does not poll in time.
         slow = stack.enter_context(Member(world, "stall", "stall", stall_seconds=300, max_poll_interval_ms=6000))
-        eventually(lambda: slow.records(), "the slow one reads")
-        quick = stack.enter_context(Member(world, "stall", "stall", commit="after"))
-        eventually(lambda: quick.owned() == [0, 1], "the quick one owns both")
-        eventually(lambda: len(quick.records()) == 4, "the quick one read all")
+        eventually(lambda: slow.records(), "the slow member consumes")
+        fast = stack.enter_context(Member(world, "stall", "stall", commit="after"))
+        eventually(lambda: fast.owned() == [0, 1], "the fast member owns both partitions")
+        eventually(lambda: len(fast.records()) == 4, "the fast member consumed all records")
 
 
 def test_fifty_groups(world):
@@ -143,22 +145,22 @@ def test_fifty_groups(world):
 
 
 def test_topic_grows(world):
-    """Records of new partitions are read after the topic grows."""
+    """Records in newly added partitions are consumed."""
     world.create("grows", 1)
     write(world, "grows", 5, 1)
     with Member(world, "grows", "grows", topic_metadata_refresh_interval_ms=1000) as member:
-        eventually(lambda: len(member.records()) == 5, "the first five are read")
+        eventually(lambda: len(member.records()) == 5, "the first five records are consumed")
         world.tool("kafka-topics", "--alter", "--topic", "grows", "--partitions", "3").ok()
         write(world, "grows", 9, 3)
-        eventually(lambda: len(set(member.records())) == 14, "those on the new partitions are read too")
+        eventually(lambda: len(set(member.records())) == 14, "records in the new partitions are consumed too")
 
 
-def test_described_alive(world):
+def test_describe_active_group(world):
     """kafka-consumer-groups shows members, state and lag of an active group as for Apache Kafka."""
     world.create("alive", 2)
     write(world, "alive", 10, 2)
     with Member(world, "alive", "alive", commit="after", client_id="watched") as member:
-        eventually(lambda: len(member.said("committed")) == 10, "all is committed")
+        eventually(lambda: len(member.events_of("committed")) == 10, "all records are committed")
         with world.transcript("groups_alive") as t:
             t.run("kafka-consumer-groups", "--describe", "--group", "alive")
             t.run("kafka-consumer-groups", "--describe", "--group", "alive", "--members", "--verbose")

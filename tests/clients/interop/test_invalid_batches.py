@@ -1,12 +1,12 @@
-"""Batches that no client sends get Apache Kafka's error codes."""
+"""Malformed batches get the same error codes as from Apache Kafka."""
 from tests.harness import raw
 
 
 def bad_batches():
     two = [raw.record(b"a"), raw.record(b"b", offset_delta=1)]
-    far = 1_900_000_000_000_000
+    far_future = 1_900_000_000_000_000
     return {
-        # Null records are missing here, because Apache Kafka never answers them.
+        # Null records are omitted, because Apache Kafka never responds to them.
         "nothing wrong": raw.batch(two), "no bytes": b"", "twenty bytes": bytes(20), "a wrong CRC": raw.batch(two, crc=1),
         "magic 0": raw.batch(two, magic=0), "magic 1": raw.batch(two, magic=1), "magic 3": raw.batch(two, magic=3), "magic -1": raw.batch(two, magic=-1),
         "a length of zero": raw.batch(two, length=0), "a length below zero": raw.batch(two, length=-5), "a length beyond the bytes": raw.batch(two, length=5000),
@@ -21,30 +21,31 @@ def bad_batches():
         "a control batch": raw.batch(two, attributes=32), "a transactional batch": raw.batch(two, attributes=16, producer=(5, 0, 0)),
         "a record cut off": raw.batch(count=2, payload=two[0] + two[1][:3]), "a record with a size below zero": raw.batch(payload=raw.varint(-4) + bytes(10)),
         "a header count of a million": raw.batch([raw.record(headers=raw.varint(1_000_000))]), "a header count below zero": raw.batch([raw.record(headers=raw.varint(-1))]),
-        "a timestamp far ahead": raw.batch(timestamp=far), "a timestamp below zero": raw.batch(timestamp=-5), "a max timestamp that lies": raw.batch(two, max_timestamp=5),
+        "a timestamp far ahead": raw.batch(timestamp=far_future), "a timestamp below zero": raw.batch(timestamp=-5), "a max timestamp that lies": raw.batch(two, max_timestamp=5),
         "a producer without an epoch": raw.batch(producer=(7, -1, 0)), "a sequence below zero": raw.batch(producer=(7, 0, -1)),
         "1.2 MB": raw.batch([raw.record(b"x" * 1_200_000)]),
     }
 
 
-# Apache Kafka answers UNKNOWN_SERVER_ERROR (-1) here, because it does not handle the exception. Moldau returns a specific code.
-CODE_BY_ACCIDENT = {"codec 5", "codec 7", "gzip that is none", "snappy that is none", "lz4 that is none", "zstd that is none", "half of a gzip",
+# Apache Kafka returns UNKNOWN_SERVER_ERROR (-1) here, because it does not handle the exception. Moldau returns a
+# specific code.
+UNHANDLED_BY_KAFKA = {"codec 5", "codec 7", "gzip that is none", "snappy that is none", "lz4 that is none", "zstd that is none", "half of a gzip",
                     "gzip, offsets that repeat"}
 
 
-def test_wrong_batches(world):
+def test_invalid_batch_error_codes(world):
     """Invalid batches get Apache Kafka's error codes."""
     world.create("wrong", message_timestamp_after_max_ms=3600000)
     with world.transcript("wrong_batches") as t:
         for name, batch in bad_batches().items():
-            said = raw.produce(world.node.port, "wrong", batch)
-            if said and said.error and name in CODE_BY_ACCIDENT:
+            response = raw.produce(world.node.port, "wrong", batch)
+            if response and response.error and name in UNHANDLED_BY_KAFKA:
                 t.note(f"{name}: an error")
             else:
-                t.note(f"{name}: " + ("closed" if said is None else f"error {said.error}"))
+                t.note(f"{name}: " + ("closed" if response is None else f"error {response.error}"))
         for acks in (2, -2):
-            said = raw.produce(world.node.port, "wrong", raw.batch(), acks=acks)
-            t.note(f"acks {acks}: error {said.error}")
+            response = raw.produce(world.node.port, "wrong", raw.batch(), acks=acks)
+            t.note(f"acks {acks}: error {response.error}")
         t.note(f"an unknown topic: error {raw.produce(world.node.port, 'not-there', raw.batch()).error}")
         t.note(f"an unknown partition: error {raw.produce(world.node.port, 'wrong', raw.batch(), partition=5).error}")
         world.tool("kafka-consumer-groups", "--describe", "--group", "makes-the-offsets-topic")

@@ -10,12 +10,12 @@ BATCH_OVERHEAD = 61
 
 
 def send_one(world, topic, value, **settings):
-    """Produces one record without a limit in the client. Returns the name of the error, or None."""
-    said = []
+    """Produces one record without a client-side size limit. Returns the error name, or None."""
+    errors = []
     producer = Producer({"bootstrap.servers": world.bootstrap, "message.max.bytes": 100_000_000, **settings})
-    producer.produce(topic, value=value, on_delivery=lambda error, message: said.append(error.name() if error else None))
+    producer.produce(topic, value=value, on_delivery=lambda error, message: errors.append(error.name() if error else None))
     producer.flush(TIMEOUT)
-    return said[0] if said else "no answer"
+    return errors[0] if errors else "no response"
 
 
 def largest_value(limit):
@@ -35,18 +35,20 @@ def largest_value(limit):
 
 
 def test_exactly_at_the_limit(world):
-    """A batch of max.message.bytes is accepted and one byte more is refused; the compressed size counts."""
+    """A batch of max.message.bytes is accepted and one byte more is rejected; the limit applies to the compressed
+    size.
+    """
     world.create("limit", max_message_bytes=100_000)
     size = largest_value(100_000)
     equal(send_one(world, "limit", b"v" * size), None, f"a value of {size} bytes")
     equal(send_one(world, "limit", b"v" * (size + 1)), "MSG_SIZE_TOO_LARGE", f"a value of {size + 1} bytes")
-    equal(send_one(world, "limit", b"v" * 10_000_000, **{"compression.type": "zstd"}), None, "10 MB that compress to little")
-    got = world.client("java").consume(world.bootstrap, "limit", 2)
-    equal([len(r.value) for r in got], [size, 10_000_000], "the sizes that were read")
+    equal(send_one(world, "limit", b"v" * 10_000_000, **{"compression.type": "zstd"}), None, "a highly compressible 10 MB value")
+    consumed = world.client("java").consume(world.bootstrap, "limit", 2)
+    equal([len(r.value) for r in consumed], [size, 10_000_000], "the sizes that were read")
 
 
 def test_default_limit(world):
-    """The default of max.message.bytes holds, and a record over fetch.max.bytes is still delivered."""
+    """The default max.message.bytes is enforced, and a record over fetch.max.bytes is still delivered."""
     world.create("default-limit")
     size = largest_value(1048588)
     equal(send_one(world, "default-limit", b"v" * size), None, f"a value of {size} bytes")
@@ -55,8 +57,8 @@ def test_default_limit(world):
     for client in (world.client("librdkafka"), world.client("java")):
         client.produce(world.bootstrap, "huge", [Record(b"k", bytes([65 + i]) * 6_000_000) for i in range(2)])
     for client in world.clients:
-        got = client.consume(world.bootstrap, "huge", 4)
-        equal([len(r.value) for r in got], [6_000_000] * 4, f"the sizes that {client.name} read")
+        consumed = client.consume(world.bootstrap, "huge", 4)
+        equal([len(r.value) for r in consumed], [6_000_000] * 4, f"the sizes that {client.name} read")
 
 
 def test_many_small(world):
@@ -65,25 +67,25 @@ def test_many_small(world):
     client = world.client("librdkafka")
     client.produce(world.bootstrap, "many", [Record(None, b"%d" % i) for i in range(10_000)], codec="lz4")
     client.produce(world.bootstrap, "many", [Record(None, b"headers", [(f"h{i}", b"%d" % i) for i in range(1000)])])
-    got = world.client("java").consume(world.bootstrap, "many", 10_001)
-    equal([r.value for r in got[:10_000]], [b"%d" % i for i in range(10_000)], "the small records")
-    equal(got[10_000].headers, [(f"h{i}", b"%d" % i) for i in range(1000)], "the headers")
+    consumed = world.client("java").consume(world.bootstrap, "many", 10_001)
+    equal([r.value for r in consumed[:10_000]], [b"%d" % i for i in range(10_000)], "the small records")
+    equal(consumed[10_000].headers, [(f"h{i}", b"%d" % i) for i in range(1000)], "the headers")
 
 
 def test_timestamp_too_far(world):
-    """A timestamp too far ahead is refused."""
+    """A timestamp too far in the future is rejected."""
     world.create("ahead", message_timestamp_after_max_ms=60_000)
-    said = []
+    errors = []
     producer = Producer({"bootstrap.servers": world.bootstrap})
     for ahead in (10, 3600):
         producer.produce("ahead", b"v", timestamp=int(time.time() * 1000) + ahead * 1000,
-                         on_delivery=lambda error, message: said.append(error.name() if error else None))
+                         on_delivery=lambda error, message: errors.append(error.name() if error else None))
         producer.flush(TIMEOUT)
-    equal(said, [None, "INVALID_TIMESTAMP"], "ten seconds and an hour ahead")
+    equal(errors, [None, "INVALID_TIMESTAMP"], "ten seconds and an hour ahead")
 
 
 def test_compacted_needs_keys(world):
-    """A compacted topic refuses a record without a key."""
+    """A compacted topic rejects a record without a key."""
     world.create("compacted", cleanup_policy="compact")
     equal(send_one(world, "compacted", b"v"), "INVALID_RECORD", "a record without a key")
     world.client("java").produce(world.bootstrap, "compacted", [Record(b"k", b"v")])
@@ -98,11 +100,11 @@ def test_longest_name(world):
 
 
 def test_unknown_partition(world):
-    """An unknown partition is refused."""
+    """An unknown partition is rejected."""
     world.create("two", 2)
     try:
         world.client("librdkafka").produce(world.bootstrap, "two", [Record(b"k", b"v", partition=9)])
     except (AssertionError, KafkaException) as error:
-        check("UNKNOWN_PARTITION" in str(error).upper(), f"said {error}")
+        check("UNKNOWN_PARTITION" in str(error).upper(), f"unexpected error: {error}")
     else:
-        raise AssertionError("partition 9 of 2 took a record")
+        raise AssertionError("partition 9 of 2 accepted a record")

@@ -1,4 +1,4 @@
-"""Lookups of offsets by time, Kafka's special timestamps, and DeleteRecords."""
+"""Offset lookup by timestamp, Kafka's sentinel timestamps, and DeleteRecords."""
 import json
 import tempfile
 
@@ -19,14 +19,14 @@ def test_by_time(world):
     world.client("librdkafka").produce(world.bootstrap, "by-time", records)
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "unused"})
     python = KafkaConsumer(bootstrap_servers=world.bootstrap)
-    for at, wanted in ((0, 0), (START, 0), (START + 1, 1), (START + 123_000, 123), (START + 122_500, 123), (START + 599_000, 599),
+    for timestamp_ms, expected in ((0, 0), (START, 0), (START + 1, 1), (START + 123_000, 123), (START + 122_500, 123), (START + 599_000, 599),
                        (START + 599_001, None)):
-        seen = consumer.offsets_for_times([TopicPartition("by-time", 0, at)], timeout=TIMEOUT)[0].offset
-        equal(None if seen < 0 else seen, wanted, f"librdkafka: the offset at {at - START} ms")
-        told = python.offsets_for_times({PythonPartition("by-time", 0): at})[PythonPartition("by-time", 0)]
-        equal(told.offset if told else None, wanted, f"kafka-python: the offset at {at - START} ms")
-        with_tool = world.tool("kafka-get-offsets", "--topic", "by-time", "--time", at).ok().strip()
-        equal(with_tool, "" if wanted is None else f"by-time:0:{wanted}", f"kafka-get-offsets at {at - START} ms")
+        actual = consumer.offsets_for_times([TopicPartition("by-time", 0, timestamp_ms)], timeout=TIMEOUT)[0].offset
+        equal(None if actual < 0 else actual, expected, f"librdkafka: the offset at {timestamp_ms - START} ms")
+        found = python.offsets_for_times({PythonPartition("by-time", 0): timestamp_ms})[PythonPartition("by-time", 0)]
+        equal(found.offset if found else None, expected, f"kafka-python: the offset at {timestamp_ms - START} ms")
+        tool_output = world.tool("kafka-get-offsets", "--topic", "by-time", "--time", timestamp_ms).ok().strip()
+        equal(tool_output, "" if expected is None else f"by-time:0:{expected}", f"kafka-get-offsets at {timestamp_ms - START} ms")
     consumer.close()
     python.close()
 
@@ -46,7 +46,7 @@ def test_get_offsets(world):
 
 
 def test_delete_records(world):
-    """kafka-delete-records moves the log start offset, and fails, as with Apache Kafka."""
+    """kafka-delete-records advances the log start offset and reports errors as with Apache Kafka."""
     world.create("shortened", 2)
     world.client("librdkafka").produce(world.bootstrap, "shortened", [Record(None, b"x", partition=i % 2) for i in range(20)])
     with tempfile.NamedTemporaryFile("w", suffix=".json") as file, world.transcript("delete_records") as t:
@@ -56,8 +56,8 @@ def test_delete_records(world):
             json.dump({"version": 1, "partitions": [{"topic": "shortened", "partition": partition, "offset": offset}]}, file)
             file.flush()
             t.note(f"delete partition {partition} before {offset}")
-            answer = world.tool("kafka-delete-records", "--offset-json-file", file.name)
-            t.note(answer.out)
+            result = world.tool("kafka-delete-records", "--offset-json-file", file.name)
+            t.note(result.out)
 
         delete(0, 4)
         delete(1, -1)
@@ -65,5 +65,5 @@ def test_delete_records(world):
         delete(0, 99)
         t.run("kafka-get-offsets", "--topic", "shortened", "--time", "-2")
         t.run("kafka-get-offsets", "--topic", "shortened", "--time", "-1")
-    got = world.client("librdkafka").consume(world.bootstrap, "shortened", 6)
-    equal([r.offset for r in got], [4, 5, 6, 7, 8, 9], "remaining offsets")
+    consumed = world.client("librdkafka").consume(world.bootstrap, "shortened", 6)
+    equal([r.offset for r in consumed], [4, 5, 6, 7, 8, 9], "remaining offsets")

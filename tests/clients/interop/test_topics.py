@@ -5,7 +5,7 @@ from tests.harness.checks import check, eventually
 from tests.harness.clients import Record
 
 
-def test_life_of_topics(world):
+def test_topic_lifecycle(world):
     """create, list, describe, alter and delete work as in Apache Kafka."""
     with world.transcript("topics") as t:
         t.run("kafka-topics", "--create", "--topic", "life", "--partitions", "3", "--config", "retention.ms=86400000",
@@ -28,8 +28,8 @@ def test_life_of_topics(world):
         t.run("kafka-topics", "--describe", "--topic", "life")
 
 
-def test_refused_topics(world):
-    """Invalid requests are refused with Apache Kafka's messages."""
+def test_rejected_topic_requests(world):
+    """Invalid requests are rejected with Apache Kafka's messages."""
     with world.transcript("topics_refused") as t:
         t.run("kafka-topics", "--create", "--topic", "twice")
         t.run("kafka-topics", "--create", "--topic", "twice")
@@ -54,7 +54,7 @@ def test_refused_topics(world):
 
 
 def test_recreated_topic(world):
-    """A deleted and recreated topic is empty and has another id."""
+    """A deleted and recreated topic is empty and has a new topic id."""
     client = world.client("librdkafka")
     world.create("again")
     first_id = topic_id(world, "again")
@@ -62,10 +62,10 @@ def test_recreated_topic(world):
     world.tool("kafka-topics", "--delete", "--topic", "again").ok()
     eventually(lambda: "again" not in world.tool("kafka-topics", "--list").out.split(), "the topic is deleted")
     world.create("again")
-    check(topic_id(world, "again") != first_id, "the new topic has the old one's id")
+    check(topic_id(world, "again") != first_id, "the recreated topic has the old topic id")
     client.produce(world.bootstrap, "again", [Record(b"k", b"new")])
-    got = client.consume(world.bootstrap, "again", 1)
-    check([(r.offset, r.value) for r in got] == [(0, b"new")], f"read {[(r.offset, r.value) for r in got]}")
+    consumed = client.consume(world.bootstrap, "again", 1)
+    check([(r.offset, r.value) for r in consumed] == [(0, b"new")], f"read {[(r.offset, r.value) for r in consumed]}")
 
 
 def topic_id(world, topic):
@@ -79,7 +79,7 @@ def test_auto_created(world):
         if client.name == "franz-go":
             topic = "auto-franz"
         client.produce(world.bootstrap, topic, [Record(b"k", b"v")])
-        got = world.client("librdkafka").consume(world.bootstrap, topic, 1)
-        check([r.value for r in got] == [b"v"], f"{client.name}: read {[r.value for r in got]}")
+        consumed = world.client("librdkafka").consume(world.bootstrap, topic, 1)
+        check([r.value for r in consumed] == [b"v"], f"{client.name}: read {[r.value for r in consumed]}")
     with world.transcript("topics_auto") as t:
         t.run("kafka-topics", "--describe", "--topic", "auto-java")

@@ -1,11 +1,15 @@
-"""Questions about security, quotas, transactions and newer groups, which every console asks: a node without them says so as Apache Kafka does."""
+"""Admin UIs routinely query security, quotas, transactions and newer group types. A node with none configured
+responds as Apache Kafka does.
+"""
 from kafka import KafkaAdminClient
 
 from tests.harness.checks import check
 
 
 def test_nothing_to_describe(world):
-    """ACLs, users, quotas, tokens, transactions and elections are described as by an Apache Kafka that has none."""
+    """With no ACLs, users, quotas, tokens, transactions or pending elections, the tools' output matches Apache
+    Kafka.
+    """
     with world.transcript("unbuilt") as t:
         t.run("kafka-topics", "--create", "--topic", "elected")
         t.run("kafka-acls", "--list")
@@ -21,8 +25,8 @@ def test_nothing_to_describe(world):
 
 
 def test_guessed_version(world):
-    """kafka-python takes the node for the newest release that it knows."""
+    """kafka-python infers the latest broker version that it knows."""
     admin = KafkaAdminClient(bootstrap_servers=world.bootstrap)
     version = admin._manager.broker_version if hasattr(admin, "_manager") else admin._client.config["api_version"]
     admin.close()
-    check(tuple(version)[:2] >= (4, 0), f"it guesses {version}")
+    check(tuple(version)[:2] >= (4, 0), f"it inferred {version}")

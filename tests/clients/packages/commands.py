@@ -1,12 +1,12 @@
-"""Runs commands for the tests of packages."""
+"""Runs commands for the packaging tests."""
 import os
 import subprocess
 
 
-def run(*words, environment=None, seconds=300, **options):
-    """Returns what a command prints. Raises an AssertionError with all of its output if it fails."""
-    words = [str(word) for word in words]
-    ended = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+def run(*args, environment=None, seconds=300, **options):
+    """Returns a command's output. If it fails, raises an AssertionError that includes the output."""
+    args = [str(arg) for arg in args]
+    result = subprocess.run(args, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                            timeout=seconds, env={**os.environ, **(environment or {})}, **options)
-    assert ended.returncode == 0, f"{' '.join(words)[:300]} ended with code {ended.returncode}:\n{ended.stdout[-3000:]}"
-    return ended.stdout
+    assert result.returncode == 0, f"{' '.join(args)[:300]} exited with code {result.returncode}:\n{result.stdout[-3000:]}"
+    return result.stdout

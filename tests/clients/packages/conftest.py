@@ -1,4 +1,6 @@
-"""Tries packages in clean roots on this machine: those that `./dev package` made with --campaign, otherwise ones of build/release/moldau."""
+"""Tests packages in clean chroots. With --campaign, uses the output of `./dev package`; otherwise packages
+build/release/moldau.
+"""
 import contextlib
 import functools
 
@@ -13,21 +15,21 @@ from tests.harness.world import World
 class PackagesWorld(World):
     @functools.cached_property
     def network(self):
-        """Hosts for nodes that want the usual ports."""
+        """Separate hosts for nodes that need the default ports."""
         return self.enter_context(contextlib.closing(Network(self.port, 3)))
 
-    def package(self, pattern, maker):
-        """Returns the file of a package. Outside a campaign, the program packaging/`maker` makes it now."""
+    def package(self, pattern, builder):
+        """Returns the path of a package. Outside a campaign, builds it with packaging/`builder`."""
         if self.options.campaign:
             found = sorted((ROOT / "build" / "packages").glob(pattern))
-            assert len(found) == 1, f"build/packages has {len(found)} files {pattern}; make them with ./dev package"
+            assert len(found) == 1, f"build/packages has {len(found)} files matching {pattern}; build them with ./dev package"
             return found[0]
-        made, program = self.folder / "made", self.folder / "moldau"
+        output_directory, program = self.directory / "made", self.directory / "moldau"
         if not program.exists():
             run("strip", "-o", program, moldau_binary())
-        if not list(made.glob(pattern)):
-            run(ROOT / "packaging" / maker, program, made, environment={"DPKG_DEB_COMPRESSOR_TYPE": "gzip"})
-        return next(made.glob(pattern))
+        if not list(output_directory.glob(pattern)):
+            run(ROOT / "packaging" / builder, program, output_directory, environment={"DPKG_DEB_COMPRESSOR_TYPE": "gzip"})
+        return next(output_directory.glob(pattern))
 
 
 @pytest.fixture

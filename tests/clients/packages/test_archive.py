@@ -1,4 +1,4 @@
-"""The release archive, in a root that holds nothing but the C library."""
+"""The release archive, in a chroot that contains only the C library."""
 import contextlib
 import os
 import re
@@ -20,8 +20,8 @@ C_LIBRARY = {"libc.so.6", "libm.so.6", "ld-linux-x86-64.so.2"}
 
 
 def bare_root(world):
-    """A folder with the archive's content and the C library, but not even a shell."""
-    root = world.folder / "bare"
+    """Returns a directory with only the archive's contents and the C library, not even a shell."""
+    root = world.directory / "bare"
     if not root.exists():
         with tarfile.open(world.package("moldau-*-linux-x86_64.tar.gz", "archive")) as archive:
             archive.extractall(root)
@@ -36,7 +36,7 @@ def bare_root(world):
 
 @contextlib.contextmanager
 def bare_node(world, root):
-    """Runs a node in the root on a host of its own, as nobody. Gives its address."""
+    """Runs a node in the chroot on its own host, as user nobody. Yields its address."""
     (root / "data").mkdir(exist_ok=True)
     os.chown(root / "data", 65534, 65534)
     address = f"{world.network.address(1)}:9092"
@@ -54,52 +54,52 @@ def bare_node(world, root):
             process.wait(TIMEOUT)
 
 
-def in_root(root, *words, **environment):
-    ended = subprocess.run(["chroot", root, "/moldau/moldau", *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+def in_root(root, *args, **environment):
+    result = subprocess.run(["chroot", root, "/moldau/moldau", *args], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                            stderr=subprocess.STDOUT, text=True, env={**os.environ, **environment}, timeout=TIMEOUT)
-    return ended.stdout
+    return result.stdout
 
 
 def test_needs_only_the_c_library(world):
-    """Its program needs only the C library, and is small."""
+    """The binary is small and depends only on the C library."""
     program = bare_root(world) / "moldau" / "moldau"
     needed = set(re.findall(r"NEEDED.*\[(.*)\]", run("readelf", "-d", program)))
-    check(needed <= C_LIBRARY, f"it also needs {needed - C_LIBRARY}")
-    check("not stripped" not in run("file", program), "it is not stripped")
+    check(needed <= C_LIBRARY, f"the binary also needs {needed - C_LIBRARY}")
+    check("not stripped" not in run("file", program), "the binary is not stripped")
     versions = {
-        tuple(map(int, each.split(".")))
-        for each in re.findall(r"GLIBC_([\d.]+)", run("readelf", "-V", program))
+        tuple(map(int, version.split(".")))
+        for version in re.findall(r"GLIBC_([\d.]+)", run("readelf", "-V", program))
     }
     print(f"    {program.stat().st_size / 1e6:.1f} MB, glibc {'.'.join(map(str, max(versions)))} or later")
-    check(program.stat().st_size < 25e6, f"it has {program.stat().st_size:,} bytes")
+    check(program.stat().st_size < 25e6, f"the binary is {program.stat().st_size:,} bytes")
 
 
-def test_runs_alone(world):
-    """It serves and asks in a root that holds nothing else, whatever the locale and the time zone."""
+def test_runs_standalone(world):
+    """The binary works as server and client in an otherwise empty chroot, in any locale and time zone."""
     root = bare_root(world)
     with bare_node(world, root) as address:
         run(moldau_binary(), "-b", address, "topic", "create", "greetings")
         run("bash", "-c", f"echo hello | {moldau_binary()} -b {address} produce greetings")
-        said = in_root(root, "-b", address, "consume", "greetings", "--from-beginning", "--until-end", "-f", "%v %I",
+        output = in_root(root, "-b", address, "consume", "greetings", "--from-beginning", "--until-end", "-f", "%v %I",
                        LC_ALL="tr_TR.UTF-8", TZ="Europe/Prague")
-        check(re.match(r"hello 20\d\d-", said), said)
+        check(re.match(r"hello 20\d\d-", output), output)
 
 
-class Names(socketserver.BaseRequestHandler):
-    """A name server that knows one address for all names."""
+class DnsHandler(socketserver.BaseRequestHandler):
+    """A DNS server that resolves every name to one address."""
     def handle(self):
-        asked, connection = self.request
-        question = asked[12:asked.index(b"\0", 12) + 5]
+        query, connection = self.request
+        question = query[12:query.index(b"\0", 12) + 5]
         is_ipv4 = question[-4:-2] == b"\0\1"
         answer = b"\xc0\x0c\0\1\0\1\0\0\0\x3c\0\4" + bytes(map(int, self.server.address.split("."))) if is_ipv4 else b""
-        connection.sendto(asked[:2] + b"\x81\x80\0\1\0" + bytes([is_ipv4]) + b"\0\0\0\0" + question + answer,
+        connection.sendto(query[:2] + b"\x81\x80\0\1\0" + bytes([is_ipv4]) + b"\0\0\0\0" + question + answer,
                           self.client_address)
 
 
 def test_resolves_names(world):
-    """It finds names through /etc/hosts and /etc/resolv.conf."""
+    """The binary resolves host names through /etc/hosts and /etc/resolv.conf."""
     root = bare_root(world)
-    with bare_node(world, root) as address, socketserver.UDPServer((world.network.address(0), 53), Names) as server:
+    with bare_node(world, root) as address, socketserver.UDPServer((world.network.address(0), 53), DnsHandler) as server:
         server.address = address.split(":")[0]
         threading.Thread(target=server.serve_forever, daemon=True).start()
         run(moldau_binary(), "-b", address, "topic", "create", "named", "--if-not-exists")
@@ -110,7 +110,7 @@ def test_resolves_names(world):
         server.shutdown()
 
 
-LOGINS = """process.roles=broker,controller
+SASL_PROPERTIES = """process.roles=broker,controller
 node.id=1
 log.dirs=/new
 listeners=SASL_PLAINTEXT://127.0.0.1:9092
@@ -119,7 +119,7 @@ sasl.mechanism.inter.broker.protocol=PLAIN
 listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\
   username="a" password="b" user_a="b";
 """
-NEEDS = {
+PROPERTIES_BY_PACKAGE = {
     "libcurl4": """sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
 listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=\\
   org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;
@@ -134,13 +134,13 @@ listener.name.sasl_plaintext.gssapi.sasl.jaas.config=com.sun.security.auth.modul
 }
 
 
-def test_names_what_is_missing(world):
-    """Where it needs a library that is not there, it says which package to install."""
+def test_reports_missing_libraries(world):
+    """If a required library is missing, the error names the package to install."""
     root = bare_root(world)
-    for package, settings in NEEDS.items():
-        (root / "etc" / package).write_text(LOGINS + settings)
+    for package, settings in PROPERTIES_BY_PACKAGE.items():
+        (root / "etc" / package).write_text(SASL_PROPERTIES + settings)
         command = [*world.network.inside(2), "chroot", root, "/moldau/moldau", "server", f"/etc/{package}"]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
-            said = next((line for line in process.stdout if package in line or ": ready" in line), "")
+            output = next((line for line in process.stdout if package in line or ": ready" in line), "")
             process.terminate()
-        check(f"install the package {package}" in said, said)
+        check(f"install the package {package}" in output, output)

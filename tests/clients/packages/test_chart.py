@@ -1,4 +1,6 @@
-"""The Helm chart: what helm and Kubernetes think of it, and a cluster from what it renders."""
+"""The Helm chart: validation with helm and the Kubernetes API types, and a cluster started from the rendered
+manifests.
+"""
 import contextlib
 import functools
 import json
@@ -26,7 +28,7 @@ sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule require
 
 @functools.cache
 def helm(world):
-    """The program helm, and the one that knows the types of Kubernetes. At first, compiling them takes minutes."""
+    """Returns the paths of helm and the manifest validator. The first build takes minutes."""
     go, manifests = ROOT / "tools" / "go", CLIENTS / "manifests"
     run(go, "build", "-o", manifests, ".", cwd=ROOT / "tests/clients/packages/manifests", seconds=1800)
     found = shutil.which("helm") or CLIENTS / "helm"
@@ -36,28 +38,30 @@ def helm(world):
 
 
 def render(world, *options):
-    """What `helm install moldau` would create, as objects."""
+    """Returns the objects that `helm install moldau` would create."""
     program, manifests = helm(world)
     rendered = run(program, "template", "moldau", world.package("moldau-*.tgz", "chart"), *options)
-    checked = subprocess.run([manifests], input=rendered, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    check(checked.returncode == 0, checked.stderr)
-    return {(each["kind"], each["metadata"]["name"]): each for each in map(json.loads, checked.stdout.splitlines())}
+    result = subprocess.run([manifests], input=rendered, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    check(result.returncode == 0, result.stderr)
+    return {(item["kind"], item["metadata"]["name"]): item for item in map(json.loads, result.stdout.splitlines())}
 
 
 def test_lint(world):
-    """helm's linter and the types of Kubernetes find no fault, with and without TLS."""
+    """The chart passes helm lint and strict manifest validation, with and without TLS."""
     program, _ = helm(world)
     for options in ([], ["--set", "tls.secretName=a,login.secretName=b,serviceMonitor.enabled=true,nodes=5"]):
         run(program, "lint", "--strict", world.package("moldau-*.tgz", "chart"), *options)
         render(world, *options)
-    refused = subprocess.run([program, "template", "x", world.package("moldau-*.tgz", "chart"), "--set",
+    rejected = subprocess.run([program, "template", "x", world.package("moldau-*.tgz", "chart"), "--set",
                               "login.secretName=b"], stderr=subprocess.PIPE, text=True)
-    check("plain text" in refused.stderr, "passwords without TLS must be refused")
+    check("plain text" in rejected.stderr, "passwords without TLS must be rejected")
 
 
 @contextlib.contextmanager
 def pods(world, *options, secrets=None, environment=None):
-    """Starts what the chart renders, as Kubernetes would, and gives the containers. `secrets` are files of Secrets."""
+    """Starts the rendered pods as Kubernetes would, and yields the containers. `secrets` holds the mounted Secret
+    files.
+    """
     objects = render(world, *options)
     nodes = objects["StatefulSet", "moldau"]["spec"]
     container, = nodes["template"]["spec"]["containers"]
@@ -66,33 +70,33 @@ def pods(world, *options, secrets=None, environment=None):
     names = [f"moldau-{number}" for number in range(nodes["replicas"])]
     hosts = [f"{world.network.address(host)} {name}.{DOMAIN} {name}" for host, name in enumerate(names, 1)]
     files["/etc/hosts"] = "\n".join(["127.0.0.1 localhost", *hosts, ""])
-    with contextlib.ExitStack() as running:
+    with contextlib.ExitStack() as stack:
         started = []
         for host, name in enumerate(names, 1):
             started.append(Container(world, environment, container["command"], files, host, name))
-            running.callback(started[-1].close)
-        for each in started:
-            each.wait_for_line("RUNNING")
+            stack.callback(started[-1].close)
+        for item in started:
+            item.wait_for_line("RUNNING")
         yield started
 
 
 def test_cluster(world):
-    """Three nodes, started as Kubernetes would, are a healthy cluster."""
+    """Three nodes started from the rendered manifests form a healthy cluster."""
     with pods(world) as (first, second, third):
         eventually(lambda: "healthy" in first.execute("moldau", "cluster", "status"), "the cluster is healthy")
         first.execute("moldau", "topic", "create", "orders")
         second.execute("sh", "-c", "echo hello | moldau produce orders")
         equal(third.execute("moldau", "consume", "orders", "--from-beginning", "--until-end"), "hello\n", "the records")
-        described = json.loads(first.execute("moldau", "--json", "topic", "describe", "orders"))
-        equal(sorted(described["partitions"][0]["isr"]), [1, 2, 3], "the topic's replicas")
+        description = json.loads(first.execute("moldau", "--json", "topic", "describe", "orders"))
+        equal(sorted(description["partitions"][0]["isr"]), [1, 2, 3], "the topic's replicas")
 
 
 def test_secure_cluster(world):
-    """With TLS and logins, the nodes find each other, and only who knows the password gets in."""
-    made = world.folder / "certificates"
-    certificates(made, f"*.{DOMAIN}")
-    secrets = {"ca.crt": (made / "ca.crt").read_text(),
-               "tls-combined.pem": (made / "node.key").read_text() + (made / "node.crt").read_text()}
+    """With TLS and SASL, the nodes form a cluster, and only the correct password is accepted."""
+    certificate_directory = world.directory / "certificates"
+    certificates(certificate_directory, f"*.{DOMAIN}")
+    secrets = {"ca.crt": (certificate_directory / "ca.crt").read_text(),
+               "tls-combined.pem": (certificate_directory / "node.key").read_text() + (certificate_directory / "node.crt").read_text()}
     options = ("--set", "tls.secretName=a,login.secretName=b")
     with pods(world, *options, secrets=secrets, environment={"ADMIN_PASSWORD": "right"}) as (first, *_):
         def status(password):
@@ -101,7 +105,7 @@ def test_secure_cluster(world):
 
         eventually(lambda: "healthy" in status("right"), "the cluster is healthy")
         try:
-            said = status("wrong")
-        except AssertionError as refused:
-            said = str(refused)
-        check("healthy" not in said and "log in" in said, said)
+            output = status("wrong")
+        except AssertionError as rejected:
+            output = str(rejected)
+        check("healthy" not in output and "cannot authenticate" in output, output)

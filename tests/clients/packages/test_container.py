@@ -1,8 +1,8 @@
-"""The container image, unpacked and entered on a host of its own, as an engine would.
+"""The container image, unpacked and run on its own host as a container runtime would.
 
-Each of Testcontainers' modules for Kafka starts a container whose command waits for a script, writes that script when
-it knows the address from outside, and waits for a line of the log. VARIANTS are what they do: Testcontainers for Java
-2.0, for Python 4.15, for Go 0.45.
+Each Testcontainers Kafka module starts a container whose command waits for a script, writes the script once it
+knows the external address, and waits for a log line. VARIANTS reproduces this for Testcontainers for Java 2.0,
+Python 4.15 and Go 0.45.
 """
 import contextlib
 import json
@@ -39,7 +39,7 @@ CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
 
 class Variant:
     def __init__(self, port, shell, script, start, line, environment):
-        self.port, self.shell, self.script = port, shell, script  # `shell` runs the script, if that does not run itself
+        self.port, self.shell, self.script = port, shell, script  # `shell` is empty if the script is executed directly
         self.start, self.line, self.environment = start, line, environment
 
 
@@ -96,21 +96,21 @@ VARIANTS = {
 }
 
 
-def certificates(folder, name):
-    """Writes an authority, ca.crt, and a certificate for the host `name` that it has signed, node.crt and node.key."""
-    folder.mkdir()
-    (folder / "names").write_text(f"subjectAltName=DNS:{name}\n")
+def certificates(directory, name):
+    """Writes a CA certificate (ca.crt) and a signed certificate for the host `name` (node.crt and node.key)."""
+    directory.mkdir()
+    (directory / "names").write_text(f"subjectAltName=DNS:{name}\n")
     for command in ("req -x509 -newkey rsa:2048 -nodes -keyout ca.key -out ca.crt -subj /CN=authority -days 2",
                     "req -newkey rsa:2048 -nodes -keyout node.key -out node.csr -subj /CN=node",
                     "x509 -req -in node.csr -CA ca.crt -CAkey ca.key -CAcreateserial -out node.crt -days 2 -extfile names"):
-        run("openssl", *command.split(), cwd=folder)
+        run("openssl", *command.split(), cwd=directory)
 
 
 class Container:
-    """A new container of the image, on a host of the test's network. `command` takes the place of the image's."""
+    """A new container from the image, on a host of the test network. `command` overrides the image's command."""
     def __init__(self, world, environment=None, command=None, files=None, host=1, hostname="moldau-test"):
-        self.folder = world.folder / f"container-{len(list(world.folder.glob('container-*')))}"
-        self.root = self.folder / "root"
+        self.directory = world.directory / f"container-{len(list(world.directory.glob('container-*')))}"
+        self.root = self.directory / "root"
         self.inside = world.network.inside(host)
         self.host, self.name = world.network.address(host), hostname
         with tarfile.open(world.package("moldau-*-image.tar", "image")) as image:
@@ -130,7 +130,7 @@ class Container:
         enter = (
             'mount --rbind /dev "$0/dev"; mount -t proc proc "$0/proc"; hostname "$1"; '
             'exec chroot --userspec "$3:$3" --groups "" "$0" /bin/sh -c \'cd "$0"; exec env -i "$@"\' "$2" "${@:4}"')
-        self.log_file = self.folder / "log"
+        self.log_file = self.directory / "log"
         with open(self.log_file, "wb") as log:
             self.process = subprocess.Popen([
                 *self.inside, "unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "bash", "-c", enter,
@@ -138,39 +138,39 @@ class Container:
             ], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def write(self, path, content, mode=0o644):
-        """Puts a file into the container, complete from the first moment."""
+        """Atomically writes a file into the container."""
         target = self.root / path[1:]
         new = target.with_name(target.name + ".new")
         new.write_bytes(content if isinstance(content, bytes) else content.encode())
         new.chmod(mode)
         new.rename(target)
 
-    def said(self):
+    def output(self):
         return self.log_file.read_text(errors="replace")
 
     def wait_for_line(self, pattern):
-        def is_there():
-            check(self.process.poll() is None, f"the container has ended; its log:\n{self.said()[-2000:]}")
-            return re.search(pattern, self.said())
+        def has_line():
+            check(self.process.poll() is None, f"the container has exited; its log:\n{self.output()[-2000:]}")
+            return re.search(pattern, self.output())
 
-        eventually(is_there, f"the log has a line {pattern}")
+        eventually(has_line, f"the log has a line matching {pattern}")
 
-    def first_process(self):
+    def init_pid(self):
         return int(run("pgrep", "--parent", self.process.pid))
 
-    def execute(self, *words):
-        """Runs a command inside, as `docker exec` does."""
-        return run("nsenter", "--target", self.first_process(), "--all", "--root", "--wd=/", "env",
-                   "PATH=/usr/bin:/bin", *words)
+    def execute(self, *args):
+        """Runs a command in the container, like `docker exec`."""
+        return run("nsenter", "--target", self.init_pid(), "--all", "--root", "--wd=/", "env",
+                   "PATH=/usr/bin:/bin", *args)
 
     def close(self):
         if self.process.poll() is None:
-            os.kill(self.first_process(), signal.SIGKILL)  # and with it, all that runs inside
+            os.kill(self.init_pid(), signal.SIGKILL)  # killing PID 1 kills the whole container
         self.process.wait(TIMEOUT)
 
 
-def use(address):
-    """Writes a record from outside and reads it back."""
+def round_trip(address):
+    """Produces and consumes a record from outside the container."""
     moldau = [moldau_binary(), "--bootstrap-server", address]
     run(*moldau, "topic", "create", "greetings")
     run("bash", "-c", 'echo hello | "$@"', "bash", *moldau, "produce", "greetings")
@@ -179,18 +179,18 @@ def use(address):
 
 @pytest.mark.parametrize("name", VARIANTS, ids=lambda name: name.replace(", with ", "-"))
 def test_testcontainers(world, name):
-    """Testcontainers starts it, and clients outside use it."""
+    """The image starts under Testcontainers and serves external clients."""
     variant = VARIANTS[name]
     wait = f"while [ ! -f {variant.script} ]; do sleep 0.1; done; {variant.shell}{variant.script}"
     with contextlib.closing(Container(world, variant.environment, ["sh", "-c", wait])) as container:
         container.write(variant.script,
                         variant.start.replace("{host}", container.host).replace("{name}", container.name), 0o777)
         container.wait_for_line(variant.line)
-        use(f"{container.host}:{variant.port}")
+        round_trip(f"{container.host}:{variant.port}")
 
 
 def at_published_port(container, path):
-    """Returns what a browser gets when the HTTP port is published on its machine, also if that is an error."""
+    """Returns the response body, even for an error, that a browser gets through a port published on localhost."""
     request = urllib.request.Request(f"http://{container.host}:9644{path}", headers={"Host": "localhost:9644"})
     try:
         return urllib.request.urlopen(request, timeout=TIMEOUT).read()
@@ -199,7 +199,7 @@ def at_published_port(container, path):
 
 
 def test_console(world):
-    """The variable of the manual opens the console at the published port."""
+    """The documented environment variable exposes the console on the published port."""
     environment = {"KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS": "read-write"}
     with contextlib.closing(Container(world, environment=environment, files={"/etc/hosts": "127.0.0.1 localhost\n"})) as container:
         container.wait_for_line("RUNNING")
@@ -209,7 +209,7 @@ def test_console(world):
 
 
 def test_plain(world):
-    """It works without any setting, and tells its health; SIGTERM ends it in an orderly way."""
+    """The image works without configuration, reports its health, and shuts down cleanly on SIGTERM."""
     files = {"/etc/hosts": "127.0.0.1 localhost\n"}
     with contextlib.closing(Container(world, files=files)) as container:
         container.wait_for_line("RUNNING")
@@ -218,13 +218,13 @@ def test_plain(world):
         for path, content in {"/ready": b"ready", "/metrics": b"inside", "/api/topics": b"KAFKA_MOLDAU_CONSOLE_REMOTE_ACCESS=read-write"}.items():
             page = at_published_port(container, path)
             check(content in page, f"{path} from outside: {page[:500]}")
-        os.kill(container.first_process(), signal.SIGTERM)
-        eventually(lambda: container.process.poll() is not None, "the container has ended")
-        check("stopped cleanly" in container.said(), f"its log:\n{container.said()[-1000:]}")
+        os.kill(container.init_pid(), signal.SIGTERM)
+        eventually(lambda: container.process.poll() is not None, "the container has exited")
+        check("stopped cleanly" in container.output(), f"its log:\n{container.output()[-1000:]}")
 
 
 def test_settings(world):
-    """Settings come from a mounted file and from variables, which win."""
+    """Configs come from a mounted file and from environment variables, which take precedence."""
     environment = {
         "KAFKA_NUM_PARTITIONS": "4", "KAFKA_LOG_RETENTION_MS": "3600000", "KAFKA_HEAP_OPTS": "-Xmx1g",
         "KAFKA_LOG_DIRS": "/tmp/a_b"
@@ -234,21 +234,21 @@ def test_settings(world):
     files = {"/mnt/shared/config/server.properties": mounted}
     with contextlib.closing(Container(world, environment, files=files)) as container:
         container.wait_for_line("node 7: ready")
-        shown = container.execute("moldau", "cluster", "config", "--broker", "7", "--all")
-        seen = dict(re.findall(r"^(\S+) +(\S+)", shown, re.M))
-        wanted = {
+        output = container.execute("moldau", "cluster", "config", "--broker", "7", "--all")
+        actual = dict(re.findall(r"^(\S+) +(\S+)", output, re.M))
+        expected = {
             "num.partitions": "4", "log.retention.ms": "3600000", "auto.create.topics.enable": "false",
             "log.dirs": "/tmp/a_b"
         }
-        equal({key: seen.get(key) for key in wanted}, wanted, "the settings")
+        equal({key: actual.get(key) for key in expected}, expected, "the settings")
 
 
 def test_key_stores(world):
     """Key stores and their passwords are files in /etc/kafka/secrets, as for Apache Kafka's image."""
-    folder = world.folder / "stores"
-    certificates(folder, "localhost")
+    directory = world.directory / "stores"
+    certificates(directory, "localhost")
     for command in ("-inkey node.key -in node.crt -out node.p12", "-nokeys -in ca.crt -out trusted.p12"):
-        run("openssl", "pkcs12", "-export", "-passout", "pass:secret", *command.split(), cwd=folder)
+        run("openssl", "pkcs12", "-export", "-passout", "pass:secret", *command.split(), cwd=directory)
     environment = {
         "KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_LISTENERS": "SSL://:9093",
         "KAFKA_ADVERTISED_LISTENERS": "SSL://localhost:9093", "KAFKA_SECURITY_INTER_BROKER_PROTOCOL": "SSL",
@@ -259,9 +259,9 @@ def test_key_stores(world):
     client = "security.protocol=SSL\n" + "".join(
         f"ssl.{kind}.location=/etc/kafka/secrets/{name}.p12\nssl.{kind}.type=PKCS12\nssl.{kind}.password=secret\n"
         for kind, name in {"keystore": "node", "truststore": "trusted"}.items())
-    files = {f"/etc/kafka/secrets/{name}": (folder / name).read_bytes() for name in ("node.p12", "trusted.p12")}
+    files = {f"/etc/kafka/secrets/{name}": (directory / name).read_bytes() for name in ("node.p12", "trusted.p12")}
     files |= {"/etc/kafka/secrets/password": "secret\n", "/tmp/client.properties": client}
     with contextlib.closing(Container(world, environment, files=files)) as container:
         container.wait_for_line("RUNNING")
-        said = container.execute("moldau", "-b", "localhost:9093", "-C", "/tmp/client.properties", "cluster", "status")
-        check("healthy" in said, said)
+        status_output = container.execute("moldau", "-b", "localhost:9093", "-C", "/tmp/client.properties", "cluster", "status")
+        check("healthy" in status_output, status_output)

@@ -1,4 +1,4 @@
-"""Debian's package: what is in it, and how it comes, grows older and goes in a clean Debian."""
+"""The Debian package: its contents, and installation, upgrade and removal on a clean Debian system."""
 import contextlib
 import functools
 import os
@@ -18,12 +18,14 @@ PROGRAM = "usr/bin/moldau"
 
 
 def test_content(world):
-    """The package holds the program, its service, its configuration, the manual, alert rules, and completions."""
+    """The package contains the binary, the systemd unit, the configuration, the documentation, alert rules and shell
+    completions.
+    """
     package = world.package("moldau_*_amd64.deb", "deb")
     files = set(re.findall(r" \./(\S*[^/\s])$", run("dpkg-deb", "--contents", package), re.M))
     help_text = run(moldau_binary(), "--help").split("Subcommands:\n")[1].split("\n\n")[0]
     commands = re.findall(r"^  ([a-z-]+) ", help_text, re.M)
-    wanted = {
+    expected_files = {
         PROGRAM, CONFIGURATION, "lib/systemd/system/moldau.service", "usr/lib/sysusers.d/moldau.conf",
         "usr/share/doc/moldau/copyright", "usr/share/bash-completion/completions/moldau",
         "usr/share/zsh/vendor-completions/_moldau", "usr/share/fish/vendor_completions.d/moldau.fish",
@@ -31,14 +33,14 @@ def test_content(world):
         "usr/share/moldau/monitoring/prometheus/moldau.rules.yml",
         "usr/share/man/man1/moldau.1.gz", *(f"usr/share/man/man1/moldau-{command}.1.gz" for command in commands)
     }
-    check(len(commands) > 10 and wanted <= files, f"not in the package: {wanted - files}")
+    check(len(commands) > 10 and expected_files <= files, f"not in the package: {expected_files - files}")
     equal(run("dpkg-deb", "--info", package, "conffiles").split(), [f"/{CONFIGURATION}"], "conffiles")
     check("libc6" in run("dpkg-deb", "--field", package, "Depends"), "it does not depend on the C library")
 
 
 def test_completes(world):
     """bash completes commands and options."""
-    unpacked = world.folder / "deb"
+    unpacked = world.directory / "deb"
     run("dpkg-deb", "--extract", world.package("moldau_*_amd64.deb", "deb"), unpacked)
     run("man", "--warnings", "--local-file", unpacked / "usr/share/man/man1/moldau-topic.1.gz")
     script = (f'source {unpacked}/usr/share/bash-completion/completions/moldau\n'
@@ -50,7 +52,7 @@ def test_completes(world):
 
 
 class Debian:
-    """A clean Debian 12, without an init process, on a host of its own."""
+    """A clean Debian 12 chroot, without an init process, on its own host."""
     def __init__(self, world):
         self.inside = world.network.inside(2)
         pristine = ROOT / "build" / "debian-root"
@@ -58,11 +60,11 @@ class Debian:
             shutil.rmtree(pristine, ignore_errors=True)
             run("debootstrap", "--variant=minbase", "--include=systemd-standalone-sysusers", "bookworm", pristine,
                 seconds=900)
-        self.root = world.folder / "debian"
+        self.root = world.directory / "debian"
         run("cp", "-a", pristine, self.root)
 
-    def run(self, *words, **options):
-        return run("chroot", self.root, *words, environment={"DEBIAN_FRONTEND": "noninteractive"}, **options)
+    def run(self, *args, **options):
+        return run("chroot", self.root, *args, environment={"DEBIAN_FRONTEND": "noninteractive"}, **options)
 
     def install(self, package):
         shutil.copy(package, self.root / "tmp/moldau.deb")
@@ -70,7 +72,7 @@ class Debian:
 
     @contextlib.contextmanager
     def service(self):
-        """Does what systemd does for the unit, as far as a process without it can."""
+        """Approximates how systemd runs the unit."""
         unit = (self.root / "lib/systemd/system/moldau.service").read_text()
         start, = re.findall(r"^ExecStart=(.*)$", unit, re.M)
         user, = re.findall(r"^User=(.*)$", unit, re.M)
@@ -89,21 +91,21 @@ class Debian:
                 equal(process.wait(TIMEOUT), 0, "the node's exit code")
 
 
-def newer(world, package):
-    """The same package with a later version, and a line more in its configuration."""
-    folder = world.folder / "newer"
-    run("dpkg-deb", "--raw-extract", package, folder)
-    control = folder / "DEBIAN/control"
+def build_upgrade(world, package):
+    """Rebuilds the package with a later version and an extra configuration line."""
+    directory = world.directory / "newer"
+    run("dpkg-deb", "--raw-extract", package, directory)
+    control = directory / "DEBIAN/control"
     control.write_text(re.sub(r"^Version: .*$", "Version: 99.0", control.read_text(), flags=re.M))
-    with open(folder / CONFIGURATION, "a") as configuration:
+    with open(directory / CONFIGURATION, "a") as configuration:
         configuration.write("\n# new in 99.0\n")
-    run("dpkg-deb", "--root-owner-group", "-Zgzip", "--build", folder, world.folder / "newer.deb")
-    return world.folder / "newer.deb"
+    run("dpkg-deb", "--root-owner-group", "-Zgzip", "--build", directory, world.directory / "newer.deb")
+    return world.directory / "newer.deb"
 
 
-@pytest.mark.campaign("making a clean Debian takes minutes")
-def test_life(world):
-    """install, start, upgrade, remove and purge in a clean Debian."""
+@pytest.mark.campaign("bootstrapping Debian takes minutes")
+def test_package_lifecycle(world):
+    """Install, start, upgrade, remove and purge on a clean Debian system."""
     debian, package = Debian(world), world.package("moldau_*_amd64.deb", "deb")
     debian.install(package)
     check("moldau" in debian.run("getent", "passwd", "moldau"), "there is no user moldau")
@@ -115,28 +117,28 @@ def test_life(world):
         equal(set(re.findall(r"(\S+):(?:9092|9644)\s", listening)), {"127.0.0.1"}, "the addresses that it listens on")
 
     configuration.write_text(configuration.read_text() + "num.partitions=5\n")
-    debian.install(newer(world, package))
-    check("num.partitions=5" in configuration.read_text(), "the changed configuration is gone")
+    debian.install(build_upgrade(world, package))
+    check("num.partitions=5" in configuration.read_text(), "the upgrade overwrote the modified configuration")
     with debian.service() as moldau:
         equal(run(*moldau, "consume", "kept", "--from-beginning", "--until-end"), "hello\n", "the records")
         run(*moldau, "topic", "create", "five")
-        check(re.search(r"^five +5\b", run(*moldau, "topic", "list"), re.M), "the changed configuration does not count")
+        check(re.search(r"^five +5\b", run(*moldau, "topic", "list"), re.M), "the modified configuration was not applied")
 
     debian.run("dpkg", "--remove", "moldau")
     check(not (debian.root / PROGRAM).exists() and configuration.exists() and any(data.iterdir()),
           "remove must leave the configuration and the data")
     debian.run("dpkg", "--purge", "moldau")
-    left = run("find", debian.root, "-xdev", "-name", "*moldau*", "-not", "-path", "*/tmp/*").split()
-    equal(left, [], "what purge leaves")
+    leftovers = run("find", debian.root, "-xdev", "-name", "*moldau*", "-not", "-path", "*/tmp/*").split()
+    equal(leftovers, [], "the files left after purge")
 
 
 @pytest.mark.campaign("it needs strace")
 def test_allowed_calls(world):
-    """Every system call of a busy node is one that the unit allows."""
-    calls, program = world.folder / "calls", world.folder / "traced"
+    """The unit's SystemCallFilter allows every system call that a busy node makes."""
+    calls, program = world.directory / "calls", world.directory / "traced"
     program.write_text(f'#!/bin/sh\nexec strace --follow-forks --quiet=all --output={calls} {moldau_binary()} "$@"\n')
     program.chmod(0o755)
-    node = Node("moldau", world.folder / "traced-node", world.port + 20, program=program)
+    node = Node("moldau", world.directory / "traced-node", world.port + 20, program=program)
     node.start()
     for command in ("topic create traced", "group list", "doctor", "topic delete traced -y"):
         subprocess.run([moldau_binary(), "-b", node.bootstrap, *command.split()], stdout=subprocess.DEVNULL, timeout=TIMEOUT)
@@ -144,19 +146,19 @@ def test_allowed_calls(world):
     node.stop()
     used = set(re.findall(r"^\d+ +(\w+)\(", calls.read_text(), re.M))
     check("pwritev2" in used, f"strace saw only {used}")
-    used |= {"adjtimex", "clock_adjtime"}  # from time to time: is the clock synchronized?
+    used |= {"adjtimex", "clock_adjtime"}  # used periodically to check clock synchronization
     unit = (ROOT / "packaging/debian/moldau.service").read_text()
     allowed = set()
     for line in re.findall(r"^SystemCallFilter=(.*)$", unit, re.M):
-        named = functools.reduce(set.union, (members(name) for name in line.strip("~").split()), set())
+        named = functools.reduce(set.union, (expand_syscalls(name) for name in line.strip("~").split()), set())
         allowed = allowed - named if line[0] == "~" else allowed | named
     equal(used - allowed, set(), "calls that the unit forbids")
 
 
 @functools.cache
-def members(name):
-    """The system calls of a group of systemd's, @service for example, or the one that has this name."""
+def expand_syscalls(name):
+    """Expands a systemd system call group, such as @system-service, or a single call name, into a set of calls."""
     if name[0] != "@":
         return {name}
     listed = [line.strip() for line in run("systemd-analyze", "syscall-filter", name).splitlines()[1:]]
-    return functools.reduce(set.union, (members(each) for each in listed if each and each[0] != "#"), set())
+    return functools.reduce(set.union, (expand_syscalls(entry) for entry in listed if entry and entry[0] != "#"), set())

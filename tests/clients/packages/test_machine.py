@@ -1,4 +1,4 @@
-"""The Debian package in a virtual machine, where systemd starts the service with all that the unit forbids it."""
+"""The Debian package in a virtual machine, where systemd runs the service with the unit's full sandboxing."""
 import re
 import shutil
 
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.campaign("a virtual machine takes minutes")
 
 PACKAGES = "systemd,systemd-sysv,linux-image-cloud-amd64"
 
-# Runs in the machine once it has started. What it prints goes to the test, through a serial line without a login prompt.
+# Runs in the VM after boot. Its output reaches the test through a serial port without a login prompt.
 SCRIPT = """#!/bin/bash
 exec >/dev/ttyS1 2>&1
 state() { echo "$1: $(systemctl is-active moldau), $(systemctl show --property=StatusText --value moldau)"; }
@@ -48,10 +48,10 @@ WantedBy=multi-user.target
 
 
 def test_service(world):
-    """systemd starts, restarts and watches the service, which lives with what the unit forbids."""
+    """systemd starts, restarts and supervises the service, which works within the unit's sandbox."""
     if not shutil.which("qemu-system-x86_64"):
-        pytest.skip("there is no qemu-system-x86_64; install it with ./dev install machine")
-    pristine, root, disk = ROOT / "build" / "debian-machine", world.folder / "machine", world.folder / "disk"
+        pytest.skip("qemu-system-x86_64 is missing; install it with ./dev install machine")
+    pristine, root, disk = ROOT / "build" / "debian-machine", world.directory / "machine", world.directory / "disk"
     if not (pristine / "boot").exists() or not list((pristine / "boot").glob("initrd.img-*")):
         shutil.rmtree(pristine, ignore_errors=True)
         run("debootstrap", "--variant=minbase", f"--include={PACKAGES}", "bookworm", pristine, seconds=1800)
@@ -63,17 +63,17 @@ def test_service(world):
         (root / path).chmod(0o755)
     run("chroot", root, "systemctl", "enable", "try")
     run("mke2fs", "-q", "-t", "ext4", "-d", root, disk, "2500M")
-    kernel, initial = (next((root / "boot").glob(pattern)) for pattern in ("vmlinuz-*", "initrd.img-*"))
-    # Emulated, because few machines that run tests can lend their processor.
-    lines = world.folder / "lines"
+    kernel, initrd = (next((root / "boot").glob(pattern)) for pattern in ("vmlinuz-*", "initrd.img-*"))
+    # Use emulation, because few test machines support nested virtualization.
+    lines = world.directory / "lines"
     console = run("qemu-system-x86_64", "-accel", "tcg,thread=multi", "-cpu", "max", "-smp", "2", "-m", "1500",
-                  "-kernel", kernel, "-initrd", initial, "-append", "root=/dev/vda rw console=ttyS0 quiet",
+                  "-kernel", kernel, "-initrd", initrd, "-append", "root=/dev/vda rw console=ttyS0 quiet",
                   "-drive", f"file={disk},format=raw,if=virtio", "-display", "none", "-serial", "stdio",
                   "-serial", f"file:{lines}", "-no-reboot", "-nic", "none", seconds=900)
-    said = lines.read_text()
-    seen = re.findall(r"^(\w+): (.*?)\r?$", said, re.M)
+    output = lines.read_text()
+    actual = re.findall(r"^(\w+): (.*?)\r?$", output, re.M)
     serving = "active, serving clients"
-    wanted = [("started", serving), ("read", "hello"), ("restarted", serving), ("thawed", serving), ("read", "hello"),
+    expected = [("started", serving), ("read", "hello"), ("restarted", serving), ("thawed", serving), ("read", "hello"),
               ("purged", "inactive")]
-    check("purged" in said, f"{said}\n{console[-2000:]}")
-    equal([each for each in seen if each[0] in dict(wanted)], wanted, "what the machine said")
+    check("purged" in output, f"{output}\n{console[-2000:]}")
+    equal([entry for entry in actual if entry[0] in dict(expected)], expected, "the VM's output")

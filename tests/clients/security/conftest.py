@@ -1,4 +1,4 @@
-"""The world of these cases has a node with a listener for each security protocol."""
+"""Fixture for the security tests: a node with a listener for each security protocol."""
 import functools
 import socket
 import subprocess
@@ -20,7 +20,7 @@ class SecuredWorld(World):
 
     @functools.cached_property
     def certificates(self):
-        return Authority(self.folder / "certificates")
+        return Authority(self.directory / "certificates")
 
     def server_properties(self, port):
         listeners = {"PLAINTEXT": port, "CONTROLLER": port + 1, "SASL": port + 3, "SECURE": port + 4, "TLS": port + 5,
@@ -36,7 +36,7 @@ class SecuredWorld(World):
                f"org.apache.kafka.common.security.plain.PlainLoginModule required {PLAIN_USERS};" for name in ("sasl", "secure", "short")},
             **{f"listener.name.{name}.{mechanism}.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;"
                for name in ("sasl", "secure", "short") for mechanism in ("scram-sha-256", "scram-sha-512")},
-            # Each login ends after two seconds.
+            # SASL sessions on this listener expire after two seconds (KIP-368).
             **{f"listener.name.short.{mechanism}.connections.max.reauth.ms": "2000" for mechanism in ("plain", "scram-sha-256", "scram-sha-512")},
             "ssl.keystore.type": "PEM", "ssl.keystore.location": str(server.both),
             "ssl.truststore.type": "PEM", "ssl.truststore.location": str(self.certificates.certificate),
@@ -47,10 +47,10 @@ class SecuredWorld(World):
 
     @property
     def tls_store(self):
-        return self.folder / "tls.p12"
+        return self.directory / "tls.p12"
 
     def make_tls_store(self):
-        """Writes a store with a new certificate for the listener TLS."""
+        """Writes a keystore with a new certificate for the TLS listener."""
         openssl("pkcs12", "-export", "-in", self.certificates.issue("localhost", file="tls").both, "-out", self.tls_store,
                 "-passout", "pass:of the store")
         return self.tls_store
@@ -73,21 +73,21 @@ class SecuredWorld(World):
         return Security(protocol, ca=self.certificates.certificate if protocol.endswith("SSL") else None, mechanism=mechanism,
                         username=mechanism and user, password=mechanism and (password or PASSWORDS[user]))
 
-    def command(self, tool, *words, listener, security, seconds=TIMEOUT):
-        """Runs one of Kafka's tools as the client that `security` describes. It gives up after `seconds`."""
-        properties = self.folder / "client.properties"
+    def command(self, tool, *args, listener, security, seconds=TIMEOUT):
+        """Runs a Kafka tool with the client credentials in `security` and a timeout of `seconds`."""
+        properties = self.directory / "client.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in
                                       {**security.for_java(), "default.api.timeout.ms": seconds * 1000, "request.timeout.ms": seconds * 900}.items()))
-        return self.tools.run(tool, "--bootstrap-server", self.at(listener), "--command-config", properties, *words)
+        return self.tools.run(tool, "--bootstrap-server", self.at(listener), "--command-config", properties, *args)
 
-    def moldau(self, *words, listener, settings):
+    def moldau(self, *args, listener, settings):
         """Runs the moldau command with these client properties."""
-        properties = self.folder / "moldau.properties"
+        properties = self.directory / "moldau.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        return subprocess.run([moldau_binary(), *words, "-b", self.at(listener), "-C", properties], capture_output=True, text=True, timeout=TIMEOUT)
+        return subprocess.run([moldau_binary(), *args, "-b", self.at(listener), "-C", properties], capture_output=True, text=True, timeout=TIMEOUT)
 
-    def answers_without_login(self, listener):
-        """Whether Metadata is answered on a new connection."""
+    def responds_unauthenticated(self, listener):
+        """Whether an unauthenticated connection gets a Metadata response."""
         host, port = self.at(listener).split(":")
         with socket.create_connection((host, int(port)), timeout=TIMEOUT) as connection:
             connection.sendall(bytes.fromhex("0000000e0003000100000007ffff00000000"))

@@ -1,4 +1,4 @@
-"""Logins whose secrets others keep: an OpenID provider, a Kerberos realm, and delegation tokens."""
+"""Authentication with external credentials: an OpenID provider, a Kerberos realm, and delegation tokens."""
 import contextlib
 import json
 import os
@@ -14,7 +14,7 @@ from tests.harness.clients import BUILT, KafkaPython, Librdkafka, Program, Recor
 from tests.harness.node import PROGRAMS, Node, moldau_binary
 from tests.harness.tools import Tools
 
-PROVIDER_PORT, KDC_PORT, NODE_PORT = 60, 61, 62  # in the world's block
+PROVIDER_PORT, KDC_PORT, NODE_PORT = 60, 61, 62  # offsets into the world's port range
 OAUTH_CLASSES = "org.apache.kafka.common.security.oauthbearer"
 
 
@@ -27,7 +27,7 @@ class Provider:
     def start(self, key_id):
         self.process = subprocess.Popen(["node", "provider.js", str(self.port), key_id, "alice", "bob"], cwd=BUILT / "provider",
                                         stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-        check(self.process.stdout.readline() == "ready\n", "the OpenID provider does not start")
+        check(self.process.stdout.readline() == "ready\n", "the OpenID provider failed to start")
 
     def stop(self):
         self.process.kill()
@@ -41,20 +41,20 @@ class Provider:
 
 
 class Identities:
-    """A node whose clients are known to the provider, the realm, or by a delegation token."""
+    """A node whose clients authenticate with OAUTHBEARER, Kerberos or a delegation token."""
 
     def __init__(self, world):
         self.port = world.port + NODE_PORT
-        self.folder = world.folder / "identities"
-        self.folder.mkdir()
+        self.directory = world.directory / "identities"
+        self.directory.mkdir()
         self.provider = Provider(world.port + PROVIDER_PORT)
         self.provider.start("first")
-        self.kdc = subprocess.Popen([PROGRAMS / "kdc", self.folder, str(world.port + KDC_PORT), "alice", "kafka/localhost"],
+        self.kdc = subprocess.Popen([PROGRAMS / "kdc", self.directory, str(world.port + KDC_PORT), "alice", "kafka/localhost"],
                                     stdout=subprocess.PIPE, text=True)
-        check(self.kdc.stdout.readline().startswith("ready"), "the KDC does not start")
-        self.krb5_conf = self.folder / "krb5.conf"
+        check(self.kdc.stdout.readline().startswith("ready"), "the KDC failed to start")
+        self.krb5_conf = self.directory / "krb5.conf"
         listeners = {"PLAINTEXT": self.port, "CONTROLLER": self.port + 1, "OAUTH": self.port + 3, "KERBEROS": self.port + 4}
-        self.node = Node(world.target, self.folder / "node", self.port, {
+        self.node = Node(world.target, self.directory / "node", self.port, {
             "listeners": ",".join(f"{name}://127.0.0.1:{at}" for name, at in listeners.items()),
             "advertised.listeners": ",".join(f"{name}://localhost:{at}" for name, at in listeners.items()),
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OAUTH:SASL_PLAINTEXT,KERBEROS:SASL_PLAINTEXT",
@@ -76,13 +76,13 @@ class Identities:
 
     def krb5_login(self, principal, keytab):
         return (f'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true '
-                f'keyTab="{self.folder / keytab}.keytab" principal="{principal}@MOLDAU.TEST";')
+                f'keyTab="{self.directory / keytab}.keytab" principal="{principal}@MOLDAU.TEST";')
 
     def at(self, listener):
         return f"localhost:{self.port + {'OAUTH': 3, 'KERBEROS': 4}[listener]}"
 
     def oauth(self, client, secret=None):
-        """The settings of a client in Java."""
+        """Returns the Java client properties."""
         return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER",
                 "sasl.login.callback.handler.class": f"{OAUTH_CLASSES}.OAuthBearerLoginCallbackHandler",
                 "sasl.jaas.config": f"{OAUTH_CLASSES}.OAuthBearerLoginModule required;",
@@ -100,15 +100,15 @@ class Identities:
                                     f'username="{token_id}" password="{secret}" tokenauth="true";'}
 
     def properties(self, settings):
-        file = self.folder / "client.properties"
+        file = self.directory / "client.properties"
         file.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         return file
 
-    def java(self, tool, *words, listener, settings):
-        return self.tools.run(tool, "--bootstrap-server", self.at(listener), "--command-config", self.properties(settings), *words)
+    def java(self, tool, *args, listener, settings):
+        return self.tools.run(tool, "--bootstrap-server", self.at(listener), "--command-config", self.properties(settings), *args)
 
-    def moldau(self, *words, listener, settings):
-        return subprocess.run([moldau_binary(), *words, "-b", self.at(listener), "-C", self.properties(settings)], capture_output=True, text=True,
+    def moldau(self, *args, listener, settings):
+        return subprocess.run([moldau_binary(), *args, "-b", self.at(listener), "-C", self.properties(settings)], capture_output=True, text=True,
                               timeout=TIMEOUT, env={**os.environ, "KRB5_CONFIG": str(self.krb5_conf), "no_proxy": "*"})
 
     def close(self):
@@ -119,84 +119,84 @@ class Identities:
 
 
 @pytest.fixture
-def here(world):
+def identities(world):
     return world.enter_context(contextlib.closing(Identities(world)))
 
 
-def writes_and_reads(client, bootstrap):
+def round_trip(client, bootstrap):
     topic = f"by-{client.name}"
     client.produce(bootstrap, topic, [Record(b"k", b"v")])
     equal([r.value for r in client.consume(bootstrap, topic, 1)], [b"v"], client.name)
 
 
-def test_openid(here):
-    """Clients of an OpenID provider log in with its tokens."""
-    here.java("kafka-topics", "--create", "--topic", "by-java", listener="OAUTH", settings=here.oauth("alice")).ok()
-    said = here.moldau("topic", "list", listener="OAUTH", settings=here.oauth("bob"))
-    check("by-java" in said.stdout, f"moldau: {said.stdout}{said.stderr}")
-    said = here.moldau("consume", "by-java", "--group", "of-bob", "--from-beginning", "--until-end", listener="OAUTH", settings=here.oauth("bob"))
-    equal((said.returncode, said.stdout, said.stderr), (0, "", ""), "moldau as a member of a group")
+def test_openid(identities):
+    """Clients authenticate with tokens from an OpenID provider."""
+    identities.java("kafka-topics", "--create", "--topic", "by-java", listener="OAUTH", settings=identities.oauth("alice")).ok()
+    result = identities.moldau("topic", "list", listener="OAUTH", settings=identities.oauth("bob"))
+    check("by-java" in result.stdout, f"moldau: {result.stdout}{result.stderr}")
+    result = identities.moldau("consume", "by-java", "--group", "of-bob", "--from-beginning", "--until-end", listener="OAUTH", settings=identities.oauth("bob"))
+    equal((result.returncode, result.stdout, result.stderr), (0, "", ""), "moldau as a member of a group")
 
     class Tokens(AbstractTokenProvider):
         def token(self):
-            return here.provider.token("alice")
+            return identities.provider.token("alice")
 
     class Oauth(Security):
         def for_librdkafka(self):
             return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", "sasl.oauthbearer.method": "oidc",
                     "sasl.oauthbearer.client.id": "alice", "sasl.oauthbearer.client.secret": "alice-secret",
-                    "sasl.oauthbearer.token.endpoint.url": f"{here.provider.url}/token"}
+                    "sasl.oauthbearer.token.endpoint.url": f"{identities.provider.url}/token"}
 
         def for_kafka_python(self):
             return {"security_protocol": "SASL_PLAINTEXT", "sasl_mechanism": "OAUTHBEARER", "sasl_oauth_token_provider": Tokens()}
 
-    security = Oauth("SASL_PLAINTEXT", mechanism="OAUTHBEARER", username="alice", password=here.provider.token("alice"))
+    security = Oauth("SASL_PLAINTEXT", mechanism="OAUTHBEARER", username="alice", password=identities.provider.token("alice"))
     for client in (Librdkafka(security), KafkaPython(security), Program("franz-go", [str(BUILT / "franz-go")], security=security)):
-        writes_and_reads(client, here.at("OAUTH"))
+        round_trip(client, identities.at("OAUTH"))
 
 
-def test_keys_change(here):
-    """Tokens that the provider did not sign are refused, and its new keys are found."""
-    forged = here.folder / "forged"
-    forged.write_text(here.provider.token("alice")[:-8] + "AAAAAAAA")
-    said = here.moldau("topic", "list", listener="OAUTH", settings={**here.oauth("alice"), "sasl.oauthbearer.token.endpoint.url": f"file:{forged}"})
-    check(said.returncode != 0 and "invalid_token" in said.stderr, f"a forged token: {said.stdout}{said.stderr}")
-    here.provider.stop()
-    here.provider.start("second")
-    eventually(lambda: here.moldau("topic", "list", listener="OAUTH", settings=here.oauth("alice")).returncode == 0,
+def test_key_rotation(identities):
+    """Tokens that the provider did not sign are rejected, and rotated keys are discovered."""
+    forged = identities.directory / "forged"
+    forged.write_text(identities.provider.token("alice")[:-8] + "AAAAAAAA")
+    result = identities.moldau("topic", "list", listener="OAUTH", settings={**identities.oauth("alice"), "sasl.oauthbearer.token.endpoint.url": f"file:{forged}"})
+    check(result.returncode != 0 and "invalid_token" in result.stderr, f"a forged token: {result.stdout}{result.stderr}")
+    identities.provider.stop()
+    identities.provider.start("second")
+    eventually(lambda: identities.moldau("topic", "list", listener="OAUTH", settings=identities.oauth("alice")).returncode == 0,
                "a token that is signed with the provider's new key is accepted")
 
 
-def test_kerberos(here):
-    """Clients with a ticket of Kerberos log in."""
-    here.java("kafka-topics", "--create", "--topic", "by-kerberos", listener="KERBEROS", settings=here.kerberos()).ok()
-    said = here.moldau("topic", "list", listener="KERBEROS", settings=here.kerberos())
-    check("by-kerberos" in said.stdout, f"moldau: {said.stdout}{said.stderr}")
-    # librdkafka takes the ticket from the keytab by itself, without kinit.
+def test_kerberos(identities):
+    """Clients authenticate with a Kerberos ticket."""
+    identities.java("kafka-topics", "--create", "--topic", "by-kerberos", listener="KERBEROS", settings=identities.kerberos()).ok()
+    result = identities.moldau("topic", "list", listener="KERBEROS", settings=identities.kerberos())
+    check("by-kerberos" in result.stdout, f"moldau: {result.stdout}{result.stderr}")
+    # librdkafka obtains the ticket directly from the keytab, without kinit.
     settings = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI", "sasl.kerberos.service.name": "kafka", "sasl.kerberos.kinit.cmd": "true"}
-    done = subprocess.run(["kcat", "-L", "-b", here.at("KERBEROS"), *(f"-X{key}={value}" for key, value in settings.items())],
+    kcat_result = subprocess.run(["kcat", "-L", "-b", identities.at("KERBEROS"), *(f"-X{key}={value}" for key, value in settings.items())],
                           capture_output=True, text=True, timeout=TIMEOUT,
-                          env={**os.environ, "KRB5_CONFIG": str(here.krb5_conf), "KRB5_CLIENT_KTNAME": str(here.folder / "alice.keytab"),
-                               "KRB5CCNAME": str(here.folder / "tickets")})
-    check("by-kerberos" in done.stdout, f"kcat: {done.stdout}{done.stderr}")
-    wrong = {**here.kerberos(), "sasl.jaas.config": here.krb5_login("alice", "kafka.localhost")}
-    check(here.moldau("topic", "list", listener="KERBEROS", settings=wrong).returncode != 0, "a client without alice's key was alice")
+                          env={**os.environ, "KRB5_CONFIG": str(identities.krb5_conf), "KRB5_CLIENT_KTNAME": str(identities.directory / "alice.keytab"),
+                               "KRB5CCNAME": str(identities.directory / "tickets")})
+    check("by-kerberos" in kcat_result.stdout, f"kcat: {kcat_result.stdout}{kcat_result.stderr}")
+    wrong = {**identities.kerberos(), "sasl.jaas.config": identities.krb5_login("alice", "kafka.localhost")}
+    check(identities.moldau("topic", "list", listener="KERBEROS", settings=wrong).returncode != 0, "a client authenticated as alice without her key")
 
 
-def test_delegation_token(here):
-    """A delegation token lets its holder in as its owner until it expires."""
-    created = here.java("kafka-delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob",
-                        listener="OAUTH", settings=here.oauth("alice")).ok()
+def test_delegation_token(identities):
+    """A delegation token authenticates its holder as the owner until it expires."""
+    created = identities.java("kafka-delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob",
+                        listener="OAUTH", settings=identities.oauth("alice")).ok()
     row = created.strip().splitlines()[-1].split()
-    token = here.token(row[0], row[1])
-    here.java("kafka-topics", "--list", listener="OAUTH", settings=token).ok()
-    said = here.moldau("topic", "list", listener="OAUTH", settings=token)
-    equal(said.returncode, 0, f"moldau: {said.stdout}{said.stderr}")
-    answer = here.java("kafka-delegation-tokens", "--create", "--max-life-time-period", "-1", listener="OAUTH", settings=token)
-    check("not allowed" in answer.out + answer.err, f"a token gave another token: {answer.out}{answer.err}")
-    renewed = here.java("kafka-delegation-tokens", "--renew", "--renew-time-period", "-1", "--hmac", row[1], listener="OAUTH", settings=here.oauth("bob")).ok()
+    token = identities.token(row[0], row[1])
+    identities.java("kafka-topics", "--list", listener="OAUTH", settings=token).ok()
+    result = identities.moldau("topic", "list", listener="OAUTH", settings=token)
+    equal(result.returncode, 0, f"moldau: {result.stdout}{result.stderr}")
+    tool_result = identities.java("kafka-delegation-tokens", "--create", "--max-life-time-period", "-1", listener="OAUTH", settings=token)
+    check("not allowed" in tool_result.out + tool_result.err, f"a token-authenticated client created another token: {tool_result.out}{tool_result.err}")
+    renewed = identities.java("kafka-delegation-tokens", "--renew", "--renew-time-period", "-1", "--hmac", row[1], listener="OAUTH", settings=identities.oauth("bob")).ok()
     check("Completed renew" in renewed, renewed)
-    described = here.java("kafka-delegation-tokens", "--describe", "--owner-principal", "User:alice", listener="OAUTH", settings=here.oauth("alice")).ok()
-    check(row[0] in described, described)
-    here.java("kafka-delegation-tokens", "--expire", "--expiry-time-period", "-1", "--hmac", row[1], listener="OAUTH", settings=here.oauth("alice")).ok()
-    check(here.moldau("topic", "list", listener="OAUTH", settings=token).returncode != 0, "an expired token was accepted")
+    description = identities.java("kafka-delegation-tokens", "--describe", "--owner-principal", "User:alice", listener="OAUTH", settings=identities.oauth("alice")).ok()
+    check(row[0] in description, description)
+    identities.java("kafka-delegation-tokens", "--expire", "--expiry-time-period", "-1", "--hmac", row[1], listener="OAUTH", settings=identities.oauth("alice")).ok()
+    check(identities.moldau("topic", "list", listener="OAUTH", settings=token).returncode != 0, "an expired token was accepted")

@@ -7,78 +7,78 @@ import pytest
 from confluent_kafka import Producer
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
-from tests.harness.clients import Record, every_client
+from tests.harness.clients import Record, all_clients
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 
 
 def test_every_mechanism(world):
-    """Every client logs in with each mechanism, in plain text and over TLS."""
+    """Every client authenticates with each mechanism, over plaintext and TLS."""
     for listener, protocol in (("SASL", "SASL_PLAINTEXT"), ("SECURE", "SASL_SSL")):
         for mechanism in MECHANISMS:
-            clients = every_client(world.tools, world.security(protocol, mechanism))
-            if listener == "SECURE":  # what a client does for a mechanism does not depend on TLS
+            clients = all_clients(world.tools, world.security(protocol, mechanism))
+            if listener == "SECURE":  # the SASL exchange does not depend on TLS
                 clients = clients[MECHANISMS.index(mechanism)::3]
             for client in clients:
                 topic = f"{client.name}-{mechanism}-{listener}".lower()
                 client.produce(world.at(listener), topic, [Record(b"k", mechanism.encode())])
-                got = client.consume(world.at(listener), topic, 1)
-                equal([r.value for r in got], [mechanism.encode()], f"{client.name} with {mechanism} on {listener}")
+                consumed = client.consume(world.at(listener), topic, 1)
+                equal([r.value for r in consumed], [mechanism.encode()], f"{client.name} with {mechanism} on {listener}")
 
 
 def test_wrong_password(world):
-    """A wrong password and a missing login are refused, and the client is told so."""
+    """A wrong password is rejected with an authentication error, and an unauthenticated client is not served."""
     for mechanism in MECHANISMS:
         for user, password in (("alice", "wrong"), ("mallory", "any")):
             security = world.security("SASL_PLAINTEXT", mechanism, user, password)
-            answer = world.command("kafka-topics", "--list", listener="SASL", security=security)
-            check(answer.code != 0 and "uthentication failed" in answer.out + answer.err,
-                  f"{mechanism} for {user}: code {answer.code}, {answer.out}{answer.err}")
-    check(not world.answers_without_login("SASL"), "a client without a login was served")
+            tool_result = world.command("kafka-topics", "--list", listener="SASL", security=security)
+            check(tool_result.code != 0 and "uthentication failed" in tool_result.out + tool_result.err,
+                  f"{mechanism} for {user}: code {tool_result.code}, {tool_result.out}{tool_result.err}")
+    check(not world.responds_unauthenticated("SASL"), "an unauthenticated client was served")
 
 
 def test_group_consumer(world):
-    """moldau consume --group logs in with a password, and ends if it is refused."""
+    """`moldau consume --group` authenticates with a password, and exits if it is rejected."""
     for mechanism in ("PLAIN", "SCRAM-SHA-512"):
         security = world.security("SASL_SSL", mechanism)
         topic = f"for-the-group-{mechanism}".lower()
-        every_client(world.tools, security)[0].produce(world.at("SECURE"), topic, [Record(b"k", b"v")])
-        words = ("consume", topic, "--group", f"{mechanism}-group", "--from-beginning", "--until-end")
-        done = world.moldau(*words, listener="SECURE", settings=security.for_java())
-        equal((done.returncode, done.stdout), (0, "v\n"), f"{mechanism}: {done.stderr}")
-        done = world.moldau(*words, "--timeout", "1h", listener="SECURE", settings=world.security("SASL_SSL", mechanism, password="wrong").for_java())
-        check(done.returncode == 1 and "cannot log in" in done.stderr, f"{mechanism} with a wrong password: {done.returncode}, {done.stderr}")
+        all_clients(world.tools, security)[0].produce(world.at("SECURE"), topic, [Record(b"k", b"v")])
+        args = ("consume", topic, "--group", f"{mechanism}-group", "--from-beginning", "--until-end")
+        result = world.moldau(*args, listener="SECURE", settings=security.for_java())
+        equal((result.returncode, result.stdout), (0, "v\n"), f"{mechanism}: {result.stderr}")
+        result = world.moldau(*args, "--timeout", "1h", listener="SECURE", settings=world.security("SASL_SSL", mechanism, password="wrong").for_java())
+        check(result.returncode == 1 and "cannot authenticate" in result.stderr, f"{mechanism} with a wrong password: {result.returncode}, {result.stderr}")
 
 
-@pytest.mark.moldau_only("Apache Kafka refuses a second login within a second, and librdkafka sends it")
+@pytest.mark.moldau_only("Apache Kafka rejects reauthentication within one second, which librdkafka attempts")
 def test_reauthentication(world):
-    """A client whose login ends logs in again on the same connection, and loses nothing."""
+    """A client whose session expires reauthenticates on the same connection without losing records (KIP-368)."""
     security = world.security("SASL_PLAINTEXT", "SCRAM-SHA-256")
-    java = every_client(world.tools, security)[1]
+    java = all_clients(world.tools, security)[1]
     disconnects, failed = [], []
     producer = Producer({"bootstrap.servers": world.at("SHORT"), "enable.idempotence": True, "error_cb": disconnects.append,
                          **security.for_librdkafka()})
     count, connected_since = 0, None
 
-    def outlives_two_logins():
-        """A client that is too slow to log in again in time is disconnected. Then the wait begins again."""
+    def outlives_two_sessions():
+        """A client that reauthenticates too slowly is disconnected, which restarts the wait."""
         nonlocal count, connected_since
         sent = time.monotonic()
         producer.produce("reauthenticated", value=str(count).encode(), partition=0, on_delivery=lambda error, _: error and failed.append(error))
-        equal((producer.flush(TIMEOUT), failed), (0, []), "records without a response, and those that failed")
+        equal((producer.flush(TIMEOUT), failed), (0, []), "unacknowledged and failed records")
         count += 1
         if disconnects or not connected_since:
             disconnects.clear()
             connected_since = time.monotonic()
         return sent - connected_since > 4
 
-    eventually(outlives_two_logins, "a connection is used for twice the time of a login")
-    got = java.consume(world.at("SHORT"), "reauthenticated", count)
-    equal([int(r.value) for r in got], list(range(count)), "the records")
+    eventually(outlives_two_sessions, "a connection outlives two SASL session lifetimes")
+    consumed = java.consume(world.at("SHORT"), "reauthenticated", count)
+    equal([int(r.value) for r in consumed], list(range(count)), "the records")
 
 
 def test_pipelined_logins(world):
-    """Nothing is served after a failed login, even if it was sent together with a right one."""
+    """Nothing is served after a failed authentication, even if a valid attempt is pipelined after it."""
     def frame(api, version, body):
         head = struct.pack(">hhih", api, version, 1, -1)
         return struct.pack(">i", len(head) + len(body)) + head + body
@@ -90,12 +90,12 @@ def test_pipelined_logins(world):
     host, port = world.at("SASL").split(":")
     with socket.create_connection((host, int(port)), timeout=TIMEOUT) as connection:
         connection.sendall(login("wrong") + login(world.passwords["alice"]) + frame(3, 1, struct.pack(">i", 0)))
-        answers = b""
+        responses = b""
         while part := connection.recv(4096):
-            answers += part
+            responses += part
     sizes = []
-    while answers:
-        size, = struct.unpack(">i", answers[:4])
+    while responses:
+        size, = struct.unpack(">i", responses[:4])
         sizes.append(size)
-        answers = answers[4 + size:]
-    equal(len(sizes), 2, "the answers: to the first handshake, and to the wrong password")
+        responses = responses[4 + size:]
+    equal(len(sizes), 2, "the responses: to the first handshake and to the wrong password")

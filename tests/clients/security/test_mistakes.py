@@ -1,40 +1,40 @@
-"""What the moldau command says to somebody whose client settings do not fit the listener."""
+"""The moldau CLI's error messages when the client configuration does not match the listener."""
 from tests.harness.checks import check, equal
 
 LISTENERS = {"PLAINTEXT": "PLAINTEXT", "SASL": "SASL_PLAINTEXT", "SECURE": "SASL_SSL"}
 
 
-def refused(world, what, listener, settings):
-    """Returns the error, which must not wait for the timeout."""
-    done = world.moldau("topic", "list", "--timeout", "1h", listener=listener, settings=settings)
-    check(done.returncode != 0, f"{what} was served")
-    return done.stderr
+def expect_failure(world, label, listener, settings):
+    """Returns the error output. The command must fail without waiting for its timeout."""
+    result = world.moldau("topic", "list", "--timeout", "1h", listener=listener, settings=settings)
+    check(result.returncode != 0, f"{label} was served")
+    return result.stderr
 
 
 def test_wrong_protocol(world):
-    """A client with another security protocol than the listener's is told the right one."""
+    """With the wrong security.protocol, the error names the correct value."""
     for listener, expected in LISTENERS.items():
-        for used in ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"):
-            if used == expected:
+        for protocol in ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"):
+            if protocol == expected:
                 continue
-            said = refused(world, f"{used} at {expected}", listener, world.security(used, "PLAIN" if used.startswith("SASL") else None).for_java())
-            check(f"security.protocol={expected}" in said, f"{used} at {expected}: {said}")
+            error = expect_failure(world, f"{protocol} at {expected}", listener, world.security(protocol, "PLAIN" if protocol.startswith("SASL") else None).for_java())
+            check(f"security.protocol={expected}" in error, f"{protocol} at {expected}: {error}")
 
 
 def test_certificates(world):
-    """Who shows no certificate, or trusts another authority, is told which key to set."""
-    for used in ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"):
-        said = refused(world, f"{used} without a certificate", "TLS", world.security(used, "PLAIN" if used.startswith("SASL") else None).for_java())
-        check("ssl.keystore.location" in said if used.endswith("SSL") else "SSL" in said, f"{used} without a certificate: {said}")
-    distrusting = world.security("SASL_SSL", "PLAIN").for_java()
-    del distrusting["ssl.truststore.location"], distrusting["ssl.truststore.type"]
-    said = refused(world, "an unknown authority", "SECURE", distrusting)
-    check("ssl.truststore.location" in said, f"an unknown authority: {said}")
+    """With a missing client certificate or an untrusted CA, the error names the config to set."""
+    for protocol in ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"):
+        error = expect_failure(world, f"{protocol} without a certificate", "TLS", world.security(protocol, "PLAIN" if protocol.startswith("SASL") else None).for_java())
+        check("ssl.keystore.location" in error if protocol.endswith("SSL") else "SSL" in error, f"{protocol} without a certificate: {error}")
+    without_truststore = world.security("SASL_SSL", "PLAIN").for_java()
+    del without_truststore["ssl.truststore.location"], without_truststore["ssl.truststore.type"]
+    error = expect_failure(world, "an untrusted CA", "SECURE", without_truststore)
+    check("ssl.truststore.location" in error, f"an untrusted CA: {error}")
 
 
-def test_misspelt(world):
-    """A misspelt key in the file of client properties is named, and others are not."""
+def test_misspelled_key(world):
+    """A misspelled key in the client properties file is reported, and valid keys are not."""
     settings = {**world.security("SASL_PLAINTEXT", "PLAIN").for_java(), "linger.ms": "5", "group.id": "g"}
-    equal(world.moldau("topic", "list", listener="SASL", settings=settings).stderr, "", "what is said of good keys")
-    said = world.moldau("topic", "list", listener="SASL", settings={**settings, "sasl.mechanisms": "PLAIN"}).stderr
-    check("unknown setting 'sasl.mechanisms'; did you mean 'sasl.mechanism'?" in said, said)
+    equal(world.moldau("topic", "list", listener="SASL", settings=settings).stderr, "", "warnings for valid keys")
+    error = world.moldau("topic", "list", listener="SASL", settings={**settings, "sasl.mechanisms": "PLAIN"}).stderr
+    check("unknown setting 'sasl.mechanisms'; did you mean 'sasl.mechanism'?" in error, error)

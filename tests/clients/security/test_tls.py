@@ -1,4 +1,4 @@
-"""TLS with certificates on both sides. The node's own is replaced while clients are connected."""
+"""Mutual TLS, and rotation of the node's certificate while clients are connected."""
 import socket
 import ssl
 
@@ -6,7 +6,7 @@ from confluent_kafka import Producer
 
 from tests.harness.certificates import openssl
 from tests.harness.checks import TIMEOUT, check, equal, eventually
-from tests.harness.clients import Record, Security, every_client
+from tests.harness.clients import Record, Security, all_clients
 
 
 def with_certificate(world, name="alice"):
@@ -14,8 +14,8 @@ def with_certificate(world, name="alice"):
     return Security("SSL", ca=world.certificates.certificate, certificate=issued.certificate, key=issued.key)
 
 
-def shown_certificate(world, security, version=ssl.TLSVersion.TLSv1_3):
-    """What the node shows to a client that has this version alone."""
+def presented_certificate(world, security, version=ssl.TLSVersion.TLSv1_3):
+    """Returns the serial number of the certificate that the node presents with this TLS version."""
     context = ssl.create_default_context(cafile=security.ca)
     context.load_cert_chain(security.certificate, security.key)
     context.minimum_version = context.maximum_version = version
@@ -25,32 +25,34 @@ def shown_certificate(world, security, version=ssl.TLSVersion.TLSv1_3):
 
 
 def test_mutual(world):
-    """Every client shows its certificate, and a client without one is refused."""
+    """Every client authenticates with a certificate, and a client without a certificate is rejected."""
     security = with_certificate(world)
-    for client in every_client(world.tools, security):
+    for client in all_clients(world.tools, security):
         client.produce(world.at("TLS"), f"{client.name}-mutual", [Record(b"k", b"v" * 100_000)])
-        got = client.consume(world.at("TLS"), f"{client.name}-mutual", 1)
-        equal([len(r.value) for r in got], [100_000], client.name)
-    answer = world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"), seconds=10)
-    check(answer.code != 0, "a client without a certificate was served")
+        consumed = client.consume(world.at("TLS"), f"{client.name}-mutual", 1)
+        equal([len(r.value) for r in consumed], [100_000], client.name)
+    result = world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"), seconds=10)
+    check(result.code != 0, "a client without a certificate was served")
 
 
 def test_certificate_for_another_purpose(world):
-    """The request names the trusted authorities, so a Java client does not show a certificate that would be refused."""
-    store = world.folder / "web.pem"
+    """The CertificateRequest lists the trusted CAs, so a Java client does not present a certificate that would be
+    rejected.
+    """
+    store = world.directory / "web.pem"
     openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=web", "-keyout", store,
             "-out", store)
     world.node = world.new_node()
     world.node.properties |= world.server_properties(world.node.port) | {"listener.name.tls.ssl.client.auth": "requested"}
     world.node.start()
     settings = world.security("SSL").for_java() | {"ssl.keystore.type": "PEM", "ssl.keystore.location": store}
-    properties = world.folder / "client.properties"
+    properties = world.directory / "client.properties"
     properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
     world.tools.run("kafka-topics", "--bootstrap-server", world.at("TLS"), "--command-config", properties, "--list").ok()
 
 
 def test_rotation(world):
-    """A new certificate counts for new connections, with TLS 1.2 and 1.3, and open ones go on."""
+    """A rotated certificate applies to new TLS 1.2 and 1.3 connections, and existing connections stay open."""
     security = with_certificate(world, "bob")
     errors = []
     producer = Producer({"bootstrap.servers": world.at("TLS"), "error_cb": errors.append, **security.for_librdkafka()})
@@ -60,27 +62,27 @@ def test_rotation(world):
         check(producer.flush(TIMEOUT) == 0 and not errors, f"librdkafka had errors: {errors[:3]}")
 
     produce()
-    before = shown_certificate(world, security)
+    before = presented_certificate(world, security)
     world.make_tls_store()
-    # The same path again: so Apache Kafka learns that the file has changed.
+    # Setting the same path again makes Apache Kafka reload the file.
     world.tools.run("kafka-configs", "--bootstrap-server", world.node.bootstrap, "--alter", "--entity-type", "brokers", "--entity-name", "1",
                     "--add-config", f"listener.name.tls.ssl.keystore.location={world.tls_store}").ok()
-    eventually(lambda: shown_certificate(world, security) != before, "the node shows its new certificate")
-    equal(shown_certificate(world, security, ssl.TLSVersion.TLSv1_2), shown_certificate(world, security), "with TLS 1.2")
+    eventually(lambda: presented_certificate(world, security) != before, "the node presents its new certificate")
+    equal(presented_certificate(world, security, ssl.TLSVersion.TLSv1_2), presented_certificate(world, security), "with TLS 1.2")
     produce()
 
 
 def test_bad_settings(world):
-    """A change of settings that cannot work is refused, and later ones apply."""
+    """An invalid config change is rejected, and later changes still apply."""
     def alter(setting):
         return world.tools.run("kafka-configs", "--bootstrap-server", world.node.bootstrap, "--alter", "--entity-type", "brokers", "--entity-name", "1",
                                "--add-config", f"listener.name.tls.{setting}")
 
-    refused = alter("ssl.keystore.location=/no/such/store.p12")
-    check(refused.code != 0 and "/no/such/store.p12" in refused.out + refused.err, f"a store that is not there was accepted: {refused.out}")
-    equal(alter("ssl.client.auth=none").code, 0, "a change after the refused one")
+    rejected = alter("ssl.keystore.location=/no/such/store.p12")
+    check(rejected.code != 0 and "/no/such/store.p12" in rejected.out + rejected.err, f"a missing keystore was accepted: {rejected.out}")
+    equal(alter("ssl.client.auth=none").code, 0, "a change after the rejected change")
     eventually(lambda: world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"), seconds=10).code == 0,
                "clients without a certificate are served")
-    equal(alter("ssl.client.auth=required").code, 0, "the change back")
+    equal(alter("ssl.client.auth=required").code, 0, "reverting the change")
     eventually(lambda: world.command("kafka-topics", "--list", listener="TLS", security=world.security("SSL"), seconds=10).code != 0,
-               "clients without a certificate are refused again")
+               "clients without a certificate are rejected again")

@@ -11,8 +11,8 @@ import org.springframework.kafka.support.KafkaHeaders;
 import org.springframework.messaging.handler.annotation.Header;
 
 /**
- * Takes orders with Spring Kafka. A "late" one fails once, a "never" one always: it ends in the dead-letter topic.
- * Arguments are properties of Spring, such as --spring.kafka.bootstrap-servers=127.0.0.1:9092.
+ * Processes orders with Spring Kafka. A "late" order fails once; a "never" order always fails and is dead-lettered.
+ * Arguments are Spring properties, such as --spring.kafka.bootstrap-servers=127.0.0.1:9092.
  */
 @SpringBootConfiguration
 @EnableAutoConfiguration
@@ -25,7 +25,7 @@ public class SpringOrders {
 
     @RetryableTopic(attempts = "3", backOff = @BackOff(delay = 200, multiplier = 2))
     @KafkaListener(id = "shop", topics = "orders")
-    public void take(String order, @Header(KafkaHeaders.RECEIVED_TOPIC) String topic) {
+    public void process(String order, @Header(KafkaHeaders.RECEIVED_TOPIC) String topic) {
         if (order.startsWith("never") || order.startsWith("late") && topic.equals("orders")) {
             throw new IllegalStateException("cannot deliver " + order);
         }
@@ -33,7 +33,7 @@ public class SpringOrders {
     }
 
     @DltHandler
-    public void giveUp(String order, @Header(KafkaHeaders.EXCEPTION_MESSAGE) String reason) {
+    public void onDeadLetter(String order, @Header(KafkaHeaders.EXCEPTION_MESSAGE) String reason) {
         kafka.send("given-up", order + ": " + reason);
     }
 

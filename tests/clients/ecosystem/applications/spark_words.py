@@ -6,7 +6,7 @@ from pyspark.sql import SparkSession
 from pyspark.sql.functions import explode, split
 
 bootstrap, jars, checkpoints = sys.argv[1:]
-os.environ["SPARK_LOCAL_IP"] = "127.0.0.1"  # its parts need no network
+os.environ["SPARK_LOCAL_IP"] = "127.0.0.1"  # Spark's components need only loopback
 spark = (SparkSession.builder.master("local[2]").config("spark.jars", jars).config("spark.ui.enabled", False)
          .config("spark.driver.memory", "700m").config("spark.sql.shuffle.partitions", 2).getOrCreate())
 lines = (spark.readStream.format("kafka").option("kafka.bootstrap.servers", bootstrap).option("subscribe", "lines")

@@ -11,7 +11,7 @@ import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 
 /**
  * A Flink job that copies the topic `from` to `to` exactly once.
- * Arguments: ADDRESS CHECKPOINTS STRATEGY [CHECKPOINT], the last one to go on after a crash.
+ * Arguments: ADDRESS CHECKPOINTS STRATEGY [CHECKPOINT]. CHECKPOINT resumes the job after a crash.
  */
 public final class Copy {
     public static void main(String[] args) throws Exception {

@@ -7,7 +7,7 @@ import org.apache.flink.connector.kafka.source.enumerator.initializer.OffsetsIni
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 
 /**
- * A bounded Flink job: it writes the values that a topic has at its start to a file, and ends.
+ * A bounded Flink job: writes the values present in a topic at startup to a file, then exits.
  * Arguments: ADDRESS TOPIC FILE.
  */
 public final class Export {

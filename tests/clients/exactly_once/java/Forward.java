@@ -6,7 +6,7 @@ import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.kstream.Consumed;
 
 /**
- * A program of Kafka Streams that sends each record on exactly once, with its timestamp and headers.
+ * A Kafka Streams application that forwards each record exactly once, with its timestamp and headers.
  * Arguments: ADDRESS FROM TO.
  */
 public final class Forward {

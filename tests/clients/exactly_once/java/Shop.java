@@ -9,7 +9,7 @@ import org.apache.kafka.streams.kstream.JoinWindows;
 
 /**
  * A Kafka Streams application that processes exactly once: it counts the words of `lines` in `counts`, and joins each
- * of `orders` with its payment in `paid`. Arguments: ADDRESS FOLDER GUARANTEE PROTOCOL REPLICAS
+ * of `orders` with its payment in `paid`. Arguments: ADDRESS STATE_DIR GUARANTEE PROTOCOL REPLICAS
  */
 public final class Shop {
     public static void main(String[] args) {
@@ -25,7 +25,8 @@ public final class Shop {
         settings.put("commit.interval.ms", 100);
         settings.put("group.protocol", args[3]);
         settings.put("replication.factor", args[4]);
-        // A restarted instance takes the place of the killed one at once. In a streams group it could not.
+        // With static membership, a restarted instance replaces the killed instance immediately. That does not work in
+        // a streams group.
         if (args[3].equals("classic")) settings.put("group.instance.id", "one");
 
         StreamsBuilder builder = new StreamsBuilder();

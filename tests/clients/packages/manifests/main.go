@@ -1,5 +1,5 @@
-// Reads Kubernetes manifests from standard input and prints each as a line of JSON. Ends with an error if one has a
-// field or a value that the types of the Kubernetes API do not know. Custom resources pass as they are.
+// Reads Kubernetes manifests from standard input and prints each as a line of JSON. Exits with an error if a manifest
+// has a field or value that the Kubernetes API types reject. Custom resources are not validated.
 package main
 
 import (

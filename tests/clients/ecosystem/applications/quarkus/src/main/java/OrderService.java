@@ -2,12 +2,12 @@ import jakarta.enterprise.context.ApplicationScoped;
 import org.eclipse.microprofile.reactive.messaging.Incoming;
 import org.eclipse.microprofile.reactive.messaging.Outgoing;
 
-/** Takes orders with Quarkus, from the topic of one channel to that of the other. One for "never" fails. */
+/** Forwards orders from one channel's topic to another's with Quarkus. A "never" order fails. */
 @ApplicationScoped
 public class OrderService {
     @Incoming("orders")
     @Outgoing("taken")
-    public String take(String order) {
+    public String process(String order) {
         if (order.startsWith("never")) {
             throw new IllegalStateException("cannot deliver " + order);
         }
