@@ -5,7 +5,7 @@ from tests.harness.tools import Tools
 
 class NoTools(Tools):
     def start(self):
-        pytest.fail("the default suite needs no JVM: move this case to tests/clients")
+        pytest.fail("the default suite must run without a JVM: move this test to tests/clients")
 
 
 @pytest.fixture

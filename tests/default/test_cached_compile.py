@@ -16,7 +16,7 @@ add_executable(program main.cc)
     "value.h": "const int value = 1;\n",
 }
 
-# Runs the project's script after_STEP once. The pause is longer than a tick of the clock that dates files.
+# Runs the project's after_STEP hook once. The sleep exceeds the granularity of file timestamps.
 COMPILER = """#!/usr/bin/env bash
 clang++-19 "$@" || exit
 [[ "$* " == *"main.cc "* ]] || exit 0
@@ -29,7 +29,7 @@ EDIT = "echo 'const int value = 2;' >value.h"
 
 @pytest.fixture
 def clone(tmp_path, monkeypatch):
-    """Returns a function that makes and configures a copy of the project. All copies share a new cache."""
+    """Returns a function that creates and configures a copy of the project. All copies share a fresh cache."""
     monkeypatch.setenv("CCACHE_DIR", str(tmp_path / "cache"))
     compiler = tmp_path / "clang++"
     compiler.write_text(COMPILER)
@@ -37,8 +37,8 @@ def clone(tmp_path, monkeypatch):
 
     def make(name, **hooks):
         project = tmp_path / name
-        for folder in ("cmake", "tools"):
-            shutil.copytree(ROOT / folder, project / folder, ignore=shutil.ignore_patterns("__pycache__"))
+        for directory in ("cmake", "tools"):
+            shutil.copytree(ROOT / directory, project / directory, ignore=shutil.ignore_patterns("__pycache__"))
         for file, text in (FILES | hooks).items():
             (project / file).write_text(text)
         subprocess.run(["cmake", "-G", "Ninja", "-B", "build", f"-DCMAKE_CXX_COMPILER={compiler}",
@@ -54,7 +54,7 @@ def build_and_run(project):
 
 def test_clones_share_objects(clone):
     first, second = clone("first"), clone("second")
-    (second / "steps").touch()  # a direct hit starts no compiler
+    (second / "steps").touch()  # a direct cache hit does not run the compiler
     assert build_and_run(first) == build_and_run(second) == 1
     assert (first / "steps").read_text().count("compiling") == 1
     assert "compiling" not in (second / "steps").read_text()
@@ -66,7 +66,7 @@ def test_clones_share_objects(clone):
     {"after_preprocessing": f"mv value.h old.h; {EDIT}", "after_compiling": "mv old.h value.h"},
     {"after_preprocessing": EDIT, "after_compiling": "rm value.h"},
 ], ids=["edited", "backdated", "restored", "deleted"])
-def test_edit_does_not_reach_another_clone(clone, hooks):
+def test_edit_does_not_affect_another_clone(clone, hooks):
     edited = clone("edited clone", **hooks)
     subprocess.run(["ninja", "-C", edited / "build"])
     assert not list(edited.glob("after_*"))
@@ -78,7 +78,7 @@ def test_edit_during_compilation_takes_effect(clone):
 
 
 def test_edit_during_cache_hit_takes_effect(clone, monkeypatch):
-    monkeypatch.setenv("CCACHE_NODIRECT", "1")  # as in a unity build, whose sources name their clone
+    monkeypatch.setenv("CCACHE_NODIRECT", "1")  # as in a unity build, whose sources contain the clone's path
     build_and_run(clone("first"))
     assert build_and_run(clone("edited", after_preprocessing=EDIT)) == 2
 

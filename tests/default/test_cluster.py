@@ -1,19 +1,21 @@
-"""Small clusters, with librdkafka's clients and the command line. tests/faults/cluster has the other faults."""
+"""Small clusters, with librdkafka clients and the CLI. tests/faults/cluster covers the other faults."""
 import subprocess
 
 from tests.harness.checks import TIMEOUT, eventually, settle
 from tests.harness.cluster import replicas_on
 from tests.harness.node import moldau_binary
-from tests.harness.requests import error_of_list_offsets
+from tests.harness.requests import list_offsets_error
 from tests.harness.traffic import LIBRDKAFKA, Traffic
 
 UNKNOWN_LEADER_EPOCH = 75
 MEMBER = {"kind": "member", "name": "member", "group": "billing"}
 
 
-def test_each_node_ends(world):
-    """Writes continue without each node, and no acknowledged record or committed offset is lost, doubled or reordered."""
-    cluster = world.new_cluster(controller=None, peers=0, guests=3)
+def test_each_node_goes_down_in_turn(world):
+    """Writes continue while any one node is down. No acknowledged record or committed offset is lost, duplicated or
+    reordered.
+    """
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
     cluster.start()
     cluster.create_topic("orders", replicas_on(cluster.brokers, 3), {"min.insync.replicas": "2"})
     first, second, third = cluster.brokers
@@ -21,29 +23,31 @@ def test_each_node_ends(world):
         for end in (first.kill, second.stop, third.kill):
             end()
             traffic.await_writes()
-            cluster.make_whole()
+            cluster.ensure_healthy()
         traffic.finish()
 
 
-def test_drain_beside_a_dead_and_a_cordoned_broker(world):
-    """The replica goes to the one broker that may take it, and the move ends although another replica stays away."""
-    cluster = world.new_cluster(controller=world.target, peers=0, guests=5)
+def test_drain_with_a_dead_and_a_cordoned_broker(world):
+    """The replica moves to the only eligible broker, and the reassignment completes although another replica stays
+    offline.
+    """
+    cluster = world.new_cluster(controller=world.target, peers=0, brokers_under_test=5)
     cluster.broker(4).properties["cordoned.log.dirs"] = "*"
-    cluster.make_whole()
+    cluster.ensure_healthy()
     cluster.create_topic("orders", [[1, 2, 3]])
     for number in (2, 3):
         cluster.broker(number).stop()
-    settle(lambda: [b for b in cluster.awake() if set(cluster.look(b).brokers) != {1, 4, 5}])
+    settle(lambda: [b for b in cluster.live_brokers() if set(cluster.metadata(b).brokers) != {1, 4, 5}])
     subprocess.run([moldau_binary(), "-b", cluster.bootstrap, "cluster", "drain", "3", "--yes"], check=True, timeout=TIMEOUT)
-    eventually(lambda: cluster.look().topics["orders"][0].replicas == [1, 2, 5], "broker 5 has the replica")
+    eventually(lambda: cluster.metadata().topics["orders"][0].replicas == [1, 2, 5], "broker 5 has the replica")
 
 
 def test_follower_checks_the_leader_epoch(world):
-    """KIP-320: the error says whose metadata is outdated, the client's or the broker's."""
-    cluster = world.new_cluster(controller=None, peers=0, guests=3)
+    """KIP-320: the error code indicates whether the client's or the broker's metadata is stale."""
+    cluster = world.new_cluster(controller=None, peers=0, brokers_under_test=3)
     cluster.start()
     cluster.create_topic("orders", replicas_on(cluster.brokers, 1))
-    state = cluster.look().topics["orders"][0]
+    state = cluster.metadata().topics["orders"][0]
     follower = next(broker for broker in cluster.brokers if broker.number != state.leader)
-    eventually(lambda: error_of_list_offsets(follower.port, "orders", 0, state.epoch + 100) == UNKNOWN_LEADER_EPOCH,
-               "the follower says that it does not know the epoch")
+    eventually(lambda: list_offsets_error(follower.port, "orders", 0, state.epoch + 100) == UNKNOWN_LEADER_EPOCH,
+               "the follower returns UNKNOWN_LEADER_EPOCH")

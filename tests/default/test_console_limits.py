@@ -1,4 +1,6 @@
-"""No request to the console and no record ends its node, or takes much of its memory. The sanitizers' suite runs some of these too."""
+"""No console request or record may crash the node or use much memory. The sanitizer suite also runs some of these
+tests.
+"""
 import concurrent.futures
 import http.client
 import json
@@ -11,7 +13,7 @@ import pytest
 
 from tests.harness import messages, raw
 from tests.harness.checks import TIMEOUT, check, equal, eventually
-from tests.harness.console import ask, ok
+from tests.harness.console import call_api, ok
 from tests.harness.node import moldau_binary
 
 pytestmark = pytest.mark.moldau_only("Apache Kafka has no HTTP port")
@@ -30,17 +32,17 @@ def empty_headers(count):
     return raw.varint(count) + b"\0\1" * count
 
 
-LETTER = headers_of((b"__dlq.errors.topic", b"odd"), (b"__dlq.errors.partition", b"0"), (b"__dlq.errors.offset", b"%d" % INT64_MAX))
+DEAD_LETTER_HEADERS = headers_of((b"__dlq.errors.topic", b"odd"), (b"__dlq.errors.partition", b"0"), (b"__dlq.errors.offset", b"%d" % INT64_MAX))
 
 
 def write(world, topic, records, partition=0, times=1, **more):
     batch = raw.batch(records, attributes=GZIP, payload=raw.gzipped(records), **more)
     for _ in range(times):
-        equal(raw.produce(world.node.port, topic, batch, partition).error, 0, f"the error of writing to {topic}")
+        equal(raw.produce(world.node.port, topic, batch, partition).error, 0, f"Produce error code for {topic}")
 
 
 def status_of(world, method, path, body=None):
-    """Sends the path and the body as they are. The response must be JSON, and an error must say why."""
+    """Sends the path and body verbatim. The response must be JSON, and an error must have a message."""
     connection = http.client.HTTPConnection("127.0.0.1", world.node.port + 2, timeout=TIMEOUT)
     connection.request(method, f"/api/{path}", body if body is None or isinstance(body, bytes) else json.dumps(body), {"X-Moldau": "1"})
     response = connection.getresponse()
@@ -56,8 +58,8 @@ def test_hostile_requests(world):
     write(world, "odd", [raw.record(None, None), raw.record(b"\xff" * 9000, "€".encode() * 3000, 1), raw.record(bytes(2 * MIB), bytes(2 * MIB), 2),
                          raw.record(offset_delta=3, headers=empty_headers(200_000)), raw.record(offset_delta=4, headers=headers_of((b"\xff" * 9000, b"\xff")))],
           timestamp=0)
-    write(world, "odd", [raw.record(None, None, headers=LETTER), raw.record(offset_delta=1, headers=LETTER)], partition=1, timestamp=INT64_MAX)
-    ok(ask(world, "groups/odd", "POST", {"to": "earliest", "topic": "odd"}))
+    write(world, "odd", [raw.record(None, None, headers=DEAD_LETTER_HEADERS), raw.record(offset_delta=1, headers=DEAD_LETTER_HEADERS)], partition=1, timestamp=INT64_MAX)
+    ok(call_api(world, "groups/odd", "POST", {"to": "earliest", "topic": "odd"}))
     for path in ("topics", "topics/odd", "groups", "groups/odd", "groups/odd/settings", "cluster", "brokers/1", "session", "doctor", "topics/odd/dead-letters",
                  "topics/odd/records", "topics/odd/records?whole=1", "topics/odd/records?from=start&whole=1&header=%ff&key=%00&committed=1"):
         equal(status_of(world, "GET", path), 200, path)
@@ -87,64 +89,66 @@ def test_hostile_requests(world):
     world.node.stop()
 
 
-def read_all(world, topic, first, way, last):
-    """Returns the places of the records of all replies, as the page asks for them."""
-    places, where = [], first
+def read_all(world, topic, first, cursor_key, last):
+    """Pages through the topic as the UI does. Returns a list of (partition, offset) for each response."""
+    pages, cursor = [], first
     while True:
-        reply = ok(ask(world, f"topics/{topic}/records?" + urllib.parse.urlencode({"limit": 1000, **where})))
-        places.append([(record["partition"], record["offset"]) for record in reply["records"]])
-        if reply[last]:
-            return places
-        where = {way: reply[way]}
+        response = ok(call_api(world, f"topics/{topic}/records?" + urllib.parse.urlencode({"limit": 1000, **cursor})))
+        pages.append([(record["partition"], record["offset"]) for record in response["records"]])
+        if response[last]:
+            return pages
+        cursor = {cursor_key: response[cursor_key]}
 
 
-def test_large_replies(world):
-    """Records that do not fit into one reply come in the next ones, each once, in both directions."""
+def test_large_responses_are_paginated(world):
+    """Records that do not fit in one response appear in later ones, exactly once, in both directions."""
     world.create("wide", 3, retention_ms=-1)
     for partition in range(3):
         records = [raw.record(bytes(8000), offset_delta=n, timestamp_delta=n) for n in range(300)]
         write(world, "wide", records, partition, max_timestamp=1_700_000_000_299)
-    every = [(partition, offset) for offset in range(300) for partition in range(3)]
+    all_positions = [(partition, offset) for offset in range(300) for partition in range(3)]
     forward, back = read_all(world, "wide", {"from": "start"}, "next", "at_end"), read_all(world, "wide", {}, "before", "at_start")
-    equal((sorted(sum(forward, [])), sorted(sum(back, []))), (sorted(every), sorted(every)), "the records, forward and back")
-    check(max(map(len, forward + back)) * 8000 <= 2 * MIB, f"records in each reply: {list(map(len, forward + back))}")
+    equal((sorted(sum(forward, [])), sorted(sum(back, []))), (sorted(all_positions), sorted(all_positions)), "the records, forward and back")
+    check(max(map(len, forward + back)) * 8000 <= 2 * MIB, f"records per response: {list(map(len, forward + back))}")
 
 
 def test_memory(world):
-    """Well-compressed records and millions of headers take little memory, however many requests read them."""
+    """Highly compressed records and millions of headers use little memory, however many requests read them."""
     world.create("dense", 2, errors_deadletterqueue_group_enable="true", retention_ms=-1)
-    write(world, "dense", [raw.record(bytes(16 * MIB), headers=LETTER)], times=8)
+    write(world, "dense", [raw.record(bytes(16 * MIB), headers=DEAD_LETTER_HEADERS)], times=8)
     write(world, "dense", [raw.record(headers=empty_headers(5_000_000))], partition=1)
-    ok(ask(world, "groups/slow", "POST", {"to": "earliest", "topic": "dense"}))
+    ok(call_api(world, "groups/slow", "POST", {"to": "earliest", "topic": "dense"}))
     process = pathlib.Path(f"/proc/{world.node.process.pid}")
-    (process / "clear_refs").write_text("5")  # resets the peak
+    (process / "clear_refs").write_text("5")  # resets the peak RSS
     before = world.node.peak_mib()
     paths = ["topics/dense/records?from=start&limit=1", "topics/dense/records?whole=1&limit=2", "groups/slow"] * 4 + ["topics/dense/dead-letters", "doctor"]
     with concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
-        list(pool.map(lambda path: ok(ask(world, path)), paths))
+        list(pool.map(lambda path: ok(call_api(world, path)), paths))
     check(world.node.peak_mib() - before < 100, f"the node grew from {before} to {world.node.peak_mib()} MiB")
-    large, many = (ok(ask(world, f"topics/dense/records?next={partition}:0&limit=1&whole=1"))["records"][0] for partition in (0, 1))
+    large, many = (ok(call_api(world, f"topics/dense/records?next={partition}:0&limit=1&whole=1"))["records"][0] for partition in (0, 1))
     equal((len(large["value"]), large["value_size"], len(large["headers"])), (MIB, 16 * MIB, 3), "the large record")
     equal((len(many["headers"]), many["header_count"]), (1000, 5_000_000), "the headers")
-    status, refusal = ask(world, "topics/dense/dead-letters", "POST")
-    check(status == 400 and "too large" in refusal["error"], f"a truncated record must not be sent back: {refusal}")
+    status, rejection = call_api(world, "topics/dense/dead-letters", "POST")
+    check(status == 400 and "too large" in rejection["error"], f"a truncated record must not be replayed: {rejection}")
 
 
 def test_large_batch(world):
-    """A batch that needs the console's whole budget is shown; a larger one is an error that says what can read it."""
+    """A batch that needs the console's whole budget is shown; a larger one gives an error that points to the CLI."""
     world.create("huge", max_message_bytes=60 * MIB)
     for mib in (13, 57):
         subprocess.run([moldau_binary(), "produce", "huge", "-b", world.bootstrap], input=b"x" * (mib * MIB), check=True)
-    equal(ok(ask(world, "topics/huge/records?from=start&limit=1"))["records"][0]["value_size"], 13 * MIB, "the smaller record")
-    status, refusal = ask(world, "topics/huge/records")
-    check(status == 502 and "command line" in refusal["advice"], refusal)
-    printed = subprocess.run([moldau_binary(), "consume", "huge", "--from-beginning", "-e", "-b", world.bootstrap], check=True, capture_output=True).stdout
-    equal(len(printed), 70 * MIB + 2, "what moldau consume prints")
+    equal(ok(call_api(world, "topics/huge/records?from=start&limit=1"))["records"][0]["value_size"], 13 * MIB, "the smaller record")
+    status, rejection = call_api(world, "topics/huge/records")
+    check(status == 502 and "command line" in rejection["advice"], rejection)
+    output = subprocess.run([moldau_binary(), "consume", "huge", "--from-beginning", "-e", "-b", world.bootstrap], check=True, capture_output=True).stdout
+    equal(len(output), 70 * MIB + 2, "output size of moldau consume")
 
 
 @pytest.mark.parametrize("topic, member", [("t" * 32_000, "m"), ("t", "m" * 32_000)], ids=["topic", "member"])
-def test_a_long_name_for_each_partition(world, topic, member):
-    """Such a group is left out, and takes little memory."""
+def test_long_name_repeated_for_each_partition(world, topic, member):
+    """A group whose description would repeat a long name for each partition is not described, and uses little
+    memory.
+    """
     def join():
         joined.update({"errorCode": None} | messages.call(world.node.port, "JoinGroup", 5, {
             "groupId": "wide", "groupInstanceId": member, "sessionTimeoutMs": 600_000, "rebalanceTimeoutMs": 600_000,
@@ -154,23 +158,23 @@ def test_a_long_name_for_each_partition(world, topic, member):
     world.shards, joined = 2, {}
     world.node = world.start_node(moldau_memory_limit_bytes=512 * MIB, group_initial_rebalance_delay_ms=0)
     world.create("t")
-    ok(ask(world, "groups/plain", "POST", {"to": "earliest", "topic": "t"}))
+    ok(call_api(world, "groups/plain", "POST", {"to": "earliest", "topic": "t"}))
     eventually(join, "the member has joined")
     assignment = struct.pack(">hi", 0, 1) + raw.string(topic) + struct.pack(">5002i", 5000, *range(5000), -1)
     messages.call(world.node.port, "SyncGroup", 2, {"groupId": "wide", "generationId": 1, "memberId": joined["memberId"],
                                                     "assignments": [{"memberId": joined["memberId"], "assignment": assignment}]})
-    listed, (status, refusal), _ = ok(ask(world, "groups")), ask(world, "groups/wide"), ok(ask(world, "doctor"))
+    listed, (status, rejection), _ = ok(call_api(world, "groups")), call_api(world, "groups/wide"), ok(call_api(world, "doctor"))
     check(world.node.peak_mib() < 100, f"the node grew to {world.node.peak_mib()} MiB")
-    equal({group["group"]: group["lag"] for group in listed}, {"plain": 0, "wide": None}, "the lag of the groups")
-    check(status == 502 and "command line" in refusal["advice"], refusal)
+    equal({group["group"]: group["lag"] for group in listed}, {"plain": 0, "wide": None}, "group lag")
+    check(status == 502 and "command line" in rejection["advice"], rejection)
 
 
 def test_more_group_ids_than_fit_into_a_request(world):
     world.node = world.start_node(moldau_memory_limit_bytes=512 * MIB, group_initial_rebalance_delay_ms=0, offsets_topic_num_partitions=1)
     world.create("t")
-    ok(ask(world, "groups/plain", "POST", {"to": "earliest", "topic": "t"}))
+    ok(call_api(world, "groups/plain", "POST", {"to": "earliest", "topic": "t"}))
     for number in range(140):
         messages.call(world.node.port, "JoinGroup", 3, {"groupId": f"{number:032000}", "sessionTimeoutMs": 600_000, "rebalanceTimeoutMs": 600_000,
                                                         "protocolType": "consumer", "protocols": [{"name": "range"}]})
-    equal(len(ok(ask(world, "groups"))), 141, "the number of groups")
-    check("does not answer" not in json.dumps(ok(ask(world, "doctor"))), "the doctor takes the broker for dead")
+    equal(len(ok(call_api(world, "groups"))), 141, "the number of groups")
+    check("is not responding" not in json.dumps(ok(call_api(world, "doctor"))), "the doctor reports the broker as down")

@@ -1,4 +1,4 @@
-"""Tests that each kind of fault is found in what clients report, and none in a valid history."""
+"""Tests that the history checker detects each kind of violation in client events, and none in a valid history."""
 import unittest
 
 from tests.harness import history
@@ -15,61 +15,61 @@ def events(lines):
     return [history.event(line) for line in lines]
 
 
-def written(lines, log=None, same_writer=True):
-    return history.faults_of_writers(events(lines), log or LOG, lambda _, offset: None if same_writer else offset)
+def check_writes(lines, log=None, same_writer=True):
+    return history.writer_violations(events(lines), log or LOG, lambda _, offset: None if same_writer else offset)
 
 
 class HistoryTest(unittest.TestCase):
-    def one(self, faults, text):
-        self.assertEqual(len(faults), 1, faults)
-        self.assertIn(text, faults[0])
+    def assert_single(self, violations, text):
+        self.assertEqual(len(violations), 1, violations)
+        self.assertIn(text, violations[0])
 
-    def test_a_valid_history_has_no_fault(self):
-        self.assertEqual(written(WRITTEN), [])
-        self.assertEqual(history.faults_of_readers(events(READ), LOG), [])
-        self.assertEqual(history.faults_of_members(events(PROCESSED), LOG), [])
+    def test_valid_history_has_no_violations(self):
+        self.assertEqual(check_writes(WRITTEN), [])
+        self.assertEqual(history.reader_violations(events(READ), LOG), [])
+        self.assertEqual(history.group_violations(events(PROCESSED), LOG), [])
 
-    def test_a_failed_client_and_a_replaced_producer_are_found(self):
+    def test_detects_failed_client_and_replaced_producer(self):
         for kind in ("failed", "replaced"):
-            self.one(history.faults_of_clients(events([f"5 a {kind} fenced"])), "a failed: fenced")
+            self.assert_single(history.client_violations(events([f"5 a {kind} fenced"])), "a failed: fenced")
 
-    def test_a_lost_record_is_found(self):
-        self.one(written([*WRITTEN, "6 b acknowledged 0 1 4"]), "it is at no offset")
+    def test_detects_lost_record(self):
+        self.assert_single(check_writes([*WRITTEN, "6 b acknowledged 0 1 4"]), "found at no offset")
 
-    def test_a_record_at_another_offset_is_found(self):
-        self.one(written(["1 a acknowledged 0 0 1"]), "acknowledged at 1; it is at [0]")
+    def test_detects_record_at_wrong_offset(self):
+        self.assert_single(check_writes(["1 a acknowledged 0 0 1"]), "acknowledged at 1; found at [0]")
 
-    def test_a_visible_aborted_record_is_found(self):
-        self.one(written(["1 a aborted 0 3"]), "was aborted and can be read")
+    def test_detects_visible_aborted_record(self):
+        self.assert_single(check_writes(["1 a aborted 0 3"]), "was aborted and can be read")
 
-    def test_a_duplicate_is_the_brokers_fault_only_if_one_producer_epoch_wrote_it(self):
-        doubled = {0: [*LOG[0], (4, ("a", 1))]}
-        self.one(written(WRITTEN, doubled), "is at [2] and at 4")
-        self.assertEqual(written(WRITTEN, doubled, same_writer=False), [])
+    def test_duplicate_is_a_violation_only_within_one_producer_epoch(self):
+        duplicated = {0: [*LOG[0], (4, ("a", 1))]}
+        self.assert_single(check_writes(WRITTEN, duplicated), "is at [2] and at 4")
+        self.assertEqual(check_writes(WRITTEN, duplicated, same_writer=False), [])
 
-    def test_exchanged_records_are_found(self):
-        self.one(written([], {0: [(0, ("a", 1)), (1, ("a", 0))]}), "follows its record 1")
+    def test_detects_reordered_records(self):
+        self.assert_single(check_writes([], {0: [(0, ("a", 1)), (1, ("a", 0))]}), "follows its record 1")
 
-    def test_a_reader_that_misses_repeats_or_does_not_finish_is_found(self):
-        for read, fault in ((READ[:1] + READ[2:], "read [(2, ('a', 1))] where the log has [(1, ('b', 0))]"),
+    def test_detects_reader_that_skips_repeats_or_stops_early(self):
+        for read, violation in ((READ[:1] + READ[2:], "read [(2, ('a', 1))] where the log has [(1, ('b', 0))]"),
                             (READ[:2] + READ[1:], "read [(1, ('b', 0))] where the log has [(2, ('a', 1))]"),
                             (READ[:3], "read nothing more where the log has [(3, ('a', 3))]")):
-            self.one(history.faults_of_readers(events(read), LOG), fault)
+            self.assert_single(history.reader_violations(events(read), LOG), violation)
 
-    def test_a_record_that_was_replaced_after_it_was_read_is_found(self):
-        self.one(history.faults_of_readers(events([*READ[:3], "4 r read 0 3 b 9"]), LOG), "read [(3, ('b', 9))]")
+    def test_detects_record_replaced_after_being_read(self):
+        self.assert_single(history.reader_violations(events([*READ[:3], "4 r read 0 3 b 9"]), LOG), "read [(3, ('b', 9))]")
 
-    def test_a_lost_commit_is_found(self):
+    def test_detects_lost_commit(self):
         again = [*PROCESSED[:5], "6 n processed 0 1 b 0", *PROCESSED[5:]]
-        self.one(history.faults_of_members(events(again), LOG), "began at 1 after 2 was committed")
+        self.assert_single(history.group_violations(events(again), LOG), "began at 1 after 2 was committed")
 
-    def test_a_record_that_a_group_skipped_is_found(self):
-        self.one(history.faults_of_members(events(PROCESSED[:5] + PROCESSED[6:]), LOG), "no member of the group read 2")
+    def test_detects_record_skipped_by_group(self):
+        self.assert_single(history.group_violations(events(PROCESSED[:5] + PROCESSED[6:]), LOG), "no member of the group read 2")
 
-    def test_the_longest_silence_of_a_partition_is_found_at_the_start_between_records_and_at_the_end(self):
+    def test_longest_ack_gap_at_start_in_middle_and_at_end(self):
         for times, longest in (((150, 160, 200), 50), ((110, 180, 190), 70), ((90, 110, 120, 250), 80), ((), 100)):
-            said = events([f"{time} a acknowledged 1 0 0" for time in times] + [f"{time} a acknowledged 0 0 0" for time in range(99, 200, 9)])
-            self.assertEqual(history.longest_silence(said, 2, 100, 200), longest)
+            acks = events([f"{time} a acknowledged 1 0 0" for time in times] + [f"{time} a acknowledged 0 0 0" for time in range(99, 200, 9)])
+            self.assertEqual(history.longest_ack_gap(acks, 2, 100, 200), longest)
 
-    def test_a_lost_client_is_found(self):
-        self.one(history.faults_of_clients(events(["1 a failed some reason"])), "a failed: some reason")
+    def test_reports_reason_for_client_failure(self):
+        self.assert_single(history.client_violations(events(["1 a failed some reason"])), "a failed: some reason")

@@ -43,13 +43,13 @@ def scrape(world):
             check(family not in closed, f"the samples of {family} are not adjacent")
             closed.add(family)
             current = family
-        check((name, labels) not in values, f"twice: {line}")
+        check((name, labels) not in values, f"duplicate sample: {line}")
         values[name, labels] = float(match[3])
     return values
 
 
-def of(values, name, **labels):
-    found = [v for (n, of_sample), v in values.items() if n == name and set(labels.items()) <= set(of_sample)]
+def sample(values, name, **labels):
+    found = [v for (n, sample_labels), v in values.items() if n == name and set(labels.items()) <= set(sample_labels)]
     check(len(found) == 1, f"{len(found)} samples of {name} {labels}")
     return found[0]
 
@@ -57,15 +57,15 @@ def of(values, name, **labels):
 def test_paths(world):
     """/health, /ready, and errors for everything else."""
     equal((world.node.http("/health"), world.node.http("/ready")), ("ok\n", "ready\n"), "health and readiness")
-    said = world.node.log_file.read_text()
-    check(said.index("metrics on http:") < said.index(": ready"), "the port was not open while the node started")
-    for method, path, wanted in (("GET", "/nothing", 404), ("POST", "/metrics", 405), ("GET", "/" + "x" * 10_000, 431)):
+    output = world.node.log_file.read_text()
+    check(output.index("metrics on http:") < output.index(": ready"), "the HTTP port was not open during startup")
+    for method, path, expected in (("GET", "/nothing", 404), ("POST", "/metrics", 405), ("GET", "/" + "x" * 10_000, 431)):
         request = urllib.request.Request(f"http://127.0.0.1:{world.node.port + 2}{path}", method=method)
         try:
             status = urllib.request.urlopen(request, timeout=TIMEOUT).status
         except urllib.error.HTTPError as error:
             status = error.code
-        equal(status, wanted, f"{method} {path[:20]}")
+        equal(status, expected, f"{method} {path[:20]}")
 
 
 def test_metrics(world):
@@ -83,42 +83,42 @@ def test_metrics(world):
     after = scrape(world)
     produces = ("moldau_requests_total", (("api", "Produce"),))
     check(after[produces] > before.get(produces, 0), "Produce was not counted")
-    equal(of(after, "moldau_request_latency_seconds_count", api="Fetch"), of(after, "moldau_requests_total", api="Fetch"), "latencies and requests")
+    equal(sample(after, "moldau_request_latency_seconds_count", api="Fetch"), sample(after, "moldau_requests_total", api="Fetch"), "latencies and requests")
     check(("moldau_request_latency_seconds_bucket", (("api", "Fetch"), ("le", "+Inf"))) in after, "no +Inf bucket")
-    at = {"topic": "measured-here", "partition": "1"}
-    equal(of(after, "moldau_partition_records_total", **at), 51, "records")
-    size = of(after, "moldau_log_size_bytes", **at)
+    partition_labels = {"topic": "measured-here", "partition": "1"}
+    equal(sample(after, "moldau_partition_records_total", **partition_labels), 51, "records")
+    size = sample(after, "moldau_log_size_bytes", **partition_labels)
     check(size > 5000, f"the log has {size} bytes")
-    equal(of(after, "moldau_partition_received_bytes_total", **at), size, "bytes received")
-    equal(of(after, "moldau_log_end_offset", **at), 51, "the end offset")
+    equal(sample(after, "moldau_partition_received_bytes_total", **partition_labels), size, "bytes received")
+    equal(sample(after, "moldau_log_end_offset", **partition_labels), 51, "the end offset")
     group = {"group": "measured-group", "topic": "measured-here"}
-    equal(of(after, "moldau_group_lag_records", partition="1", **group), 31, "lag in records")
-    lag = of(after, "moldau_group_lag_seconds", partition="1", **group)
+    equal(sample(after, "moldau_group_lag_records", partition="1", **group), 31, "lag in records")
+    lag = sample(after, "moldau_group_lag_seconds", partition="1", **group)
     check(3590 < lag < time.time() - an_hour_ago / 1000 + 1, f"lag in seconds: {lag}")
-    equal(of(after, "moldau_group_lag_seconds", partition="0", **group), 0, "lag in seconds where there is nothing to read")
-    equal(of(after, "kafka_consumergroup_lag", consumergroup="measured-group", topic="measured-here", partition="1"), 31, "as kafka_exporter calls it")
-    equal(of(after, "kafka_consumergroup_lag_sum", consumergroup="measured-group", topic="measured-here"), 31, "its sum")
-    equal(of(after, "kafka_topic_partition_current_offset", **at), 51, "the end offset, likewise")
-    equal(of(after, "kafka_topic_partitions", topic="measured-here"), 2, "the partitions of the topic")
-    equal(of(after, "kafka_brokers"), 1, "the brokers")
-    equal(of(after, "kafka_server_brokertopicmetrics_messagesin_total", topic="measured-here"), 51, "records, as JMX calls them")
-    check(of(after, "moldau_connections") >= 0 and of(after, "process_resident_memory_bytes") > 1e6, "connections and memory")
-    check(any(name == "moldau_refused_total" for name, _ in after), "refused input")
+    equal(sample(after, "moldau_group_lag_seconds", partition="0", **group), 0, "lag in seconds of an empty partition")
+    equal(sample(after, "kafka_consumergroup_lag", consumergroup="measured-group", topic="measured-here", partition="1"), 31, "kafka_exporter lag")
+    equal(sample(after, "kafka_consumergroup_lag_sum", consumergroup="measured-group", topic="measured-here"), 31, "kafka_exporter lag sum")
+    equal(sample(after, "kafka_topic_partition_current_offset", **partition_labels), 51, "kafka_exporter end offset")
+    equal(sample(after, "kafka_topic_partitions", topic="measured-here"), 2, "partition count")
+    equal(sample(after, "kafka_brokers"), 1, "broker count")
+    equal(sample(after, "kafka_server_brokertopicmetrics_messagesin_total", topic="measured-here"), 51, "record count under its JMX name")
+    check(sample(after, "moldau_connections") >= 0 and sample(after, "process_resident_memory_bytes") > 1e6, "connections and memory")
+    check(any(name == "moldau_refused_total" for name, _ in after), "rejected input")
     subprocess.run([moldau_binary(), "topic", "delete", "measured-here", "--yes", "-b", world.bootstrap], check=True)
     eventually(lambda: not any(("topic", "measured-here") in labels for _, labels in scrape(world)), "the topic's series are gone")
 
 
-def test_waiting_fetch(world):
-    """Bytes that a waiting fetch reads but does not send are not counted."""
+def test_delayed_fetch(world):
+    """Bytes that a delayed fetch reads but does not send are not counted."""
     world.create("patient")
-    at = {"topic": "patient", "partition": "0"}
+    partition_labels = {"topic": "patient", "partition": "0"}
     body = struct.pack(">iiiib", -1, TIMEOUT * 1000, 600, 1 << 20, 0) + struct.pack(">i", 1) + raw.string("patient") + struct.pack(">iiqi", 1, 0, 0, 1 << 20)
     with raw.Connection(world.node.port) as c:
         c.send(raw.request(1, 4, body))
         for _ in range(8):
-            equal(raw.produce(world.node.port, "patient", raw.batch([raw.record(b"x" * 20)])).error, 0, "a produce")
+            equal(raw.produce(world.node.port, "patient", raw.batch([raw.record(b"x" * 20)])).error, 0, "Produce error code")
             time.sleep(0.05)
-        answer = c.answer()
-    stored = of(scrape(world), "moldau_log_size_bytes", **at)
-    sent = of(scrape(world), "moldau_partition_sent_bytes_total", **at)
-    check(600 <= sent <= stored and len(answer) > sent, f"{sent} bytes were counted, the log has {stored}, the answer {len(answer)}")
+        response = c.receive()
+    stored = sample(scrape(world), "moldau_log_size_bytes", **partition_labels)
+    sent = sample(scrape(world), "moldau_partition_sent_bytes_total", **partition_labels)
+    check(600 <= sent <= stored and len(response) > sent, f"{sent} bytes were counted, the log has {stored}, the response {len(response)}")

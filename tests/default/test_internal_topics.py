@@ -1,10 +1,10 @@
-"""The rules that protect the coordinators' state."""
+"""Restrictions on internal topics that protect coordinator state."""
 import pytest
 
 from tests.harness import messages, raw, requests
 from tests.harness.checks import equal, eventually
 
-pytestmark = pytest.mark.moldau_only("rules of Moldau's own")
+pytestmark = pytest.mark.moldau_only("Moldau-specific restrictions")
 
 SHARE_STATE = "__share_group_state"
 UNSUPPORTED_COMPRESSION_TYPE = 76
@@ -16,7 +16,7 @@ def port(world):
     world.node = world.start_node(log_retention_bytes=0, log_retention_check_interval_ms=50, log_initial_task_delay_ms=0)
     for kind, key, topic in (0, "g", "__consumer_offsets"), (1, "t", "__transaction_state"), (2, "g:AAAAAAAAAAAAAAAAAAAAAQ:0", SHARE_STATE):
         messages.call(world.node.port, "FindCoordinator", 6, {"keyType": kind, "coordinatorKeys": [key]})
-        eventually(lambda: not requests.error_of_list_offsets(world.node.port, topic, 0, -1), f"the node serves {topic}")
+        eventually(lambda: not requests.list_offsets_error(world.node.port, topic, 0, -1), f"the node serves {topic}")
     return world.node.port
 
 
@@ -25,21 +25,21 @@ def start_offset(port, topic):
     return listed["topics"][0]["partitions"][0]["offset"]
 
 
-def test_they_get_no_more_partitions(port):
+def test_create_partitions_is_rejected(port):
     topics = [{"name": name, "count": 60, "assignments": None} for name in ("__consumer_offsets", "__transaction_state", SHARE_STATE)]
     equal([result.get("errorCode") for result in messages.call(port, "CreatePartitions", 3, {"topics": topics})["results"]],
           ["INVALID_TOPIC_EXCEPTION"] * 3, "the errors")
 
 
-def test_retention_spares_the_share_state(world, port):
+def test_retention_skips_share_state_topic(world, port):
     world.create("plain")
-    equal(raw.produce(port, SHARE_STATE, raw.batch(), client="__admin_client").error, 0, "the error of the write")
-    for end in 1, 2, 3:  # so that a whole round of retention has passed
+    equal(raw.produce(port, SHARE_STATE, raw.batch(), client="__admin_client").error, 0, "Produce error code")
+    for end in 1, 2, 3:  # ensures that a full retention pass has run
         raw.produce(port, "plain", raw.batch())
         eventually(lambda: start_offset(port, "plain") == end, "retention deletes the record")
-    equal(start_offset(port, SHARE_STATE), 0, "the start offset of the share state")
+    equal(start_offset(port, SHARE_STATE), 0, "log start offset of the share state topic")
 
 
-def test_the_share_state_takes_no_compressed_batch(port):
+def test_share_state_topic_rejects_compressed_batches(port):
     batch = raw.batch(attributes=1, payload=raw.gzipped([raw.record()]))
     equal(raw.produce(port, SHARE_STATE, batch, client="__admin_client").error, UNSUPPORTED_COMPRESSION_TYPE, "the error")

@@ -1,5 +1,5 @@
-"""Runs the terminal sessions of README.md and delivery-times.md against a fresh node and compares each command's output with
-the one shown. Also checks that the links between the Markdown pages lead somewhere.
+"""Runs the terminal sessions in README.md and delivery-times.md against a fresh node and compares each command's
+output with the documented output. Also checks for broken links between the Markdown pages.
 """
 import os
 import re
@@ -15,31 +15,33 @@ LINK = re.compile(r"\]\(([^)\s]+)\)")
 
 
 def test_session(world):
-    """Each command prints what the README shows. It gets this case's node and program in place of the default ones."""
+    """Each command prints the output shown in the README. The test substitutes its own node and binary for the
+    defaults.
+    """
     session = list(commands((ROOT / "README.md").read_text()))
     check(session, "README.md shows no console session")
-    for command, shown in session:
+    for command, expected in session:
         command = command.replace("127.0.0.1:9092", world.bootstrap)
         command = command.replace("build/release/moldau", f"{shlex.quote(str(moldau_binary()))} -b {world.bootstrap}")
-        ended = subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        result = subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
-        equal((ended.returncode, ended.stdout), (0, shown), f"exit code and output of {command}")
+        equal((result.returncode, result.stdout), (0, expected), f"exit code and output of {command}")
 
 
-def test_sessions_of_delivery_times(world):
-    """Each command succeeds, and prints what the page shows, if it shows anything."""
-    (world.folder / "moldau").symlink_to(moldau_binary().resolve())
-    environment = {**os.environ, "PATH": f"{world.folder}:{os.environ['PATH']}", "MOLDAU_BOOTSTRAP_SERVER": world.bootstrap}
+def test_delivery_times_sessions(world):
+    """Each command succeeds and prints the documented output, if any."""
+    (world.directory / "moldau").symlink_to(moldau_binary().resolve())
+    environment = {**os.environ, "PATH": f"{world.directory}:{os.environ['PATH']}", "MOLDAU_BOOTSTRAP_SERVER": world.bootstrap}
     session = list(commands((ROOT / "docs" / "delivery-times.md").read_text()))
     check(session, "the page shows no console session")
-    for command, shown in session:
-        ended = subprocess.run(["bash", "-o", "pipefail", "-c", command], env=environment, stdin=subprocess.DEVNULL, capture_output=True,
+    for command, expected in session:
+        result = subprocess.run(["bash", "-o", "pipefail", "-c", command], env=environment, stdin=subprocess.DEVNULL, capture_output=True,
                                text=True, timeout=TIMEOUT)
-        equal((ended.returncode, shown and ended.stdout), (0, shown), f"exit code and output of {command}\n{ended.stderr}")
+        equal((result.returncode, expected and result.stdout), (0, expected), f"exit code and output of {command}\n{result.stderr}")
 
 
-def test_links_lead_somewhere():
-    """Every link between the pages leads to a file and a heading."""
+def test_no_broken_links():
+    """Every link between pages resolves to an existing file and heading."""
     listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "*.md"], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True)
     pages = [ROOT / name for name in listed.stdout.split() if (ROOT / name).exists()]
     check(len(pages) > 1, "git lists no pages")
@@ -54,8 +56,8 @@ def test_links_lead_somewhere():
 
 
 def test_survival_table():
-    """Each row of "What survives what" names a test that exists."""
-    section = (ROOT / "docs" / "clusters.md").read_text().split("## What survives what")[1].split("\n## ")[0]
+    """Each row of the fault tolerance table in docs/clusters.md refers to an existing test."""
+    section = (ROOT / "docs" / "clusters.md").read_text().split("## Fault tolerance")[1].split("\n## ")[0]
     rows = [line for line in section.splitlines() if line.startswith("|")][2:]
     sources = "".join(path.read_text() for path in (ROOT / "src" / "server").glob("*_test.cc"))
     known = {".".join(test) for test in re.findall(r"TEST(?:_F)?\((\w+),\s*(\w+)\)", sources)}

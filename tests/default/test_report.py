@@ -1,4 +1,4 @@
-"""tests/report, on the reports of real runs of pytest and CTest in which something goes wrong."""
+"""Runs tests/report on the reports of real, failing pytest and CTest runs."""
 import subprocess
 import sys
 
@@ -34,27 +34,29 @@ def test_long():
 
 
 def report(*files):
-    done = subprocess.run([ROOT / "tests" / "report", *files], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    return done.returncode, done.stdout
+    result = subprocess.run([ROOT / "tests" / "report", *files], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    return result.returncode, result.stdout
 
 
 def test_pytest(tmp_path):
-    """A failure, a crashed node, a crashed test process and an unexpected skip fail the run. Logs, configuration and seed stay."""
+    """A failure, a crashed node, a crashed test process and an unexpected skip each fail the run. Logs,
+    configuration and seed are preserved.
+    """
     (tmp_path / "test_planted.py").write_text(PLANTED)
     results = tmp_path / "results"
     subprocess.run([sys.executable, "-m", "pytest", "-c", ROOT / "tests" / "pytest.ini", "--rootdir", tmp_path, "-p", "tests.conftest", "--seed=7",
                     "-n", "1", f"--junitxml={results}/default.pytest.xml", tmp_path], cwd=ROOT)
-    code, said = report(results / "default.pytest.xml")
+    code, output = report(results / "default.pytest.xml")
     assert code == 1
     for text in ("planted failure", ": ready", "had crashed with code -6", "unexpected skip: expected 3 nodes", "(seed 7)",
                  "skipped tests/test_planted.py::test_long (campaign: too long)", "default: 1 passed, 4 failed, 1 skipped"):
-        assert text in said
-    assert said.endswith("  ./dev test tests/test_planted.py::test_skips --seed=7\n")
-    kept = results / "test_planted"
-    assert sorted(path.name for path in kept.iterdir()) == ["test_fails", "test_node_crashes", "test_process_crashes", "test_skips"]
+        assert text in output
+    assert output.endswith("  ./dev test tests/test_planted.py::test_skips --seed=7\n")
+    artifacts = results / "test_planted"
+    assert sorted(path.name for path in artifacts.iterdir()) == ["test_fails", "test_node_crashes", "test_process_crashes", "test_skips"]
     for case in ("test_fails", "test_process_crashes"):
-        assert {"node.log", "server.properties", "failure.txt"} <= {path.name for path in (kept / case).rglob("*")}
-        assert f"./dev test tests/test_planted.py::{case}" in said
+        assert {"node.log", "server.properties", "failure.txt"} <= {path.name for path in (artifacts / case).rglob("*")}
+        assert f"./dev test tests/test_planted.py::{case}" in output
 
 
 def test_ctest(tmp_path):
@@ -65,9 +67,9 @@ def test_ctest(tmp_path):
         set_tests_properties(skips PROPERTIES SKIP_RETURN_CODE 77)
         add_test(is.missing /no/such/program)""")
     subprocess.run(["ctest", "--test-dir", tmp_path, "--output-junit", tmp_path / "faults.release.xml"])
-    code, said = report(tmp_path / "faults.release.xml")
+    code, output = report(tmp_path / "faults.release.xml")
     assert code == 1
-    assert "seed 17" in said and "faults: 1 passed, 3 failed, 0 skipped" in said and "./dev test faults -R '^fails$'" in said
+    assert "seed 17" in output and "faults: 1 passed, 3 failed, 0 skipped" in output and "./dev test faults -R '^fails$'" in output
     assert "seed 17" in (tmp_path / "faults" / "fails" / "failure.txt").read_text()
 
 
@@ -82,13 +84,13 @@ def test_sanitizer_report_is_shown_from_its_start(tmp_path, monkeypatch, sanitiz
                    input=source, text=True, check=True)
     (tmp_path / "CTestTestfile.cmake").write_text('add_test(faulty sh -c "seq 100; ./faulty")')
     subprocess.run(["ctest", "--test-dir", tmp_path, "--output-junit", tmp_path / "sanitizers.fuzz.xml"])
-    code, said = report(tmp_path / "sanitizers.fuzz.xml")
+    code, output = report(tmp_path / "sanitizers.fuzz.xml")
     assert code == 1
-    assert cause in said and "#0 " in said
+    assert cause in output and "#0 " in output
 
 
-@pytest.mark.parametrize("content", [None, "<testsuites", "<testsuites/>"], ids=["missing", "cut", "empty"])
-def test_no_verdict_is_a_failure(tmp_path, content):
+@pytest.mark.parametrize("content", [None, "<testsuites", "<testsuites/>"], ids=["missing", "truncated", "empty"])
+def test_unusable_report_is_a_failure(tmp_path, content):
     if content:
         (tmp_path / "default.pytest.xml").write_text(content)
     assert report(tmp_path / "default.pytest.xml")[0] == 1

@@ -1,7 +1,8 @@
-"""Sends the raw frames of the golden vectors to a node, each on a new connection, and compares the responses with Apache Kafka's.
+"""Sends the raw frames of the golden vectors to a node, each on a new connection, and compares the responses with
+Apache Kafka's.
 
-The frames are one conversation, in which earlier ones change what later ones get. tests/data/wire_left_out names those that
-are not sent, and why.
+The frames form one conversation: earlier requests affect later responses. tests/data/wire_left_out lists the
+skipped frames and the reasons.
 """
 import base64
 import contextlib
@@ -35,7 +36,7 @@ def comparable(value):
     if isinstance(value, dict):
         volatile = {"supportedFeatures", "finalizedFeatures", "finalizedFeaturesEpoch", "incarnationId", "logAppendTimeMs", "clusterId",
                     "totalBytes", "usableBytes", "records"}
-        if "recordErrors" in value:  # a refused batch: Moldau's message is more detailed
+        if "recordErrors" in value:  # a rejected batch: Moldau's message is more detailed
             volatile.add("errorMessage")
         return {k: comparable(v) for k, v in value.items() if k not in volatile}
     if isinstance(value, str):
@@ -43,23 +44,24 @@ def comparable(value):
     return value
 
 
-def without_added_reasons(told, seen):
-    """Removes error messages from `seen` where Apache Kafka has none. Moldau may say more."""
-    if isinstance(told, dict) and isinstance(seen, dict):
-        return {k: None if k == "errorMessage" and told.get(k, "") is None else without_added_reasons(told.get(k), v) for k, v in seen.items()}
-    if isinstance(told, list) and isinstance(seen, list) and len(told) == len(seen):
-        return [without_added_reasons(t, s) for t, s in zip(told, seen)]
-    return seen
+def without_extra_error_messages(expected, actual):
+    """Removes error messages from the actual response where Apache Kafka sends none. Moldau may add detail."""
+    if isinstance(expected, dict) and isinstance(actual, dict):
+        return {k: None if k == "errorMessage" and expected.get(k, "") is None else without_extra_error_messages(expected.get(k), v) for k, v in actual.items()}
+    if isinstance(expected, list) and isinstance(actual, list) and len(expected) == len(actual):
+        return [without_extra_error_messages(t, s) for t, s in zip(expected, actual)]
+    return actual
 
 
 def prepare(world):
-    """Creates the data of the node that recorded the vectors: topic t with two partitions and three records, a group offset, and a
-    transactional id. Returns the topic's id."""
+    """Recreates the state of the node that recorded the vectors: topic t with two partitions and three records, a
+    committed offset, and a transactional id. Returns the topic id.
+    """
     world.create("t", 2, retention_ms=-1)
     for i in range(3):
         producer = Producer({"bootstrap.servers": world.bootstrap, "enable.idempotence": True})
         producer.produce("t", b"v%d" % i, b"k%d" % i, partition=0, timestamp=FIRST_TIMESTAMP + i)
-        equal(producer.flush(TIMEOUT), 0, "records without a response")
+        equal(producer.flush(TIMEOUT), 0, "unacknowledged records")
         if i == 0:  # the second producer id
             Producer({"bootstrap.servers": world.bootstrap, "transactional.id": "warm-up"}).init_transactions(TIMEOUT)
     consumer = Consumer({"bootstrap.servers": world.bootstrap, "group.id": "warm-up"})
@@ -71,29 +73,32 @@ def prepare(world):
 def conversation():
     """Returns the description of the node that recorded the vectors, and the frames to send."""
     recorder, *frames = map(json.loads, (BUILD / "vectors" / "wire.jsonl").read_text().splitlines())
-    left_out = re.compile("|".join(p for p in (DATA / "wire_left_out").read_text().splitlines() if p and not p.startswith("#")))
+    skipped = re.compile("|".join(p for p in (DATA / "wire_left_out").read_text().splitlines() if p and not p.startswith("#")))
     return recorder, [frame for frame in frames if not frame.get("nodeDied")
-                      and not any(map(left_out.search, (frame["case"], f"{frame['case']} on the {frame['listener']}")))]
+                      and not any(map(skipped.search, (frame["case"], f"{frame['case']} on the {frame['listener']}")))]
 
 
 def outcome(connection, seconds):
     """Returns the response, "closed", or "silence" if nothing happens for `seconds`."""
     connection.socket.settimeout(seconds)
     try:
-        return connection.answer() or "closed"
+        return connection.receive() or "closed"
     except TimeoutError:
         return "silence"
 
 
-def exchange(world, frames, in_place_of):
-    """Returns the outcome of each frame. Connections that must stay silent are open until all others have theirs."""
+def exchange(world, frames, substitute):
+    """Returns the outcome of each frame. Connections that expect no response stay open until all other frames are
+    done.
+    """
     outcomes, silent = [], {}
     for frame in frames:
         connection = world.enter_context(raw.Connection(world.node.port + (frame["listener"] == "controller")))
         with contextlib.suppress(ConnectionError):
-            connection.send(bytes.fromhex(in_place_of(frame["sent"])))
+            connection.send(bytes.fromhex(substitute(frame["sent"])))
         if frame.get("end") == "silence" and frame["case"].startswith("produce-"):
-            # With acks=0. The response to the next request shows that it had none, and that its record is appended.
+            # acks=0: if the next request's response arrives first, the Produce had none and its record has been
+            # appended.
             connection.send(raw.request(raw.API_VERSIONS, 0, correlation=-7))
             response = outcome(connection, TIMEOUT)
             outcomes.append("silence" if response[:4] == struct.pack(">i", -7) else response)
@@ -103,14 +108,14 @@ def exchange(world, frames, in_place_of):
         else:
             outcomes.append(outcome(connection, TIMEOUT))
             connection.close()
-        check(world.node.running(), f"{frame['case']} ({frame['note']}) ended the node")
+        check(world.node.running(), f"{frame['case']} ({frame['note']}) crashed the node")
     for index, connection in silent.items():
         outcomes[index] = outcome(connection, 0.05)
     return outcomes
 
 
 def decoded(frames, outcomes):
-    """Yields the outcomes with the JSON text of each response in its place."""
+    """Yields each outcome as JSON, with responses decoded."""
     responses = [(frame, response) for frame, response in zip(frames, outcomes) if isinstance(response, bytes) and "json" in frame]
     lines = "".join(f"{int(frame['sent'][8:12], 16)} {frame['responseVersion']} {response.hex()}\n" for frame, response in responses)
     texts = iter(subprocess.run([BUILD / "tests" / "decode_responses"], input=lines, stdout=subprocess.PIPE, text=True,
@@ -121,21 +126,21 @@ def decoded(frames, outcomes):
 
 @pytest.mark.parametrize("shards", [1, 4])
 def test_conversation(world):
-    """Every version of every API, and malformed frames, get what they got from Apache Kafka."""
+    """Every version of every API, and malformed frames, get the same response as from Apache Kafka."""
     node = world.node = world.start_node(offsets_topic_num_partitions=2, transaction_state_log_num_partitions=2,
                                          auto_create_topics_enable="false")
     recorder, frames = conversation()
     topic_id = prepare(world)
     outcomes = exchange(world, frames, lambda sent: sent.replace(uuid_hex(recorder["topicId"]), uuid_hex(topic_id)))
     as_recorded = {topic_id: recorder["topicId"], f":{node.port}": f":{recorder['brokerPort']}",
-                   f":{node.port + 1}": f":{recorder['controllerPort']}", str(node.folder): "<root>",
+                   f":{node.port + 1}": f":{recorder['controllerPort']}", str(node.directory): "<root>",
                    metadata_of(node.port).cluster_id: recorder["clusterId"]}
     own = re.compile("|".join(f"{re.escape(text)}(?!\\d)" for text in as_recorded))
     differences = []
     for frame, text in zip(frames, decoded(frames, outcomes)):
-        wanted = comparable(frame.get("json", frame.get("end", "a response")))
-        seen = without_added_reasons(wanted, comparable(json.loads(own.sub(lambda found: as_recorded[found[0]], text))))
-        if seen != wanted:
+        expected = comparable(frame.get("json", frame.get("end", "a response")))
+        actual = without_extra_error_messages(expected, comparable(json.loads(own.sub(lambda found: as_recorded[found[0]], text))))
+        if actual != expected:
             differences.append(f"{frame['case']} ({frame['note']}, {frame['listener']})\n"
-                               f"  wanted {shortened(json.dumps(wanted), 600)}\n  seen   {shortened(json.dumps(seen), 600)}")
+                               f"  expected {shortened(json.dumps(expected), 600)}\n  actual   {shortened(json.dumps(actual), 600)}")
     check(len(frames) > 600 and not differences, f"{len(differences)} of {len(frames)} frames differ:\n" + "\n".join(differences[:20]))

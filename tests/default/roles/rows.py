@@ -1,8 +1,9 @@
-"""The requests of the table: at least one for each API.
+"""The table's requests: at least one per API.
 
-A request is built from its schema. Each list of structs gets one element, and each field the value that the row or COMMON has
-for `PARENT__NAME` or `NAME`, or else its default. A value may be a function of the Cell. A row must get the same response however
-often it and others were sent before, so what it creates has the name NEW, which differs for each request.
+A request is built from its schema. Each struct array gets one element. Each field gets the value of
+`PARENT__NAME` or `NAME` in the row or in COMMON, or else its default. A value may be a function of the Cell. A
+row's response must not depend on which rows were sent before, so any resource it creates is named NEW, which is
+unique per request.
 """
 import dataclasses
 import struct
@@ -10,21 +11,21 @@ import struct
 from tests.default.roles.table import BROKER_ROLES, CONTROLLER_ROLES
 from tests.harness import messages, raw
 
-AWAY = 4  # the broker that is cordoned, stopped or killed
+VICTIM = 4  # the broker that is cordoned, stopped or killed
 NO_NODE = 77
-TOPIC, BROKER, LOGGER, GROUP = 2, 4, 8, 32  # types of config resources
+TOPIC, BROKER, LOGGER, GROUP = 2, 4, 8, 32  # config resource types
 LONG_MS = 60_000
 SOME_UUID = b"a made-up uuid.."
 
-# Broker 1 leads all of these that it has, and so is every coordinator.
-TOPICS = {"read": [1, 2, AWAY], "written": [1, 2, AWAY], "lonely": [AWAY], "wide": [1, 2, 3, AWAY],
-          "__consumer_offsets": [1, 2, AWAY], "__transaction_state": [1, 2, AWAY], "__share_group_state": [1, 2, AWAY]}
+# Broker 1 leads every partition that it hosts, so it is the coordinator for everything.
+TOPICS = {"read": [1, 2, VICTIM], "written": [1, 2, VICTIM], "lonely": [VICTIM], "wide": [1, 2, 3, VICTIM],
+          "__consumer_offsets": [1, 2, VICTIM], "__transaction_state": [1, 2, VICTIM], "__share_group_state": [1, 2, VICTIM]}
 
 
 @dataclasses.dataclass
 class Cell:
-    """What the values of one request may depend on."""
-    node: object  # the ClusterNode that is asked
+    """The context that a request's values may depend on."""
+    node: object  # the ClusterNode that receives the request
     new: str
     topic_ids: dict
     quorum_epoch: int
@@ -42,12 +43,12 @@ def OWN_DIRECTORY(cell):
     return str(cell.node.data)
 
 
-def of_topic(name, topic_id=None):
+def topic_fields(name, topic_id=None):
     return {"topics__name": name, "topicData__name": name, "topic": name, "topicName": name, "topicNames": lambda cell: [value_of(name, cell)],
             "topicId": topic_id or (lambda cell: cell.topic_ids[name])}
 
 
-def of_group(name):
+def group_fields(name):
     lists = dict.fromkeys(("groupIds", "groups", "groupsNames", "coordinatorKeys"), lambda cell: [value_of(name, cell)])
     return {"groupId": name, "key": name, **lists}
 
@@ -56,38 +57,40 @@ def value_of(value, cell):
     return value(cell) if callable(value) else value
 
 
-COMMON = {**of_topic("read"), **of_group("group"), "partitions": [0], "partitionIndexes": [0], "timeoutMs": LONG_MS,
+COMMON = {**topic_fields("read"), **group_fields("group"), "partitions": [0], "partitionIndexes": [0], "timeoutMs": LONG_MS,
           "memberId": "member", "transactionalId": "transaction", "transactionalIds": ["transaction"], "producerId": 999_999}
 
 
 class Row:
     def __init__(self, api, note="", *, at=BROKER_ROLES + CONTROLLER_ROLES, ignore="", only="", before=None, after=None, **values):
-        """`at`: the roles to ask, if their listener has the API. `ignore`, `only`: names of the response's fields that are not
-        compared, or of the only ones that are. `before`, `after`: rows for the active controller, which prepare and clean up."""
+        """`at`: the roles to send the request to, if their listener supports the API.
+        `ignore`, `only`: response fields to exclude from the comparison, or to restrict it to.
+        `before`, `after`: setup and cleanup rows, sent to the active controller.
+        """
         self.api, self.name, self.at, self.before, self.after = api, f"{api} {note}".strip(), at, before, after
         self.ignore, self.only, self.values = set(ignore.split()), set(only.split()), values
 
     def request(self, version, cell):
         codec = messages.Codec(self.api, "request", version)
 
-        def filled(struct_name, parent):
-            made = {}
+        def build_struct(struct_name, parent):
+            message = {}
             for field in codec.fields(struct_name):
                 known = {**COMMON, **self.values}
-                given = [value_of(known[key], cell) for key in (f"{parent}__{field.name}", field.name) if key in known]
-                if field.is_struct and given and given[0] in (None, []):
-                    made[field.name] = given[0]
-                elif field.is_struct and field.tag is None and (field.default != "null" or given):
-                    made[field.name] = [filled(field.base, field.name)] if field.is_array else filled(field.base, field.name)
-                elif given and not field.is_struct:
-                    made[field.name] = given[0]
-            return made
+                candidates = [value_of(known[key], cell) for key in (f"{parent}__{field.name}", field.name) if key in known]
+                if field.is_struct and candidates and candidates[0] in (None, []):
+                    message[field.name] = candidates[0]
+                elif field.is_struct and field.tag is None and (field.default != "null" or candidates):
+                    message[field.name] = [build_struct(field.base, field.name)] if field.is_array else build_struct(field.base, field.name)
+                elif candidates and not field.is_struct:
+                    message[field.name] = candidates[0]
+            return message
 
-        return filled(None, "")
+        return build_struct(None, "")
 
 
 def new_topic(note="", **values):
-    return Row("CreateTopics", note, **{**of_topic(NEW), "numPartitions": -1, "replicationFactor": -1, "configs": [], **values},
+    return Row("CreateTopics", note, **{**topic_fields(NEW), "numPartitions": -1, "replicationFactor": -1, "configs": [], **values},
                ignore="topicId configs")
 
 
@@ -100,8 +103,8 @@ def enveloped(cell):
     return messages.encode_request("ListPartitionReassignments", 0, {"topics": []})[4:]
 
 
-LONELY, WRITTEN = of_topic("lonely"), of_topic("written")
-NEW_TOPIC, NEW_GROUP = of_topic(NEW, bytes(16)), of_group(NEW)
+SINGLE_REPLICA, WRITTEN = topic_fields("lonely"), topic_fields("written")
+NEW_TOPIC, NEW_GROUP = topic_fields(NEW, bytes(16)), group_fields(NEW)
 CREATE_TOPIC = new_topic(brokerIds=[3])
 DELETE_TOPIC = Row("DeleteTopics", **NEW_TOPIC)
 UNREGISTER_CONTROLLER = Row("UnregisterController", controllerId=NO_NODE)
@@ -110,7 +113,7 @@ FETCH = {"partitionMaxBytes": 1000, "forgottenTopicsData": []}
 ACL = {"resourceType": 2, "resourceTypeFilter": 2, "principal": "User:reader", "principalFilter": "User:reader", "host": "*",
        "hostFilter": "*", "operation": 3, "permissionType": 3}
 # The offsets and epochs of the metadata log differ between runs.
-QUORUM = {**of_topic("__cluster_metadata", bytes(15) + b"\1"), "clusterId": None, "only": "errorCode leaderId voteGranted"}
+QUORUM = {**topic_fields("__cluster_metadata", bytes(15) + b"\1"), "clusterId": None, "only": "errorCode leaderId voteGranted"}
 IN_EPOCH = {"currentLeaderEpoch": lambda cell: cell.quorum_epoch}
 ENDPOINT = {"name": "CONTROLLER", "host": "127.0.0.1", "port": 1}
 TO_VOTER = {**QUORUM, **ENDPOINT, "voterId": lambda cell: cell.node.number, "leaderId": NO_NODE, "replicaId": NO_NODE}
@@ -120,9 +123,9 @@ NEW_MEMBER = {**NEW_GROUP, "rebalanceTimeoutMs": LONG_MS, "subscribedTopicNames"
 ROWS = [
     # ---- records
     Row("Produce", **WRITTEN, acks=-1, records=raw.batch(), ignore="baseOffset"),
-    Row("Produce", "to a partition of the absent broker", **LONELY, acks=-1, records=raw.batch()),
+    Row("Produce", "to a partition of the absent broker", **SINGLE_REPLICA, acks=-1, records=raw.batch()),
     Row("Fetch", **FETCH, at=BROKER_ROLES),
-    Row("Fetch", "from a partition of the absent broker", **FETCH, **LONELY, at=BROKER_ROLES),
+    Row("Fetch", "from a partition of the absent broker", **FETCH, **SINGLE_REPLICA, at=BROKER_ROLES),
     Row("Fetch", "from the metadata log", **FETCH, **QUORUM, **IN_EPOCH, lastFetchedEpoch=0, at=CONTROLLER_ROLES),
     Row("ListOffsets", replicaId=-1, timestamp=-1),
     Row("ListOffsets", "of any replica", replicaId=-2, timestamp=-1),
@@ -134,27 +137,27 @@ ROWS = [
 
     # ---- topics and the cluster
     Row("Metadata", **BY_NAME),
-    Row("Metadata", "of a partition of the absent broker", **{**LONELY, **BY_NAME}, ignore="brokers"),
+    Row("Metadata", "of a partition of the absent broker", **{**SINGLE_REPLICA, **BY_NAME}, ignore="brokers"),
     Row("Metadata", "that creates a topic", **NEW_TOPIC, ignore="brokers", after=DELETE_TOPIC),
-    Row("Metadata", "of a topic that was created so", **of_topic("automatic", bytes(16)), only="partitionIndex"),
+    Row("Metadata", "of a topic that was created so", **topic_fields("automatic", bytes(16)), only="partitionIndex"),
     Row("DescribeTopicPartitions"),
-    Row("DescribeTopicPartitions", "of the absent broker", **LONELY),
+    Row("DescribeTopicPartitions", "of the absent broker", **SINGLE_REPLICA),
     Row("DescribeCluster", "for brokers"),
     Row("DescribeCluster", "for fenced brokers too", includeFencedBrokers=True, at=BROKER_ROLES),
     Row("DescribeCluster", "for controllers", endpointType=2),
     new_topic("with the defaults", assignments=[], validateOnly=True),
     new_topic("on every broker", assignments=[], replicationFactor=4, validateOnly=True),
-    new_topic("assigned to the absent broker", brokerIds=[AWAY], validateOnly=True),
-    new_topic("assigned to the absent broker too", brokerIds=[AWAY, 3], validateOnly=True),
-    Row("CreatePartitions", "on every broker", **of_topic("wide"), count=2, assignments=None, validateOnly=True),
-    Row("CreatePartitions", "assigned to the absent broker too", count=2, brokerIds=[1, 2, AWAY], validateOnly=True),
+    new_topic("assigned to the absent broker", brokerIds=[VICTIM], validateOnly=True),
+    new_topic("assigned to the absent broker too", brokerIds=[VICTIM, 3], validateOnly=True),
+    Row("CreatePartitions", "on every broker", **topic_fields("wide"), count=2, assignments=None, validateOnly=True),
+    Row("CreatePartitions", "assigned to the absent broker too", count=2, brokerIds=[1, 2, VICTIM], validateOnly=True),
     Row("DeleteTopics", **NEW_TOPIC, before=CREATE_TOPIC, ignore="topicId", at=(*BROKER_ROLES, "active")),
-    Row("DeleteTopics", "at a standby", **of_topic("automatic", bytes(16)), at=["standby"], ignore="topicId"),
-    Row("AlterPartitionReassignments", "to the absent broker", **NEW_TOPIC, replicas=[3, AWAY], before=CREATE_TOPIC, after=DELETE_TOPIC),
+    Row("DeleteTopics", "at a standby", **topic_fields("automatic", bytes(16)), at=["standby"], ignore="topicId"),
+    Row("AlterPartitionReassignments", "to the absent broker", **NEW_TOPIC, replicas=[3, VICTIM], before=CREATE_TOPIC, after=DELETE_TOPIC),
     Row("AlterPartitionReassignments", "that keeps the absent broker", replicas=TOPICS["read"]),
     Row("ListPartitionReassignments", topics=True),
     Row("ElectLeaders"),
-    Row("ElectLeaders", "unclean, of the absent broker's partition", **LONELY, electionType=1),
+    Row("ElectLeaders", "unclean, of the absent broker's partition", **SINGLE_REPLICA, electionType=1),
     Row("UpdateFeatures", feature="group.version", maxVersionLevel=1, validateOnly=True),
     Row("UnregisterBroker", brokerId=NO_NODE),
     UNREGISTER_CONTROLLER,
@@ -171,7 +174,7 @@ ROWS = [
     *alter_configs("of the node, invalid with a broker's file", BROKER, OWN_ID, "num.io.threads", "3", at=BROKER_ROLES),
     *alter_configs("that cordons the node", BROKER, OWN_ID, "cordoned.log.dirs", OWN_DIRECTORY, at=BROKER_ROLES),
     *alter_configs("of the node's connections", BROKER, OWN_ID, "max.connections", "1000"),
-    *alter_configs("of the absent broker", BROKER, str(AWAY), "num.io.threads", "20", at=BROKER_ROLES),
+    *alter_configs("of the absent broker", BROKER, str(VICTIM), "num.io.threads", "20", at=BROKER_ROLES),
     *alter_configs("of broker 1", BROKER, "1", "num.io.threads", "20", at=CONTROLLER_ROLES),
     *alter_configs("of no node", BROKER, str(NO_NODE), "num.io.threads", "20"),
     Row("IncrementalAlterConfigs", "of all brokers", resourceType=BROKER, name="num.io.threads", value="20", validateOnly=True),
@@ -222,17 +225,17 @@ ROWS = [
     # ---- share groups
     Row("ShareGroupHeartbeat", **NEW_MEMBER),
     Row("ShareGroupDescribe"),
-    Row("ShareFetch", **of_group("share"), memberId=NEW, maxRecords=1, batchSize=1, acknowledgementBatches=[], forgottenTopicsData=[],
+    Row("ShareFetch", **group_fields("share"), memberId=NEW, maxRecords=1, batchSize=1, acknowledgementBatches=[], forgottenTopicsData=[],
         only="errorCode leaderId"),
-    Row("ShareAcknowledge", **of_group("share"), memberId=NEW, shareSessionEpoch=1, acknowledgeTypes=[1]),
+    Row("ShareAcknowledge", **group_fields("share"), memberId=NEW, shareSessionEpoch=1, acknowledgeTypes=[1]),
     Row("AlterShareGroupOffsets", **NEW_GROUP),
-    Row("DescribeShareGroupOffsets", "of one partition", **of_group("share")),
-    Row("DescribeShareGroupOffsets", "of all partitions", **of_group("share"), topics=None),
+    Row("DescribeShareGroupOffsets", "of one partition", **group_fields("share")),
+    Row("DescribeShareGroupOffsets", "of all partitions", **group_fields("share"), topics=None),
     Row("DeleteShareGroupOffsets", **NEW_GROUP),
     Row("InitializeShareGroupState", **NEW_GROUP),
     Row("ReadShareGroupState", **NEW_GROUP),
     Row("WriteShareGroupState", **NEW_GROUP, stateBatches=[]),
-    Row("ReadShareGroupStateSummary", **of_group("share"), only="errorCode startOffset"),
+    Row("ReadShareGroupStateSummary", **group_fields("share"), only="errorCode startOffset"),
     Row("DeleteShareGroupState", **NEW_GROUP),
 
     # ---- transactions
@@ -246,7 +249,7 @@ ROWS = [
     Row("DescribeTransactions", ignore="producerId"),
     Row("ListTransactions", ignore="producerId"),
 
-    # ---- what nodes ask of controllers
+    # ---- node-to-controller requests
     Row("BrokerRegistration", brokerId=NO_NODE, clusterId="another", listeners=[], features=[]),
     Row("BrokerHeartbeat", brokerId=NO_NODE),
     Row("ControllerRegistration", controllerId=NO_NODE, incarnationId=SOME_UUID, listeners=[], features=[], after=UNREGISTER_CONTROLLER),
@@ -256,7 +259,7 @@ ROWS = [
     Row("Envelope", requestData=enveloped, requestPrincipal=struct.pack(">h", 0) + b"\5User\12ANONYMOUS\0\0",
         clientHostAddress=bytes([127, 0, 0, 1]), ignore="responseData"),
 
-    # ---- the quorum; no request has a new epoch, which would disturb it
+    # ---- the quorum; no request carries a higher epoch, which would depose the leader
     Row("DescribeQuorum", **QUORUM),
     Row("Vote", **TO_VOTER, replicaEpoch=IN_EPOCH["currentLeaderEpoch"]),
     Row("BeginQuorumEpoch", **TO_VOTER),

@@ -1,7 +1,7 @@
-"""The text form of a table of responses.
+"""The text format of a response table.
 
-A cell is (row, layout, state, role, version). In the text, each row's name is followed by lines `  WORDS: RESPONSE`. The words
-select cells: of each dimension those that are named, or all if none is.
+A cell is (row, layout, state, role, version). Each row name is followed by lines of the form `  LABELS:
+RESPONSE`. The labels select cells: in each dimension the listed values, or all values if none is listed.
 """
 import collections
 import itertools
@@ -15,7 +15,7 @@ DIMENSIONS = (LAYOUTS, STATES, BROKER_ROLES + CONTROLLER_ROLES, VERSIONS)
 
 
 def read_table(path):
-    """Returns {cell: response}. It may have more cells than were written: those of roles to which a row is not sent."""
+    """Returns {cell: response}. May include cells that were never recorded, for roles that a row is not sent to."""
     cells, row = {}, None
     for line in path.read_text().splitlines():
         if not line.strip() or line.lstrip().startswith("#"):
@@ -24,36 +24,38 @@ def read_table(path):
             row = line
             continue
         selector, response = line.split(": ", 1)
-        words = set(selector.split()) - {"all"}
-        assert words <= set(itertools.chain(*DIMENSIONS)), f"{path}: unknown word in {selector}"
-        chosen = [[word for word in dimension if word in words] or dimension for dimension in DIMENSIONS]
-        cells.update({(row, *place): response for place in itertools.product(*chosen)})
+        labels = set(selector.split()) - {"all"}
+        assert labels <= set(itertools.chain(*DIMENSIONS)), f"{path}: unknown label in {selector}"
+        chosen = [[label for label in dimension if label in labels] or dimension for dimension in DIMENSIONS]
+        cells.update({(row, *coordinate): response for coordinate in itertools.product(*chosen)})
     return cells
 
 
-def blocks_of(places):
-    """Returns few tuples of sets, one set for each dimension, whose products are exactly these places."""
-    blocks = [tuple(frozenset([word]) for word in place) for place in places]
+def blocks_of(coordinates):
+    """Compresses coordinates into a few tuples of sets (one set per dimension) whose Cartesian products cover them
+    exactly.
+    """
+    blocks = [tuple(frozenset([label]) for label in coordinate) for coordinate in coordinates]
     for index in range(len(DIMENSIONS)):
         merged = collections.defaultdict(frozenset)
         for block in blocks:
             merged[block[:index], block[index + 1:]] |= block[index]
-        blocks = [(*before, words, *after) for (before, after), words in merged.items()]
+        blocks = [(*before, labels, *after) for (before, after), labels in merged.items()]
     return blocks
 
 
 def table_text(cells, is_excerpt=False):
-    """Unless it is an excerpt, a line leaves out the words that the whole row has in common."""
+    """Formats cells as text. Unless `is_excerpt`, omits the labels that are common to the whole row."""
     rows = collections.defaultdict(lambda: collections.defaultdict(list))
-    for (row, *place), response in cells.items():
-        rows[row][response].append(place)
+    for (row, *coordinate), response in cells.items():
+        rows[row][response].append(coordinate)
     lines = []
     for row, responses in rows.items():
         lines.append(row)
-        used = [set(words) for words in (DIMENSIONS if is_excerpt else zip(*itertools.chain(*responses.values())))]
-        for response, places in responses.items():
-            for block in blocks_of(places):
-                words = [word for dimension, chosen, every in zip(DIMENSIONS, block, used) if chosen != every
-                         for word in dimension if word in chosen]
-                lines.append(f"  {' '.join(words) or 'all'}: {response}")
+        used = [set(labels) for labels in (DIMENSIONS if is_excerpt else zip(*itertools.chain(*responses.values())))]
+        for response, coordinates in responses.items():
+            for block in blocks_of(coordinates):
+                labels = [label for dimension, chosen, every in zip(DIMENSIONS, block, used) if chosen != every
+                         for label in dimension if label in chosen]
+                lines.append(f"  {' '.join(labels) or 'all'}: {response}")
     return "".join(line + "\n" for line in lines)
