@@ -1,4 +1,4 @@
-"""Compaction under SIGKILL. tests/kafka compares what it keeps with Apache Kafka."""
+"""Compaction under SIGKILL. tests/kafka compares the retained records with Apache Kafka's."""
 import random
 import threading
 import time
@@ -6,9 +6,9 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
-from tests.harness.log_files import faults_in_files
+from tests.harness.log_files import dump_log_errors
 from tests.harness.node import Node
-from tests.harness.reading import asked
+from tests.harness.reading import with_retries
 from tests.harness.records import commit
 
 TOPIC = "compacted"
@@ -17,14 +17,14 @@ EAGER = {"log.cleaner.backoff.ms": "200", "log.cleaner.min.cleanable.ratio": "0.
 
 
 def eager_node(world, target, name, **properties):
-    """Returns a node that is not started. Nodes of one name have the same directory and ports."""
-    return Node(target, world.folder / f"node-{name}", world.port, {**EAGER, **properties}, world.shards, program=world.program)
+    """Returns a node without starting it. Nodes with the same name share a directory and ports."""
+    return Node(target, world.directory / f"node-{name}", world.port, {**EAGER, **properties}, world.shards, program=world.program)
 
 
 def create(world, node, **configs):
-    words = [word for key, value in configs.items() for word in ("--config", f"{key.replace('_', '.')}={value}")]
+    args = [arg for key, value in configs.items() for arg in ("--config", f"{key.replace('_', '.')}={value}")]
     world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", TOPIC, "--partitions", "1",
-                    "--config", "cleanup.policy=compact", *words).ok()
+                    "--config", "cleanup.policy=compact", *args).ok()
 
 
 def read(node):
@@ -32,19 +32,19 @@ def read(node):
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "reader", "enable.auto.commit": False, "enable.partition.eof": True,
                          "check.crcs": True, "log_level": 0})
     deadline = time.monotonic() + TIMEOUT
-    start, _ = asked(lambda: consumer.get_watermark_offsets(TopicPartition(TOPIC, 0), timeout=TIMEOUT))
+    start, _ = with_retries(lambda: consumer.get_watermark_offsets(TopicPartition(TOPIC, 0), timeout=TIMEOUT))
     consumer.assign([TopicPartition(TOPIC, 0, start)])
     records = []
     while time.monotonic() < deadline:
         for message in consumer.consume(1000, timeout=0.5):
             if message.error() is None:
                 records.append((message.offset(), message.key(), message.value()))
-            elif message.error().code() == -191:  # the end of the partition
+            elif message.error().code() == -191:  # _PARTITION_EOF
                 consumer.close()
                 return records
             else:
                 raise AssertionError(f"reading failed: {message.error()}")
-    raise AssertionError("the topic could not be read to its end")
+    raise AssertionError("timed out before reaching the end of the topic")
 
 
 def cleaned_up_to(node, topic=TOPIC):
@@ -58,7 +58,7 @@ def cleaned_up_to(node, topic=TOPIC):
 
 
 def test_group_offsets(world):
-    """Compaction of __consumer_offsets and SIGKILL lose no group's offset."""
+    """Committed offsets survive compaction of __consumer_offsets and SIGKILL."""
     with eager_node(world, "moldau", "groups", **{"offsets.topic.num.partitions": "1", "offsets.topic.segment.bytes": "1048576"}) as node:
         node.start()
         create(world, node)
@@ -69,20 +69,20 @@ def test_group_offsets(world):
             committed[n % 5] = n
         for group in groups:
             group.close()
-        folder = node.data / "__consumer_offsets-0"
-        active = max(int(file.stem) for file in folder.glob("*.log"))
+        directory = node.data / "__consumer_offsets-0"
+        active = max(int(file.stem) for file in directory.glob("*.log"))
         eventually(lambda: cleaned_up_to(node, "__consumer_offsets") >= active, f"__consumer_offsets is clean up to offset {active}")
-        size = sum(file.stat().st_size for file in folder.glob("*.log"))
-        check(size < 1_200_000, f"{size} bytes are left of 4 MB")
+        size = sum(file.stat().st_size for file in directory.glob("*.log"))
+        check(size < 1_200_000, f"{size} bytes of the original 4 MB remain")
         node.kill()
-        equal(faults_in_files(world.tools, node.data), [], "faults that kafka-dump-log found in the files")
+        equal(dump_log_errors(world.tools, node.data), [], "errors reported by kafka-dump-log")
         node.start()
         for n, offset in committed.items():
             consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": f"group-{n}", "log_level": 0})
             [found] = consumer.committed([TopicPartition(TOPIC, 0)], timeout=TIMEOUT)
             consumer.close()
             equal((found.offset, found.metadata.split(":")[0]), (offset, str(offset)), f"the offset of group-{n}")
-        check("moldau_log_dirty_ratio" in node.http("/metrics"), "the metrics tell how dirty a compacted log is")
+        check("moldau_log_dirty_ratio" in node.http("/metrics"), "the dirty ratio metric is missing")
         node.stop()
 
 
@@ -109,8 +109,8 @@ class Writer(threading.Thread):
             self.acknowledged[message.key()] = max(self.acknowledged.get(message.key(), (-1, b"")), (message.offset(), message.value()))
 
 
-def rounds_of_compaction(node):
-    """Counts the compactions of the topic that the node's log mentions, over all its starts."""
+def cleaner_passes(node):
+    """Counts the topic's cleaner passes in the node's log, across restarts."""
     return node.log_file.read_text().count(f"{TOPIC}-0: compacted offsets")
 
 
@@ -123,9 +123,9 @@ def check_kills_while_cleaning(world, kills):
         for round_number in range(kills):
             writer = Writer(node, number)
             writer.start()
-            cleaned = rounds_of_compaction(node)
+            cleaned = cleaner_passes(node)
             # A kill before the first compaction would test nothing, so wait for one, however slow the machine.
-            eventually(lambda: rounds_of_compaction(node) > cleaned, f"round {round_number}: a round of compaction")
+            eventually(lambda: cleaner_passes(node) > cleaned, f"round {round_number}: a cleaner pass has completed")
             time.sleep(random.uniform(0.2, 0.9))
             node.kill()
             writer.stopped = True
@@ -141,11 +141,11 @@ def check_kills_while_cleaning(world, kills):
                 previous, newest[key] = offset, (offset, value)
             for key, (offset, value) in acknowledged.items():
                 check(key in newest and newest[key][0] >= offset, f"round {round_number}: {key} at offset {offset} was acknowledged and is lost")
-                check(newest[key][0] > offset or newest[key][1] == value, f"round {round_number}: another value of {key} at offset {offset}")
+                check(newest[key][0] > offset or newest[key][1] == value, f"round {round_number}: wrong value for {key} at offset {offset}")
         active = max(int(file.stem) for file in (node.data / f"{TOPIC}-0").glob("*.log"))
         eventually(lambda: cleaned_up_to(node) >= active, f"everything below the active segment {active} is clean")
         node.stop()
-        equal(faults_in_files(world.tools, node.data), [], "faults that kafka-dump-log found in the files")
+        equal(dump_log_errors(world.tools, node.data), [], "errors reported by kafka-dump-log")
 
 
 def test_killed_while_cleaning(world):

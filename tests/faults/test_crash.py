@@ -1,8 +1,8 @@
-"""Kills a node repeatedly under load. No acknowledged record may be lost, duplicated or out of order.
+"""Kills a node repeatedly under load. No acknowledged record may be lost, duplicated or reordered.
 
-Three idempotent producers (acks=all) write to several partitions, and a consumer group commits what it reads. After each restart, every acknowledged
-record must be at its offset, each producer's records must be there once and in order, and the group must have its acknowledged offsets. At the end,
-kafka-dump-log must find no fault in the files.
+Three idempotent producers (acks=all) write to several partitions, and a consumer group commits what it reads.
+After each restart, every acknowledged record must be at its offset, each producer's records must appear once and
+in order, and the group must have its acknowledged offsets. At the end, kafka-dump-log must report no errors.
 """
 import random
 import time
@@ -13,8 +13,8 @@ from tests.harness.checks import equal, eventually
 from tests.harness.clients import Librdkafka, Record
 from tests.harness.ledger import Ledger
 from tests.harness.load import Load
-from tests.harness.log_files import faults_in_files
-from tests.harness.reading import compare, offset_faults
+from tests.harness.log_files import dump_log_errors
+from tests.harness.reading import compare, offset_violations
 
 TOPIC, GROUP, PARTITIONS = "crash", "crash-group", 6
 
@@ -28,8 +28,8 @@ def check_kills(world, kills):
     load.start()
 
     def check_state(commits, when):
-        faults = compare(node, TOPIC, ledger, PARTITIONS, positions) + offset_faults(node, TOPIC, GROUP, PARTITIONS, commits, load)
-        equal((faults + load.faults)[:10], [], f"faults {when}")
+        violations = compare(node, TOPIC, ledger, PARTITIONS, positions) + offset_violations(node, TOPIC, GROUP, PARTITIONS, commits, load)
+        equal((violations + load.violations)[:10], [], f"violations {when}")
 
     for number in range(1, kills + 1):
         # A kill before the first acknowledgement would test nothing, so wait for one, however slow the machine.
@@ -43,13 +43,13 @@ def check_kills(world, kills):
         node.start()
         check_state(acknowledged_commits, f"after kill {number}")
     load.stop()
-    check_state(load.committed, "after the load has ended")
-    equal(ledger.unread(), [], "records that were sent and are not there")
+    check_state(load.committed, "after the load has stopped")
+    equal(ledger.unread(), [], "records that were sent but are missing")
     node.stop()
-    equal(faults_in_files(world.tools, node.data), [], "faults that kafka-dump-log found in the files")
+    equal(dump_log_errors(world.tools, node.data), [], "errors reported by kafka-dump-log")
     node.start()
     positions.update(dict.fromkeys(positions, 0))
-    check_state(load.committed, "when all is read again after a clean restart")
+    check_state(load.committed, "on a full reread after a clean restart")
     Librdkafka().produce(node.bootstrap, TOPIC, [Record(None, b"9:0:")], idempotent=True)
 
 

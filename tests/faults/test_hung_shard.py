@@ -1,4 +1,4 @@
-"""A node whose shard hangs says so, and its liveness probe fails."""
+"""A node with a hung shard reports it and fails its liveness probe."""
 import contextlib
 import ctypes
 import os
@@ -15,7 +15,7 @@ PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
 
 @contextlib.contextmanager
 def stopped_thread(thread):
-    """Stops one thread, which no signal can do."""
+    """Stops a single thread with ptrace; SIGSTOP would stop the whole process."""
     libc = ctypes.CDLL(None, use_errno=True)
 
     def ptrace(request):
@@ -40,8 +40,8 @@ def probe(node, path):
 def test_hung_shard(world):
     node = world.node
     with stopped_thread(node.process.pid):  # the first thread is shard 0
-        eventually(lambda: "failed: shard 0 has not responded" in probe(node, "/health")[1], "/health names the shard")
+        eventually(lambda: "failed: shard 0 has not responded" in probe(node, "/health")[1], "/health reports the shard")
         equal((probe(node, "/health")[0], probe(node, "/ready")[0]), (503, 503), "health and readiness")
         check(node.metric("moldau_hung_shards") >= 1, "the metric")
-        eventually(lambda: "shard 0 has not responded" in node.said(), "the log names the shard")
+        eventually(lambda: "shard 0 has not responded" in node.output(), "the log reports the shard")
     eventually(lambda: probe(node, "/health") == (200, "ok\n"), "the node is healthy again")

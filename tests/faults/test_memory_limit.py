@@ -1,4 +1,6 @@
-"""A node with a memory limit of 512 MiB is pressed from all sides at once, stays within it, and serves an ordinary client."""
+"""A node with a 512 MiB memory limit stays within it under every kind of memory pressure, and still serves an
+ordinary client.
+"""
 import concurrent.futures
 import contextlib
 import gzip
@@ -20,10 +22,10 @@ def compressed(record):
 
 
 def fetch(topic, partitions, session_epoch):
-    """Waits for records that never come."""
-    wanted = b"".join(struct.pack(">iqqi", index, 0, 0, MiB) for index in partitions)
+    """Builds a Fetch request that waits for records that never arrive."""
+    partition_data = b"".join(struct.pack(">iqqi", index, 0, 0, MiB) for index in partitions)
     return raw.request(1, 7, struct.pack(">iiiibiii", -1, 3_600_000, 1 << 30, MiB, 0, 0, session_epoch, 1) + raw.string(topic) +
-                       struct.pack(">i", len(partitions)) + wanted + struct.pack(">i", 0))
+                       struct.pack(">i", len(partitions)) + partition_data + struct.pack(">i", 0))
 
 
 def describe_configs(count):
@@ -32,92 +34,92 @@ def describe_configs(count):
 
 def commit(node, group, partitions, metadata=""):
     """Returns the error codes."""
-    raw.ask(node.port, raw.request(10, 0, raw.string("group")))
+    raw.round_trip(node.port, raw.request(10, 0, raw.string("group")))
     offsets = b"".join(struct.pack(">iq", index, 0) + raw.string(metadata) for index in partitions)
-    response = raw.ask(node.port, raw.request(8, 2, raw.string(group) + struct.pack(">i", -1) + raw.string("") + struct.pack(">qi", -1, 1) +
+    response = raw.round_trip(node.port, raw.request(8, 2, raw.string(group) + struct.pack(">i", -1) + raw.string("") + struct.pack(">qi", -1, 1) +
                                               raw.string("topic") + struct.pack(">i", len(partitions)) + offsets))
     return {error for _, error in struct.iter_unpack(">ih", response[-6 * len(partitions):])}
 
 
 def check_peak(node):
     peak = node.peak_mib() << 20
-    print(f"    the node took {peak // MiB} MiB")
-    check(peak < LIMIT, f"the node took {peak // MiB} MiB")
+    print(f"    peak memory: {peak // MiB} MiB")
+    check(peak < LIMIT, f"peak memory was {peak // MiB} MiB")
 
 
-def test_pressed_from_all_sides(world):
+def test_combined_memory_pressure(world):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     world.shards = None
     node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT, moldau_request_receive_timeout_ms=3_600_000)
-    holding = {"compacted": {"cleanup_policy": "compact"}, "recompressed": {"compression_type": "lz4"},
+    decompressing_topics = {"compacted": {"cleanup_policy": "compact"}, "recompressed": {"compression_type": "lz4"},
                "delayed": {"moldau_schedule_target": "target"}}
     world.create("target", 8)
     world.create("plain")
     world.create("idle")
-    for topic, configs in holding.items():
+    for topic, configs in decompressing_topics.items():
         world.create(topic, 8, **configs)
     many_headers = compressed(raw.record(headers=raw.varint(7_000_000) + b"\0\1" * 7_000_000))
     too_large = compressed(raw.record(bytes(100 * MiB)))
     frames = [fetch("idle", [0] * 30_000, -1)] * 40 + [fetch("n" * 30_000, range(50_000), 0)] * 10
     frames += [fetch("unknown", range(10_000), 0)] * 40 + [describe_configs(1000)] * 20
-    frames += [raw.produce_frame(topic, partition, batch) for topic in holding for partition in range(8)
+    frames += [raw.produce_frame(topic, partition, batch) for topic in decompressing_topics for partition in range(8)
                for batch in (many_headers, too_large)]
     frames += [struct.pack(">i", 50 * MiB) + bytes(49 * MiB)] * 20
 
     with contextlib.ExitStack() as stack:
         def send(frame):
-            """The connection stays open, and reads nothing."""
+            """Sends a frame on a new connection that stays open and never reads."""
             connection = stack.enter_context(raw.Connection(node.port))
             connection.socket.settimeout(1)
-            with contextlib.suppress(OSError):  # the node may close it, or make it wait
+            with contextlib.suppress(OSError):  # the node may close the connection or apply backpressure
                 connection.send(frame)
 
         for _ in range(1500):
             send(struct.pack(">i", 16_000) + bytes(15_000))
         with concurrent.futures.ThreadPoolExecutor(20) as pool:
             list(pool.map(send, frames))
-        equal(raw.produce(node.port, "plain", raw.batch()).error, 0, "the error for an ordinary record meanwhile")
-        eventually(lambda: node.metric("moldau_requests_total", api="Produce") >= 20, "the node works on the compressed batches")
-        check(node.metric("moldau_refused_total", reason="memory") > 0, "no connection was closed for its memory")
+        equal(raw.produce(node.port, "plain", raw.batch()).error, 0, "error code for an ordinary record under memory pressure")
+        eventually(lambda: node.metric("moldau_requests_total", api="Produce") >= 20, "the node is processing the compressed batches")
+        check(node.metric("moldau_refused_total", reason="memory") > 0, "no connection was closed for using too much memory")
 
-    for topic in holding:
+    for topic in decompressing_topics:
         equal(raw.produce(node.port, topic, many_headers).error, 0, f"the error for 14 MB of headers in {topic}")
         equal(raw.produce(node.port, topic, too_large).error, MESSAGE_TOO_LARGE, f"the error for 100 MiB in {topic}")
     equal(raw.produce(node.port, "plain", too_large).error, 0, "the error for 100 MiB in a topic that only stores them")
     check_peak(node)
 
 
-def test_many_read_one_large_group_at_once(world):
+def test_concurrent_offset_fetches_for_large_group(world):
     world.shards = None
     node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT)
     world.create("topic", 250)
     eventually(lambda: not any(commit(node, "group", range(250), "m" * 4000)), "the offsets are committed")
     with contextlib.ExitStack() as stack:
         readers = [stack.enter_context(raw.Connection(node.port)) for _ in range(600)]
-        eventually(lambda: node.metric("moldau_connections") >= 600, "all are connected")
+        eventually(lambda: node.metric("moldau_connections") >= 600, "all clients are connected")
         node.freeze()
         for reader in readers:
             reader.send(raw.request(9, 2, raw.string("group") + struct.pack(">i", -1)))
         node.thaw()
-        eventually(lambda: node.metric("moldau_requests_total", api="OffsetFetch") == 600, "all are served")
+        eventually(lambda: node.metric("moldau_requests_total", api="OffsetFetch") == 600, "all requests are served")
     check_peak(node)
 
 
-def test_a_scrape_of_many_offsets(world):
+def test_metrics_scrape_with_many_offsets(world):
     world.shards = None
     node = world.node = world.start_node(moldau_memory_limit_bytes=LIMIT)
     world.create("topic", 500)
     for number in range(250):
         eventually(lambda: not any(commit(node, f"billing-enrichment-service-{number}", range(500))), "the offsets are committed")
     equal(commit(node, "g" * 1001, range(1)), {INVALID_GROUP_ID}, "the error for a long group id")
-    check(node.metric("moldau_group_series_omitted") > 0, "no metric says that offsets are left out")
+    check(node.metric("moldau_group_series_omitted") > 0, "the metric shows no omitted offset series")
     check_peak(node)
 
 
 def init_producer(node, transactional_id):
     """Returns the error code."""
-    raw.ask(node.port, raw.request(10, 1, raw.string(transactional_id) + b"\1"))
-    return struct.unpack(">h", raw.ask(node.port, raw.request(22, 0, raw.string(transactional_id) + struct.pack(">i", 1000)))[-12:-10])[0]
+    raw.round_trip(node.port, raw.request(10, 1, raw.string(transactional_id) + b"\1"))
+    return struct.unpack(">h", raw.round_trip(node.port, raw.request(22, 0, raw.string(transactional_id) + struct.pack(">i", 1000)))[-12:-10])[0]
 
 
 def test_stored_offsets_raise_the_memory_alarm(world):
@@ -131,24 +133,24 @@ def test_stored_offsets_raise_the_memory_alarm(world):
     eventually(lambda: not any(commit(node, "running", range(200))), "the offsets are committed")
     eventually(lambda: init_producer(node, "running") == 0, "the producer is initialized")
     equal(produce(1, 0), 0, "the error for a producer")
-    groups = [f"group-{number}" for number in range(800)]  # with 640 MB
+    groups = [f"group-{number}" for number in range(800)]  # 640 MB in total
     for group in groups:
         commit(node, group, range(200), "m" * 4000)
     equal(node.metric("moldau_memory_alarm"), 1.0, "the metric")
-    check("memory alarm" in node.http("/health"), "/health does not name the alarm")
+    check("memory alarm" in node.http("/health"), "/health does not report the alarm")
     equal(commit(node, "new", range(1)), {COORDINATOR_LOAD_IN_PROGRESS}, "the error for a new offset")
     equal(commit(node, "running", range(200), "m" * 4000), {0}, "the error for longer metadata in a known group")
     equal(init_producer(node, "new"), COORDINATOR_LOAD_IN_PROGRESS, "the error for a new transactional id")
     equal(produce(2, 0), NOT_ENOUGH_REPLICAS, "the error for a new producer")
     equal((commit(node, "running", range(200)), init_producer(node, "running"), produce(1, 1)), ({0}, 0, 0), "the errors for known clients")
 
-    raw.ask(node.port, raw.request(42, 0, struct.pack(">i", 100) + b"".join(map(raw.string, groups[:100]))))  # DeleteGroups
+    raw.round_trip(node.port, raw.request(42, 0, struct.pack(">i", 100) + b"".join(map(raw.string, groups[:100]))))  # DeleteGroups
     eventually(lambda: node.metric("moldau_memory_alarm") == 0, "the alarm is cleared")
     equal((commit(node, "new", range(1)), init_producer(node, "new"), produce(2, 0)), ({0}, 0, 0), "the errors for new clients")
     check_peak(node)
 
 
-def test_idle_consumers_are_not_disturbed(world):
+def test_idle_consumers_are_not_disconnected(world):
     world.shards = 1
     node = world.node = world.start_node(moldau_memory_limit_bytes=256 * MiB)
     world.create("idle", 500)
@@ -156,11 +158,11 @@ def test_idle_consumers_are_not_disturbed(world):
     with contextlib.ExitStack() as stack:
         for _ in range(150):
             stack.enter_context(raw.Connection(node.port)).send(fetch("idle", range(500), -1))
-            equal(raw.produce(node.port, "busy", raw.batch()).error, 0, "the error for a record beside waiting consumers")
-        equal(node.metric("moldau_refused_total", reason="memory"), 0.0, "connections that were closed for their memory")
+            equal(raw.produce(node.port, "busy", raw.batch()).error, 0, "Produce error code while fetches are delayed")
+        equal(node.metric("moldau_refused_total", reason="memory"), 0.0, "connections closed for using too much memory")
 
 
-def test_what_clients_report_of_themselves(world):
+def test_client_telemetry_memory_is_bounded(world):
     def field(tag, content):
         return bytes([tag << 3 | 2]) + messages.unsigned_varint(len(content)) + content
 
@@ -168,20 +170,20 @@ def test_what_clients_report_of_themselves(world):
     with raw.Connection(node.port) as connection:
         for _ in range(8000):
             connection.send(messages.encode_request("GetTelemetrySubscriptions", 0, {}, client=client))
-            connection.answer()
-    check(node.peak_mib() < 100, f"the node took {node.peak_mib()} MiB for its clients")
+            connection.receive()
+    check(node.peak_mib() < 100, f"peak memory was {node.peak_mib()} MiB with the client instances")
     labels = b"".join(field(7, field(1, b"k%d" % number) + field(2, field(1, b'"' * 50))) for number in range(16))
     report = field(1, field(2, field(2, field(1, b"name") + field(5, field(1, labels) * 900))))
     for _ in range(50):
         subscription = messages.call(node.port, "GetTelemetrySubscriptions", 0, {}, client=client)
-        pushed = {name: subscription[name] for name in ("clientInstanceId", "subscriptionId")} | {"metrics": report}
-        equal(messages.call(node.port, "PushTelemetry", 0, pushed), {}, "the response to a push")
-    check(node.metric("moldau_client_metrics_dropped_total") > 0, "all series are kept")
-    check(node.peak_mib() < 150, f"the node took {node.peak_mib()} MiB for a scrape")
+        request = {name: subscription[name] for name in ("clientInstanceId", "subscriptionId")} | {"metrics": report}
+        equal(messages.call(node.port, "PushTelemetry", 0, request), {}, "PushTelemetry response")
+    check(node.metric("moldau_client_metrics_dropped_total") > 0, "no series were dropped")
+    check(node.peak_mib() < 150, f"peak memory was {node.peak_mib()} MiB after a scrape")
 
 
 @pytest.mark.parametrize("cause", ["quota", "long_poll"])
-def test_a_connection_that_waits_keeps_no_other_from_a_large_request(world, cause):
+def test_blocked_connection_does_not_starve_large_requests(world, cause):
     world.shards = 1
     node = world.node = world.start_node(queued_max_request_bytes=2 * MiB, socket_request_max_bytes=2 * MiB)
     world.create("topic")
@@ -194,6 +196,6 @@ def test_a_connection_that_waits_keeps_no_other_from_a_large_request(world, caus
             connection = stack.enter_context(raw.Connection(node.port, timeout=0.5))
             with contextlib.suppress(TimeoutError):
                 connection.send((fetch("idle", [0], -1) if cause == "long_poll" else b"") + raw.produce_frame("topic", 0, batch, client="slow"))
-                connection.answer()
-        produced = raw.produce(node.port, "topic", batch)
-        check(produced and not produced.error, "the node has closed the connection for lack of memory")
+                connection.receive()
+        response = raw.produce(node.port, "topic", batch)
+        check(response and not response.error, "the node has closed the connection for lack of memory")

@@ -1,4 +1,6 @@
-"""A node with a memory limit of 512 MiB is filled with groups, offsets, transactions or metadata, and then asked for all of them."""
+"""Fills a node that has a 512 MiB memory limit with groups, offsets, transactions or metadata, then requests all of
+it.
+"""
 import contextlib
 import itertools
 import json
@@ -24,7 +26,7 @@ def node(world):
                                   group_consumer_session_timeout_ms=600_000, group_consumer_max_session_timeout_ms=600_000,
                                   group_share_session_timeout_ms=600_000, group_share_max_session_timeout_ms=600_000)
     world.create("topic", 200)
-    for group in "abcdefgh":  # one at each coordinator
+    for group in "abcdefgh":  # one group per coordinator
         eventually(lambda: not any(commit(world.node, group, [0])), "the coordinator is loaded")
     return world.node
 
@@ -41,24 +43,24 @@ def errors(parts):
     return {part.get("errorCode") for part in parts}
 
 
-def ask_at_once(node, api, version, **request):
-    """On many connections, which read nothing. Checks the node's memory."""
+def send_concurrently(node, api, version, **request):
+    """Sends the request on many connections that never read, then checks the node's peak memory."""
     before = node.metric("moldau_requests_total", api=api)
     with contextlib.ExitStack() as stack:
         for _ in range(30):
             stack.enter_context(raw.Connection(node.port)).send(messages.encode_request(api, version, request))
-        eventually(lambda: node.metric("moldau_requests_total", api=api) == before + 30, "all are served")
+        eventually(lambda: node.metric("moldau_requests_total", api=api) == before + 30, "all requests are served")
     check_peak(node)
 
 
-def ids_at(coordinator):
+def group_ids_for(coordinator):
     """Yields group ids that belong to this partition of __consumer_offsets."""
     ids = (f"{group:06}" for group in itertools.count())
-    return (group for group in ids if sum(31 ** at * ord(digit) for at, digit in enumerate(reversed(group))) % 8 == coordinator)
+    return (group for group in ids if sum(31 ** position * ord(digit) for position, digit in enumerate(reversed(group))) % 8 == coordinator)
 
 
 def fill(node, groups, metadata):
-    """Commits in new groups until the alarm stops it. Returns their ids."""
+    """Commits offsets for new groups until the memory alarm rejects a commit. Returns the group ids."""
     return list(itertools.takewhile(lambda group: not any(commit(node, group, range(200), metadata)), itertools.islice(groups, 1000)))
 
 
@@ -71,7 +73,7 @@ def test_one_large_group(node, kind):
                                subscribedTopicNames=topics, topicPartitions=[])]), {None}, "the error for a member")
     for group, error in ("large", TOO_LARGE), ("small", None):
         equal(errors(call(node, f"{kind}GroupDescribe", 1, groupIds=[group])["groups"]), {error}, f"the error for the {group} group")
-    ask_at_once(node, f"{kind}GroupDescribe", 1, groupIds=["large"])
+    send_concurrently(node, f"{kind}GroupDescribe", 1, groupIds=["large"])
 
 
 def test_many_classic_groups(node):
@@ -79,45 +81,45 @@ def test_many_classic_groups(node):
     for group in groups:
         joined = call(node, "JoinGroup", 3, groupId=group, sessionTimeoutMs=600_000, rebalanceTimeoutMs=600_000, protocolType="other",
                       protocols=[{"name": "p", "metadata": bytes(900_000)}])
-        equal(call(node, "SyncGroup", 2, groupId=group, generationId=1, memberId=joined["memberId"]), {}, "the response to the leader")
+        equal(call(node, "SyncGroup", 2, groupId=group, generationId=1, memberId=joined["memberId"]), {}, "the leader's SyncGroup response")
     equal(errors(call(node, "DescribeGroups", 5, groups=groups)["groups"]), {None, RETRY}, "the errors")
-    ask_at_once(node, "DescribeGroups", 5, groups=groups)
+    send_concurrently(node, "DescribeGroups", 5, groups=groups)
 
 
 def test_retries_fetch_all_offsets(node):
     left = groups = [{"groupId": group, "topics": None} for group in fill(node, map(str, itertools.count()), "m" * 4000)]
-    equal({group["lag"] for group in json.loads(node.http("/api/groups"))}, {0, None}, "the lags that the console knows, and the others")
+    equal({group["lag"] for group in json.loads(node.http("/api/groups"))}, {0, None}, "known and unknown lags in the console")
     while left:
         fetched = call(node, "OffsetFetch", 8, groups=left)["groups"]
-        equal({len(group["topics"][0]["partitions"]) for group in fetched if group.get("errorCode") != RETRY}, {200}, "offsets of a group")
+        equal({len(group["topics"][0]["partitions"]) for group in fetched if group.get("errorCode") != RETRY}, {200}, "offsets per group")
         left = [{"groupId": group["groupId"], "topics": None} for group in fetched if "errorCode" in group]
-    ask_at_once(node, "OffsetFetch", 8, groups=groups)
+    send_concurrently(node, "OffsetFetch", 8, groups=groups)
 
 
-def test_a_list_of_long_group_ids(node):
+def test_list_groups_with_long_ids(node):
     for number in range(3000):
         call(node, "JoinGroup", 4, groupId=f"{number:032000}", sessionTimeoutMs=600_000, protocolType="other", protocols=[{"name": "p"}])
     equal(call(node, "ListGroups", 5).get("errorCode"), TOO_LARGE, "the error for all groups")
     equal(call(node, "ListGroups", 5, statesFilter=["Stable"]), {}, "the stable groups")
     listed = command(node, "group", "list")
-    check("0" * 100 in listed.stdout and "the list is incomplete" in listed.stderr, "the command does not show a part of the list")
-    ask_at_once(node, "ListGroups", 5)
+    check("0" * 100 in listed.stdout and "the list is incomplete" in listed.stderr, "the command did not print a partial list")
+    send_concurrently(node, "ListGroups", 5)
 
 
-def test_a_list_of_long_transactional_ids(node):
+def test_list_transactions_with_long_ids(node):
     for number in range(6000):
         eventually(lambda: init_producer(node, f"{number:<32000}") == 0, "the producer is initialized")
     equal(call(node, "ListTransactions", 2).get("errorCode"), TOO_LARGE, "the error for all transactions")
     listed = call(node, "ListTransactions", 2, transactionalIdPattern="12.. .*")["transactionStates"]
-    equal(sorted(int(one["transactionalId"].strip()) for one in listed), [12, *range(120, 130), *range(1200, 1300)], "the ids that match")
-    ask_at_once(node, "ListTransactions", 2)
+    equal(sorted(int(state["transactionalId"].strip()) for state in listed), [12, *range(120, 130), *range(1200, 1300)], "the ids that match")
+    send_concurrently(node, "ListTransactions", 2)
 
 
 @pytest.mark.parametrize("what", ["groups", "topic"])
 def test_deleting_all_offsets_at_once(node, what):
     groups = [f"{number:01000}" for number in range(3000)]
     for group in groups:
-        equal(commit(node, group, range(200)), {0}, "the errors of a commit")
+        equal(commit(node, group, range(200)), {0}, "OffsetCommit error codes")
     if what == "groups":
         equal(errors(call(node, "DeleteGroups", 2, groupsNames=groups + list("abcdefgh"))["results"]), {None}, "the errors")
     else:
@@ -126,24 +128,24 @@ def test_deleting_all_offsets_at_once(node, what):
     check_peak(node)
 
 
-def test_settings_of_groups(node):
+def test_group_configs_are_limited(node):
     def alter(first, operation):
         setting = {"name": "share.auto.offset.reset", "configOperation": operation, "value": "earliest"}
         return errors(call(node, "IncrementalAlterConfigs", 1, resources=[
             {"resourceType": 32, "resourceName": f"{number:030000}", "configs": [setting]} for number in range(first, first + 20)])["responses"])
 
     equal([alter(first, 0) for first in range(0, 140, 20)], [{None}] * 6 + [{"POLICY_VIOLATION"}], "the errors")
-    equal((alter(0, 1), alter(120, 0)), ({None}, {None}), "the errors for removing some, and adding others")
+    equal((alter(0, 1), alter(120, 0)), ({None}, {None}), "error codes for removing some configs and adding others")
 
 
-def test_a_restart_with_many_producers(node, monkeypatch):
+def test_restart_with_many_producers(node, monkeypatch):
     monkeypatch.setattr(raw, "crc32c", crc32c.crc32c)
     records, producers = [raw.record()], itertools.count()
     header = raw.produce_frame("topic", 0, raw.batch(records), acks=1)[:-len(raw.batch(records))]
     with raw.Connection(node.port) as connection:
         for _ in range(4000):
             connection.send(b"".join(header + raw.batch(records, producer=(next(producers), 0, 0)) for _ in range(500)))
-            if raw.Produced([connection.answer() for _ in range(500)][-1]).error:
+            if raw.ProduceResponse([connection.receive() for _ in range(500)][-1]).error:
                 break
     check_peak(node)
     node.stop()
@@ -153,59 +155,59 @@ def test_a_restart_with_many_producers(node, monkeypatch):
     check_peak(node)
 
 
-def test_a_long_id_of_a_share_group(node):
+def test_long_share_group_id_is_rejected(node):
     for api, version in ("ShareGroupHeartbeat", 1), ("ShareFetch", 1), ("AlterShareGroupOffsets", 0):
-        equal(errors([call(node, api, version, groupId="g" * 1001, memberId="m")]), {"INVALID_GROUP_ID"}, f"the error of {api}")
+        equal(errors([call(node, api, version, groupId="g" * 1001, memberId="m")]), {"INVALID_GROUP_ID"}, f"{api} error code")
     equal(errors([call(node, "ShareFetch", 1, groupId="g", memberId="m" * 256)]), {"INVALID_REQUEST"}, "the error for a long member id")
 
 
-def test_memory_that_one_shard_has_freed_serves_the_other(node):
-    groups = fill(node, ids_at(0), "m" * 3000)
-    check("Broker 1 has a memory alarm" in command(node, "doctor").stdout, "the doctor does not name the alarm")
-    call(node, "DeleteGroups", 2, groupsNames=[group for at, group in enumerate(reversed(groups)) if at % 20])
+def test_memory_freed_by_one_shard_is_reused_by_another(node):
+    groups = fill(node, group_ids_for(0), "m" * 3000)
+    check("Broker 1 has a memory alarm" in command(node, "doctor").stdout, "the doctor does not report the alarm")
+    call(node, "DeleteGroups", 2, groupsNames=[group for position, group in enumerate(reversed(groups)) if position % 20])
     eventually(lambda: node.metric("moldau_memory_alarm") == 0, "the alarm is cleared")
-    check(len(fill(node, ids_at(1), "m" * 4000)) > 100, "the memory is not used again")
+    check(len(fill(node, group_ids_for(1), "m" * 4000)) > 100, "the memory was not reused")
     check_peak(node)
 
 
-def test_offsets_that_are_set_right_after_their_share_group_was_deleted(node):
+def test_offsets_set_right_after_share_group_deletion_survive(node):
     def alter(group, partitions, offset):
         response = call(node, "AlterShareGroupOffsets", 0, groupId=group, topics=[
             {"topicName": "topic", "partitions": [{"partitionIndex": index, "startOffset": offset} for index in partitions]}])
         return errors(response["responses"][0]["partitions"]) == {None}
 
     def offset_of(group):
-        described = call(node, "DescribeShareGroupOffsets", 1, groups=[{"groupId": group, "topics": [{"topicName": "topic", "partitions": [199]}]}])
-        return described["groups"][0]["topics"][0]["partitions"][0].get("startOffset")
+        description = call(node, "DescribeShareGroupOffsets", 1, groups=[{"groupId": group, "topics": [{"topicName": "topic", "partitions": [199]}]}])
+        return description["groups"][0]["topics"][0]["partitions"][0].get("startOffset")
 
-    groups = list(itertools.islice(ids_at(0), 200))
+    groups = list(itertools.islice(group_ids_for(0), 200))
     for group in groups:
         eventually(lambda: alter(group, range(200), 1), "the offsets are set")
-    equal(errors(call(node, "DeleteGroups", 2, groupsNames=groups)["results"]), {None}, "the errors of the deletion")
+    equal(errors(call(node, "DeleteGroups", 2, groupsNames=groups)["results"]), {None}, "DeleteGroups error codes")
     check(alter(groups[-2], [199], 7), "the new offset is rejected")
     eventually(lambda: offset_of(groups[-1]) == -1, "the old state is gone")
     equal(offset_of(groups[-2]), 7, "the new offset")
 
 
-def test_the_last_level_of_the_alarm(world, node):
-    """A full node restarts with less memory."""
+def test_highest_memory_alarm_level(world, node):
+    """A node that is full restarts with a lower memory limit."""
     eventually(lambda: init_producer(node, "running") == 0, "the coordinator is loaded")
     producer = call(node, "InitProducerId", 1, transactionalId="running", transactionTimeoutMs=60_000)
-    fill(node, ids_at(0), "m" * 4000)
+    fill(node, group_ids_for(0), "m" * 4000)
     node.stop()
     tls_port = node.port + 3
     node.properties["listeners"] += f",SSL://127.0.0.1:{tls_port}"
     node.properties["listener.security.protocol.map"] += ",SSL:SSL"
     node.properties |= {"moldau.memory.limit.bytes": LIMIT // 2, "moldau.request.receive.timeout.ms": 3_600_000,
-                        "ssl.keystore.location": Authority(world.folder / "authority").issue("localhost").both}
+                        "ssl.keystore.location": Authority(world.directory / "authority").issue("localhost").both}
     node.start()
-    eventually(lambda: node.metric("moldau_memory_alarm") == 3, "the alarm has its last level")
-    eventually(lambda: errors(call(node, "DescribeTransactions", 0, transactionalIds=["running"])["transactionStates"]) == {None}, "it is loaded")
-    equal(errors([call(node, "AddOffsetsToTxn", 1, transactionalId="running", groupId="a", **producer)]), {RETRY}, "the error of a transaction")
-    equal(raw.produce(node.port, "topic", raw.batch()).error, 0, "the error of an ordinary batch")
+    eventually(lambda: node.metric("moldau_memory_alarm") == 3, "the alarm is at its highest level")
+    eventually(lambda: errors(call(node, "DescribeTransactions", 0, transactionalIds=["running"])["transactionStates"]) == {None}, "the transaction coordinator is loaded")
+    equal(errors([call(node, "AddOffsetsToTxn", 1, transactionalId="running", groupId="a", **producer)]), {RETRY}, "AddOffsetsToTxn error code")
+    equal(raw.produce(node.port, "topic", raw.batch()).error, 0, "error code for an ordinary batch")
     with contextlib.suppress(ConnectionError):
-        raw.ask(node.port, raw.produce_frame("topic", 0, bytes(24 << 20)))
-    eventually(lambda: "arrives during a memory alarm" in node.said(), "a large frame is refused")
+        raw.round_trip(node.port, raw.produce_frame("topic", 0, bytes(24 << 20)))
+    eventually(lambda: "bytes during a memory alarm" in node.output(), "a large frame is rejected")
     with contextlib.ExitStack() as stack:  # without the alarm, each shard has room for 128 handshakes
-        strangers = [stack.enter_context(raw.Connection(tls_port)) for _ in range(120)]
-        check(select.select([each.socket for each in strangers], [], [], TIMEOUT)[0], "no handshake was ended")
+        unauthenticated = [stack.enter_context(raw.Connection(tls_port)) for _ in range(120)]
+        check(select.select([each.socket for each in unauthenticated], [], [], TIMEOUT)[0], "no handshake was aborted")

@@ -1,4 +1,6 @@
-"""Runs docs/bad-days: what each page describes happens to three equal nodes, and its commands make them whole again."""
+"""Tests the runbooks in docs/bad-days: injects each incident into a three-node cluster and recovers with the
+documented commands.
+"""
 import collections
 import contextlib
 import os
@@ -19,28 +21,29 @@ from tests.harness.volume import Volume
 PAGES = ROOT / "docs" / "bad-days"
 DISK_MB = 300
 RECORDS = 500
-LOOKS = re.compile(r"cluster status|cluster check|journalctl")  # commands that an operator repeats until all is well
+POLLED_COMMANDS = re.compile(r"cluster status|cluster check|journalctl")  # read-only commands that an operator polls
 
 
-class Days:
-    """Three equal nodes, each with a host and a disk of its own, and the operator's shell. What goes wrong are the
-    methods that DAYS names."""
+class Drill:
+    """Three combined-mode nodes, each with its own host and disk, plus the operator's shell. The methods listed in
+    INCIDENTS inject the faults.
+    """
 
     def __init__(self, cluster):
         self.cluster, self.volumes, self.written = cluster, [], collections.Counter()
-        self.environment = {**os.environ, "PATH": f"{cluster.folder}:{os.environ['PATH']}"}
+        self.environment = {**os.environ, "PATH": f"{cluster.directory}:{os.environ['PATH']}"}
 
-    def begin(self):
-        (self.cluster.folder / "moldau").symlink_to(moldau_binary().absolute())
+    def set_up(self):
+        (self.cluster.directory / "moldau").symlink_to(moldau_binary().absolute())
         for node in self.cluster.brokers:
-            node.properties.pop("transaction.state.log.min.isr")  # which other cases lower
+            node.properties.pop("transaction.state.log.min.isr")  # the harness lowers it for other tests
             self.insert_disk(node)
         self.cluster.start()
         self.cluster.create_topic("orders", replicas_on(self.cluster.brokers, 3))
 
     def insert_disk(self, node):
-        """Gives a node a new, empty disk in place of the one that it had."""
-        self.volumes.append(Volume(node.folder, f"disk{len(self.volumes)}", DISK_MB))
+        """Replaces a node's disk with a new, empty one."""
+        self.volumes.append(Volume(node.directory, f"disk{len(self.volumes)}", DISK_MB))
         node.data.unlink(missing_ok=True)
         node.data.symlink_to(self.volumes[-1].path / "data")
         node.data.resolve().mkdir()
@@ -51,69 +54,69 @@ class Days:
     # ---- the operator's shell
 
     def run(self, command):
-        """Returns the command's exit code, and what it prints. The page's hosts are the nodes."""
+        """Returns the command's exit code and output. The runbook's host names are mapped to the nodes."""
         if command.startswith("export "):
             name, _, value = command.removeprefix("export ").partition("=")
             self.environment[name] = self.with_addresses(value)
             return 0, ""
-        program, *words = shlex.split(command)
+        program, *args = shlex.split(command)
         if program == "ssh":
-            return self.on_host(self.cluster.broker(int(words[0].removeprefix("host"))), *words[1:])
+            return self.on_host(self.cluster.broker(int(args[0].removeprefix("host"))), *args[1:])
         return self.result_of("bash", "-c", self.with_addresses(command))
 
     def with_addresses(self, text):
         return re.sub(r"host(\d):9092", lambda host: self.cluster.broker(int(host[1])).bootstrap, text)
 
     def result_of(self, *command):
-        done = subprocess.run(command, cwd=self.cluster.folder, env=self.environment, stdin=subprocess.DEVNULL,
+        result = subprocess.run(command, cwd=self.cluster.directory, env=self.environment, stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
-        return done.returncode, done.stdout
+        return result.returncode, result.stdout
 
-    def on_host(self, node, program, *words):
+    def on_host(self, node, program, *args):
         if program == "systemctl":
-            self.systemctl(node, *words)
+            self.systemctl(node, *args)
             return 0, ""
         if program == "journalctl":
-            said = [line for line in node.log_file.read_text().splitlines(True) if words[-1] in line]
-            return 0, "".join(said[-1:]).replace(str(node.data), "/var/lib/moldau")
-        return self.result_of(program, *(word.replace("/var/tmp", str(node.folder)).replace("/var/lib/moldau", str(node.data))
-                                         for word in words))
+            output = [line for line in node.log_file.read_text().splitlines(True) if args[-1] in line]
+            return 0, "".join(output[-1:]).replace(str(node.data), "/var/lib/moldau")
+        return self.result_of(program, *(arg.replace("/var/tmp", str(node.directory)).replace("/var/lib/moldau", str(node.data))
+                                         for arg in args))
 
     def systemctl(self, node, verb, unit):
-        """Does not wait until the node answers, or has ended."""
-        equal((verb in ("start", "stop"), unit), (True, "moldau"), "what systemctl is to do")
+        """Returns without waiting for the node to respond or exit."""
+        equal((verb in ("start", "stop"), unit), (True, "moldau"), "systemctl arguments")
         if verb == "stop":
             return node.process.terminate()
         if node.process:
             node.stop()
         node.launch()
 
-    def moldau(self, *words, stdin=""):
-        """Asks node 1, to which nothing happens."""
-        command = [moldau_binary(), *words, "-b", self.cluster.broker(1).bootstrap]
+    def moldau(self, *args, stdin=""):
+        """Runs the CLI against node 1, which no incident affects."""
+        command = [moldau_binary(), *args, "-b", self.cluster.broker(1).bootstrap]
         return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, text=True, check=True, timeout=TIMEOUT).stdout
 
-    # ---- what goes wrong
+    # ---- incidents
 
     def write(self, topic="orders"):
-        """Writes records, which are acknowledged by all replicas in sync."""
+        """Writes records with acks=all."""
         self.moldau("produce", topic, stdin="".join(f"{n}\n" for n in range(RECORDS)))
         self.written[topic] += RECORDS
 
-    def check_whole(self):
-        """All replicas are in sync, and nothing that was written is lost."""
+    def check_recovered(self):
+        """Checks that all replicas are in sync and no record was lost."""
         for node in self.cluster.brokers:
-            node.wait_for_answer(time.monotonic())
-        self.cluster.make_whole()
+            node.wait_until_ready(time.monotonic())
+        self.cluster.ensure_healthy()
         equal(len(self.moldau("consume", "orders", "--from-beginning", "-e").splitlines()), self.written["orders"],
-              "the records in the topic orders")
+              "records in topic orders")
 
     def kill(self, *numbers):
         for number in numbers:
             self.cluster.broker(number).kill()
 
     def lose(self, *numbers):
-        """The nodes are gone with their disks. New machines are ready to be started in their place."""
+        """Destroys the nodes and their disks, and prepares replacement machines."""
         self.kill(*numbers)
         for number in numbers:
             self.insert_disk(self.cluster.broker(number))
@@ -130,7 +133,7 @@ class Days:
     def disks_lost(self):
         self.lose(2, 3)
         eventually(lambda: not self.cluster.broker(1).metric("moldau_active_controller"),
-                   "the last controller has resigned, so that it does not lead the new ones")
+                   "the surviving controller has resigned, so it cannot lead the replacements")
 
     def under_min_isr(self):
         self.cluster.create_topic("payments", [[2, 3]], {"min.insync.replicas": "2"})
@@ -139,7 +142,7 @@ class Days:
     def no_leader(self):
         self.cluster.create_topic("clicks", [[2, 3]], {"min.insync.replicas": "1"})
         self.cluster.broker(3).stop()
-        self.write("clicks")  # which broker 3 lacks
+        self.write("clicks")  # broker 3 misses these records
         self.kill(2)
         self.cluster.broker(3).start()
 
@@ -151,46 +154,46 @@ class Days:
 
     def disk_failed(self):
         node = self.cluster.broker(2)
-        check(self.volume(node).break_down(), "the disk cannot be broken")
+        check(self.volume(node).inject_failure(), "cannot inject the disk failure")
         self.write()
         node.process.wait(TIMEOUT)
         node.process = None
         self.insert_disk(node)
 
-    def network_cut(self):
+    def network_partitioned(self):
         for other in (1, 3):
-            self.cluster.network.cut(2, other)
-            self.cluster.network.cut(other, 2)
+            self.cluster.network.block(2, other)
+            self.cluster.network.block(other, 2)
 
-    def network_mended(self):
-        self.cluster.network.mend()
+    def network_healed(self):
+        self.cluster.network.heal()
 
-    def group_behind(self):
+    def group_lagging(self):
         self.cluster.create_topic("invoices", [[1, 2, 3]])
         self.write("invoices")
         self.moldau("consume", "invoices", "-g", "billing", "--from-beginning", "-e")
         self.write("invoices")
 
     def nothing(self):
-        """It cannot be made to happen in seconds. The commands must work all the same."""
+        """For incidents that cannot be reproduced in seconds. The commands must still work."""
 
 
-# What happens before the commands of each section, by page and heading.
-DAYS = {
-    "node-down.md": {"A node is down": Days.node_down, "Its machine or disk is lost": Days.machine_lost},
-    "producers-refused.md": {"Producers are refused": Days.under_min_isr},
-    "no-leader.md": {"A partition has no leader": Days.no_leader},
-    "no-controller.md": {"Most controllers are lost": Days.no_controller, "Their disks are lost too": Days.disks_lost},
-    "disk.md": {"A disk is full or has failed": Days.disk_full, "There is room again": Days.disk_emptied,
-                "The disk has failed": Days.disk_failed},
-    "network-cut.md": {"The network is cut": Days.network_cut, "The network is back": Days.network_mended},
-    "replicas-behind.md": {"A replica does not catch up": Days.nothing},
-    "group-behind.md": {"A group falls behind": Days.group_behind},
+# The incident to inject before each section's commands, by page and heading.
+INCIDENTS = {
+    "node-down.md": {"A node is down": Drill.node_down, "Replacing a machine or disk": Drill.machine_lost},
+    "producers-refused.md": {"Produce requests are rejected": Drill.under_min_isr},
+    "no-leader.md": {"A partition has no leader": Drill.no_leader},
+    "no-controller.md": {"The controller quorum is lost": Drill.no_controller, "If the disks are also lost": Drill.disks_lost},
+    "disk.md": {"A disk is full or has failed": Drill.disk_full, "After freeing space": Drill.disk_emptied,
+                "The disk has failed": Drill.disk_failed},
+    "network-cut.md": {"Network partition": Drill.network_partitioned, "After connectivity is restored": Drill.network_healed},
+    "replicas-behind.md": {"A replica does not catch up": Drill.nothing},
+    "group-behind.md": {"A consumer group is lagging": Drill.group_lagging},
 }
 
 
 def comparable(text):
-    """Removes what differs between runs: ids, numbers of bytes, times, and which controller is the active one."""
+    """Masks values that vary between runs: ids, byte counts, times, and the active controller."""
     text = re.sub(r"(?<=Cluster )\S{22}", "ID", text)
     text = re.sub(r"(controller +)\d", r"\1N", text)
     text = re.sub(r"(coordinator +)\S+", r"\1HOST", text)
@@ -200,42 +203,43 @@ def comparable(text):
     return re.sub(r"^\d{4}-\d\d-\d\d \S+ ", "", text, flags=re.M)
 
 
-def check_command(days, command, shown):
-    """Runs a command. It must print what the page shows, or succeed if that is nothing. What only looks may show it a
-    little later."""
+def check_command(drill, command, expected):
+    """Runs a command, which must print the documented output or, if none is documented, succeed. Read-only commands
+    are retried until their output matches.
+    """
     deadline = time.monotonic() + TIMEOUT
-    code, seen = days.run(command)
-    while shown and LOOKS.search(command) and comparable(seen) != comparable(shown) and time.monotonic() < deadline:
+    code, actual = drill.run(command)
+    while expected and POLLED_COMMANDS.search(command) and comparable(actual) != comparable(expected) and time.monotonic() < deadline:
         time.sleep(0.2)
-        code, seen = days.run(command)
-    if shown:
-        equal(comparable(seen), comparable(shown), f"the output of {command}")
+        code, actual = drill.run(command)
+    if expected:
+        equal(comparable(actual), comparable(expected), f"the output of {command}")
     else:
-        equal(code, 0, f"the exit code of {command}, which said {seen}")
+        equal(code, 0, f"the exit code of {command}, which printed {actual}")
 
 
-def live_through(days, name):
-    """Lets happen what a page describes, and follows it."""
-    happens = dict(DAYS[name])
+def follow_runbook(drill, name):
+    """Injects a runbook's incidents and follows its steps."""
+    incidents = dict(INCIDENTS[name])
     for heading, text in sections((PAGES / name).read_text()):
-        if heading in happens:
-            days.write()
-            happens.pop(heading)(days)
-        for command, shown in commands(text):
-            check_command(days, command, shown)
-    equal(happens, {}, f"the sections that {name} lacks")
-    days.check_whole()
+        if heading in incidents:
+            drill.write()
+            incidents.pop(heading)(drill)
+        for command, expected in commands(text):
+            check_command(drill, command, expected)
+    equal(incidents, {}, f"sections missing from {name}")
+    drill.check_recovered()
 
 
-def test_every_page_is_followed():
-    equal({page.name for page in PAGES.glob("*.md")}, {"README.md", *DAYS}, "the pages")
+def test_every_runbook_is_tested():
+    equal({page.name for page in PAGES.glob("*.md")}, {"README.md", *INCIDENTS}, "the pages")
 
 
-@pytest.mark.parametrize("name", DAYS)
-def test_page(world, name):
-    """The commands of a page make three equal nodes whole again."""
+@pytest.mark.parametrize("name", INCIDENTS)
+def test_runbook(world, name):
+    """A runbook's commands restore a three-node cluster to full health."""
     network = world.enter_context(contextlib.closing(Network(world.port, 3)))
-    days = Days(world.new_cluster(controller=None, peers=0, guests=3, network=network))
-    world.callback(lambda: [volume.close() for volume in days.volumes])
-    days.begin()
-    live_through(days, name)
+    drill = Drill(world.new_cluster(controller=None, peers=0, brokers_under_test=3, network=network))
+    world.callback(lambda: [volume.close() for volume in drill.volumes])
+    drill.set_up()
+    follow_runbook(drill, name)

@@ -1,9 +1,9 @@
-"""`moldau cluster` watches and rearranges a cluster, whoever its controller is."""
+"""`moldau cluster` inspects and manages a cluster, with either a Moldau or an Apache Kafka controller."""
 import json
 import subprocess
 
 from tests.harness.checks import TIMEOUT, check, equal, eventually
-from tests.harness.cluster import NEWCOMER
+from tests.harness.cluster import NEW_BROKER
 from tests.harness.cluster_node import CONTROLLER
 from tests.harness.node import moldau_binary
 from tests.harness.traffic import check_replicas, produce
@@ -11,115 +11,117 @@ from tests.harness.traffic import check_replicas, produce
 RECORDS = 3000
 
 
-def begin(cluster, *words):
-    return subprocess.Popen([moldau_binary(), *words, "--json", "-b", cluster.bootstrap], stdin=subprocess.DEVNULL,
+def start_command(cluster, *args):
+    return subprocess.Popen([moldau_binary(), *args, "--json", "-b", cluster.bootstrap], stdin=subprocess.DEVNULL,
                             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
 def result_of(process):
-    """Returns the exit code and the last value that the command printed, which is an error if there is one."""
+    """Returns the exit code and the last JSON value printed: from stderr if there is any, otherwise from stdout."""
     out, errors = process.communicate(timeout=TIMEOUT)
     return process.returncode, json.loads((errors or out).splitlines()[-1])
 
 
-def ask(cluster, *words):
-    return result_of(begin(cluster, "cluster", *words))
+def cluster_command(cluster, *args):
+    return result_of(start_command(cluster, "cluster", *args))
 
 
 def replicas(cluster, topic):
-    return [state.replicas for _, state in sorted(cluster.look().topics[topic].items())]
+    return [state.replicas for _, state in sorted(cluster.metadata().topics[topic].items())]
 
 
 def check_views(cluster):
-    """The cluster is whole, and the newcomer leads two partitions."""
-    code, status = ask(cluster, "status")
+    """The cluster is healthy, and the new broker leads two partitions."""
+    code, status = cluster_command(cluster, "status")
     equal((code, status["healthy"], status["controller"]), (0, True, CONTROLLER), f"the status {status}")
-    ids = sorted([*(b.number for b in cluster.brokers), NEWCOMER])
+    ids = sorted([*(b.number for b in cluster.brokers), NEW_BROKER])
     equal(status["brokers"], {"up": ids, "fenced": [], "missing": []}, "the brokers")
-    newcomer = ask(cluster, "brokers")[1][-1]
-    equal([newcomer[key] for key in ("broker", "rack", "fenced", "leaders", "replicas")], [NEWCOMER, f"rack-{NEWCOMER}", False, 2, 2], "broker")
-    check(newcomer["size_bytes"] > RECORDS, newcomer)
-    quorum = ask(cluster, "quorum")[1]
+    new_broker = cluster_command(cluster, "brokers")[1][-1]
+    equal([new_broker[key] for key in ("broker", "rack", "fenced", "leaders", "replicas")], [NEW_BROKER, f"rack-{NEW_BROKER}", False, 2, 2], "broker")
+    check(new_broker["size_bytes"] > RECORDS, new_broker)
+    quorum = cluster_command(cluster, "quorum")[1]
     equal((quorum["leader"], [v["node"] for v in quorum["voters"]]), (CONTROLLER, [CONTROLLER]), "the quorum")
     check(set(ids) <= {o["node"] for o in quorum["observers"] if o["lag"] < 100}, quorum)
 
 
-def check_drain(cluster, newcomer):
-    """Everything leaves the broker, which is then unregistered once it has stopped."""
-    draining = begin(cluster, "cluster", "drain", str(NEWCOMER), "--unregister", "--throttle", "50MB")
-    said = next((line for line in draining.stdout if "drained" in line), None)
-    check(said, "the command ended before the broker was empty")
-    equal(json.loads(said), {"broker": NEWCOMER, "drained": True, "voter": False, "stopped": False}, "the answer")
-    check(not any(NEWCOMER in held for held in replicas(cluster, "arranged")), "the broker is not empty")
-    newcomer.stop()
-    equal(result_of(draining), (0, {"broker": NEWCOMER, "unregistered": True}), "the end of the drain")
-    check(NEWCOMER not in [b["broker"] for b in ask(cluster, "brokers")[1]], "the broker is still registered")
-    settings = result_of(begin(cluster, "topic", "describe", "arranged"))[1]["settings"]
-    equal(settings["follower.replication.throttled.replicas"]["source"], "default", "the throttle after the move")
+def check_drain(cluster, new_broker):
+    """All replicas move off the broker, which is unregistered once it has stopped."""
+    draining = start_command(cluster, "cluster", "drain", str(NEW_BROKER), "--unregister", "--throttle", "50MB")
+    output = next((line for line in draining.stdout if "drained" in line), None)
+    check(output, "the command exited before the broker was drained")
+    equal(json.loads(output), {"broker": NEW_BROKER, "drained": True, "voter": False, "stopped": False}, "the output")
+    check(not any(NEW_BROKER in held for held in replicas(cluster, "arranged")), "the broker is not empty")
+    new_broker.stop()
+    equal(result_of(draining), (0, {"broker": NEW_BROKER, "unregistered": True}), "the result of the drain")
+    check(NEW_BROKER not in [b["broker"] for b in cluster_command(cluster, "brokers")[1]], "the broker is still registered")
+    settings = result_of(start_command(cluster, "topic", "describe", "arranged"))[1]["settings"]
+    equal(settings["follower.replication.throttled.replicas"]["source"], "default", "the throttle after the reassignment")
     check_replicas(cluster, "arranged")
 
 
-def check_recipe(cluster):
-    """`check` names what is wrong, and its commands mend it."""
-    def wrong():
-        return [one for one in ask(cluster, "check")[1] if one["topic"] == "arranged"]
+def check_recommendations(cluster):
+    """`check` reports unsafe settings, and the commands it suggests fix them."""
+    def findings():
+        return [finding for finding in cluster_command(cluster, "check")[1] if finding["topic"] == "arranged"]
 
-    equal([one["setting"] for one in wrong()], ["replication.factor", "min.insync.replicas"], "what is wrong")
-    for one in wrong():
-        words = one["remedy"].split()[1:]
-        equal(result_of(begin(cluster, *words))[0], 0, one["remedy"])
-    eventually(lambda: not wrong(), "the topic follows the recipe")
+    equal([finding["setting"] for finding in findings()], ["replication.factor", "min.insync.replicas"], "reported settings")
+    for finding in findings():
+        args = finding["remedy"].split()[1:]
+        equal(result_of(start_command(cluster, *args))[0], 0, finding["remedy"])
+    eventually(lambda: not findings(), "the topic has the recommended settings")
     check_replicas(cluster, "arranged")
 
 
 def check_settings(cluster):
-    """`config` changes settings of all brokers, and `features` shows their levels."""
-    equal(ask(cluster, "config", "--set", "log.retention.ms=123000")[0], 0, "setting a default")
-    eventually(lambda: ask(cluster, "config")[1].get("log.retention.ms") == {"value": "123000", "source": "cluster"}, "the setting is shown")
-    equal(ask(cluster, "config", "--unset", "log.retention.ms")[0], 0, "removing it")
-    check("log.retension.ms" in ask(cluster, "config", "--set", "log.retension.ms=1")[1]["error"]["message"], "a misspelled setting is refused")
-    check(ask(cluster, "features")[1]["metadata.version"]["level"] > 0, "the levels of features")
+    """`config` changes cluster-wide broker configs, and `features` shows the feature levels."""
+    equal(cluster_command(cluster, "config", "--set", "log.retention.ms=123000")[0], 0, "setting a default")
+    eventually(lambda: cluster_command(cluster, "config")[1].get("log.retention.ms") == {"value": "123000", "source": "cluster"}, "the setting is shown")
+    equal(cluster_command(cluster, "config", "--unset", "log.retention.ms")[0], 0, "removing the default")
+    check("log.retension.ms" in cluster_command(cluster, "config", "--set", "log.retension.ms=1")[1]["error"]["message"], "a misspelled config was not rejected")
+    check(cluster_command(cluster, "features")[1]["metadata.version"]["level"] > 0, "feature levels")
 
 
 def check_outage(cluster):
-    """With one of three brokers down nobody is hurt, with two down producers are; then the preferred replicas lead again."""
+    """A stopped broker shows as fenced and leaves a partition under min ISR. Once it is back, `elect` restores the
+    preferred leader.
+    """
     first, second, third = cluster.brokers
     cluster.create_topic("led", [[second.number, first.number]], {"min.insync.replicas": "2"})
     second.stop()
-    eventually(lambda: ask(cluster, "status")[1]["brokers"]["fenced"] == [second.number], "the broker is fenced")
-    code, status = ask(cluster, "status")
+    eventually(lambda: cluster_command(cluster, "status")[1]["brokers"]["fenced"] == [second.number], "the broker is fenced")
+    code, status = cluster_command(cluster, "status")
     equal((code, status["under_min_isr"]), (1, [{"topic": "led", "partition": 0}]), f"the status {status}")
-    error = ask(cluster, "reassign", "--topic", "led", "--to", f"{first.number},{second.number}")[1]["error"]["message"]
+    error = cluster_command(cluster, "reassign", "--topic", "led", "--to", f"{first.number},{second.number}")[1]["error"]["message"]
     check(f"broker {second.number} is fenced" in error, error)
-    cluster.make_whole()
-    equal(ask(cluster, "elect", "--topic", "led"), (0, {"elected": 1, "not_in_sync": 0}), "the election")
-    eventually(lambda: cluster.look().topics["led"][0].leader == second.number, "the preferred replica leads")
+    cluster.ensure_healthy()
+    equal(cluster_command(cluster, "elect", "--topic", "led"), (0, {"elected": 1, "not_in_sync": 0}), "the election")
+    eventually(lambda: cluster.metadata().topics["led"][0].leader == second.number, "the preferred replica leads")
 
 
 def operate(cluster):
-    cluster.make_whole()
+    cluster.ensure_healthy()
     first, second, _ = (b.number for b in cluster.brokers)
-    newcomer = cluster.newcomer({})
-    newcomer.start()
+    new_broker = cluster.new_broker({})
+    new_broker.start()
     try:
-        placed = [[NEWCOMER, first], [NEWCOMER, second], [first, second]]
-        cluster.create_topic("arranged", placed, {"min.insync.replicas": "1"})
+        assignment = [[NEW_BROKER, first], [NEW_BROKER, second], [first, second]]
+        cluster.create_topic("arranged", assignment, {"min.insync.replicas": "1"})
         produce(cluster.bootstrap, "arranged", RECORDS, 3)
-        eventually(lambda: ask(cluster, "status")[1]["healthy"], "the cluster is healthy")
+        eventually(lambda: cluster_command(cluster, "status")[1]["healthy"], "the cluster is healthy")
         check_views(cluster)
-        code, refused = ask(cluster, "reassign", "--topic", "arranged", "--to", f"{first},77")
-        equal((code, "77 does not exist" in refused["error"]["message"]), (1, True), f"the answer {refused}")
-        equal(replicas(cluster, "arranged"), placed, "the replicas after a refusal")
-        check_drain(cluster, newcomer)
+        code, rejection = cluster_command(cluster, "reassign", "--topic", "arranged", "--to", f"{first},77")
+        equal((code, "77 does not exist" in rejection["error"]["message"]), (1, True), f"the error {rejection}")
+        equal(replicas(cluster, "arranged"), assignment, "the replicas after a rejected reassignment")
+        check_drain(cluster, new_broker)
     finally:
-        newcomer.kill()
-    check_recipe(cluster)
+        new_broker.kill()
+    check_recommendations(cluster)
     check_settings(cluster)
     check_outage(cluster)
 
 
-def test_of_moldau(world):
-    """moldau cluster watches and rearranges a cluster of Moldau."""
-    cluster = world.new_cluster(controller="moldau", peers=0, guests=3)
+def test_moldau_cluster(world):
+    """`moldau cluster` inspects and manages a Moldau cluster."""
+    cluster = world.new_cluster(controller="moldau", peers=0, brokers_under_test=3)
     cluster.start()
     operate(cluster)

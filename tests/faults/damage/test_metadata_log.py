@@ -1,4 +1,6 @@
-"""A node must refuse to start if its metadata log is damaged in the middle. It must name the position and change no file."""
+"""A node must refuse to start if its metadata log is corrupt in the middle. It must report the position and modify
+no files.
+"""
 import pathlib
 import random
 import struct
@@ -8,21 +10,21 @@ from tests.harness.clients import Librdkafka, Record
 from tests.harness.node import NodeFailed
 
 
-def contents(folder):
-    return {p.relative_to(folder): p.read_bytes() for p in sorted(pathlib.Path(folder).rglob("*")) if p.is_file() and p.name != ".lock"}
+def contents(directory):
+    return {p.relative_to(directory): p.read_bytes() for p in sorted(pathlib.Path(directory).rglob("*")) if p.is_file() and p.name != ".lock"}
 
 
-def refused(node):
+def failed_startup_output(node):
     """Starts the node, which must fail without changing its directory. Returns its log output."""
     before = contents(node.data)
-    said = len(node.log_file.read_text())
+    log_size = len(node.log_file.read_text())
     try:
         node.start()
     except NodeFailed:
-        equal({str(p) for p, b in contents(node.data).items() if before.get(p) != b}, set(), "files that the refused start changed")
-        equal(sorted(map(str, contents(node.data))), sorted(map(str, before)), "files after the refused start")
-        return node.log_file.read_text()[said:]
-    raise AssertionError("the node starts with a damaged metadata log")
+        equal({str(p) for p, b in contents(node.data).items() if before.get(p) != b}, set(), "files modified by the failed startup")
+        equal(sorted(map(str, contents(node.data))), sorted(map(str, before)), "files after the failed startup")
+        return node.log_file.read_text()[log_size:]
+    raise AssertionError("the node started with a corrupt metadata log")
 
 
 def batches(file):
@@ -33,33 +35,33 @@ def batches(file):
         position += size
 
 
-def test_middle(world):
-    """Damage in the middle, or a batch of a newer release, stops the start with file and position."""
+def test_mid_log_corruption(world):
+    """Mid-log corruption, or a batch with a newer magic, aborts startup and reports the file and position."""
     with world.new_node() as node:
         node.start()
         for number in range(5):
             world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--create", "--topic", f"topic-{number}", "--partitions", "2").ok()
         node.kill()
         file = node.data / "__cluster_metadata-0" / f"{0:020}.log"
-        whole = file.read_bytes()
+        original = file.read_bytes()
         found = list(batches(file))
         check(len(found) > 6, f"the metadata log has {len(found)} batches")
         position, size = found[len(found) // 2]
         for at, bit in ((position + size - 2, 1), (position + 10, 4), (position, 0x40)):
-            damaged = bytearray(whole)
-            damaged[at] ^= bit
-            file.write_bytes(damaged)
-            said = refused(node)
-            check(str(file) in said and f"position {position}" in said and "Nothing was changed" in said, f"the start says:\n{said}")
-        newer = bytearray(whole)
+            corrupted = bytearray(original)
+            corrupted[at] ^= bit
+            file.write_bytes(corrupted)
+            output = failed_startup_output(node)
+            check(str(file) in output and f"position {position}" in output and "Nothing was changed" in output, f"startup output:\n{output}")
+        newer = bytearray(original)
         newer[found[-1][0] + 16] = 3
         file.write_bytes(newer)
-        said = refused(node)
-        check(str(file) in said and f"position {found[-1][0]}" in said and "magic 3" in said, f"the start says:\n{said}")
-        file.write_bytes(whole)
+        output = failed_startup_output(node)
+        check(str(file) in output and f"position {found[-1][0]}" in output and "magic 3" in output, f"startup output:\n{output}")
+        file.write_bytes(original)
         node.start()
         topics = world.tools.run("kafka-topics", "--bootstrap-server", node.bootstrap, "--list").ok().split()
-        equal([t for t in topics if t.startswith("topic-")], [f"topic-{n}" for n in range(5)], "the topics, once the file is as it was")
+        equal([t for t in topics if t.startswith("topic-")], [f"topic-{n}" for n in range(5)], "topics after restoring the file")
         node.stop()
 
 
@@ -70,8 +72,8 @@ def test_lost_metadata(world):
         Librdkafka().produce(node.bootstrap, "kept", [Record(b"k", b"v")])
         node.stop()
         metadata = node.data / "__cluster_metadata-0"
-        whole = {f: f.read_bytes() for f in metadata.iterdir()}
-        for f in whole:
+        original = {f: f.read_bytes() for f in metadata.iterdir()}
+        for f in original:
             if f.suffix == ".log":
                 f.write_bytes(random.randbytes(100))
             elif not f.name.startswith("00000000000000000000-"):
@@ -82,7 +84,7 @@ def test_lost_metadata(world):
             check("kept-0" in str(failed) and "metadata log" in str(failed), str(failed))
         else:
             raise AssertionError("the node started")
-        for f, content in whole.items():
+        for f, content in original.items():
             f.write_bytes(content)
         node.start()
         equal([r.value for r in Librdkafka().consume(node.bootstrap, "kept", 1)], [b"v"], "records after restoring the metadata log")

@@ -11,11 +11,11 @@ from tests.harness.volume import Volume
 
 class NodeOnVolumes:
     def __init__(self, world, name, volumes=1, size_mb=96, properties=None):
-        folder = world.folder / name
-        self.volumes = [world.enter_context(contextlib.closing(Volume(folder, f"disk{i}", size_mb))) for i in range(volumes)]
+        directory = world.directory / name
+        self.volumes = [world.enter_context(contextlib.closing(Volume(directory, f"disk{i}", size_mb))) for i in range(volumes)]
         self.node = world.new_node({
             "log.dirs": ",".join(str(v.path / "data") for v in self.volumes), "log.segment.bytes": "1048576",
-            "offsets.topic.num.partitions": "4", **(properties or {})}, folder=folder)
+            "offsets.topic.num.partitions": "4", **(properties or {})}, directory=directory)
 
     def __enter__(self):
         self.node.start()
@@ -35,16 +35,18 @@ class NodeOnVolumes:
 
     def produce_once(self, topic, partition, value=b"x" * 1000, timeout_ms=TIMEOUT * 1000):
         """Sends one record without retries. Returns (offset, None) or (None, name of the error)."""
-        answers = []
+        results = []
         producer = Producer({"bootstrap.servers": self.node.bootstrap, "acks": "all", "retries": 0, "message.timeout.ms": timeout_ms,
                              "log_level": 0})
-        producer.produce(topic, value, partition=partition, on_delivery=lambda error, message: answers.append((error, message)))
+        producer.produce(topic, value, partition=partition, on_delivery=lambda error, message: results.append((error, message)))
         producer.flush(2 * TIMEOUT)
-        error, message = answers[0]
+        error, message = results[0]
         return (None, error.name()) if error else (message.offset(), None)
 
-    def is_refused(self, topic, partition):
-        """True if a record is not acknowledged. For partitions without a leader, for which a producer waits until its timeout."""
+    def is_rejected(self, topic, partition):
+        """True if a record is not acknowledged within a short timeout. Meant for leaderless partitions, where the
+        producer blocks.
+        """
         return self.produce_once(topic, partition, timeout_ms=2000)[1] is not None
 
     def read_values(self, topic, partition):
@@ -56,7 +58,7 @@ class NodeOnVolumes:
         while True:
             message = consumer.poll(TIMEOUT)
             if message is None:
-                raise AssertionError(f"{topic}-{partition} cannot be read to its end: {len(values)} records came")
+                raise AssertionError(f"timed out reading {topic}-{partition} after {len(values)} records")
             if message.error():
                 if message.error().name() == "_PARTITION_EOF":
                     consumer.close()

@@ -4,13 +4,13 @@ from tests.faults.disk.node_on_volumes import NodeOnVolumes
 from tests.harness.checks import check, equal, eventually
 from tests.harness.ledger import Ledger
 from tests.harness.load import Load
-from tests.harness.reading import compare, offset_faults
+from tests.harness.reading import compare, offset_violations
 
 TOPIC, GROUP, PARTITIONS = "load", "load-group", 3
 
 
-class Loaded(NodeOnVolumes):
-    """A node under the load of the crash test: idempotent producers that retry forever, and a group that commits."""
+class NodeUnderLoad(NodeOnVolumes):
+    """A node under the crash test's load: idempotent producers that retry forever, and a group that commits offsets."""
 
     def __enter__(self):
         super().__enter__()
@@ -37,38 +37,40 @@ class Loaded(NodeOnVolumes):
         return sum(map(len, self.ledger.acknowledged_so_far().values()))
 
     def check_records(self):
-        faults = compare(self.node, TOPIC, self.ledger, PARTITIONS, self.positions) + self.load.faults
-        check(not faults, "\n".join(faults[:10]))
+        violations = compare(self.node, TOPIC, self.ledger, PARTITIONS, self.positions) + self.load.violations
+        check(not violations, "\n".join(violations[:10]))
 
     def finish(self):
-        """Ends the load. Every record must be there once and in order, now and after a clean restart."""
+        """Stops the load. Every record must be present exactly once and in order, both now and after a clean
+        restart.
+        """
         self.load.stop()
         self.check_records()
-        equal(self.ledger.unread(), [], "records that were sent and are not there")
+        equal(self.ledger.unread(), [], "records that were sent but are missing")
         self.node.stop()
         self.node.start()
         self.positions = dict.fromkeys(range(PARTITIONS), 0)
-        faults = compare(self.node, TOPIC, self.ledger, PARTITIONS, self.positions)
-        faults += offset_faults(self.node, TOPIC, GROUP, PARTITIONS, dict(self.load.committed), self.load)
-        check(not faults, "\n".join(faults[:10]))
+        violations = compare(self.node, TOPIC, self.ledger, PARTITIONS, self.positions)
+        violations += offset_violations(self.node, TOPIC, GROUP, PARTITIONS, dict(self.load.committed), self.load)
+        check(not violations, "\n".join(violations[:10]))
 
     def fill(self, leave_bytes=0):
         """Fills the disk and waits until the node accepts no more records."""
         self.volumes[0].fill(leave_bytes)
-        self.await_refusal()
+        self.await_rejection()
 
-    def await_refusal(self):
-        eventually(lambda: self.produce_once("probe", 0, b"x" * 1000)[1] == "KAFKA_STORAGE_ERROR", "the full disk refuses records")
+    def await_rejection(self):
+        eventually(lambda: self.produce_once("probe", 0, b"x" * 1000)[1] == "KAFKA_STORAGE_ERROR", "records are rejected on the full disk")
 
     def make_room(self):
         self.volumes[0].make_room()
         before = self.acknowledged()
-        eventually(lambda: self.acknowledged() > before + 200, "the producers continue once there is room")
+        eventually(lambda: self.acknowledged() > before + 200, "the producers resume once space is freed")
 
 
 def test_nearly_full(world):
     """Producers get an error, and everything else continues."""
-    with Loaded(world, "nearly") as node:
+    with NodeUnderLoad(world, "nearly") as node:
         node.fill(leave_bytes=3 << 20)
         node.check_records()
         equal(node.commit("another-group", TOPIC, 7), 7, "a group's offset on the full disk")
@@ -76,13 +78,13 @@ def test_nearly_full(world):
         check("moldau" in node.node.http("/metrics"), "no metrics")
         node.make_room()
         offset, error = node.produce_once("made-on-a-full-disk", 1)
-        equal((offset, error), (0, None), "a record for the topic that was made meanwhile")
+        equal((offset, error), (0, None), "a record for the topic created on the full disk")
         node.finish()
 
 
 def test_restarted(world):
-    """The node restarts on a full disk after a clean stop and after a kill."""
-    with Loaded(world, "restarted") as node:
+    """The node restarts on a full disk after both a clean and an unclean shutdown."""
+    with NodeUnderLoad(world, "restarted") as node:
         node.fill(leave_bytes=3 << 20)
         node.node.stop()
         node.node.start()
@@ -91,33 +93,33 @@ def test_restarted(world):
         node.node.start()
         node.check_records()
         equal(node.commit("another-group", TOPIC, 7), 7, "a group's offset after the restarts")
-        node.await_refusal()
+        node.await_rejection()
         node.make_room()
         node.finish()
 
 
-def test_to_the_last_byte(world):
-    """Another process leaves no byte free."""
-    with Loaded(world, "last-byte") as node:
+def test_completely_full(world):
+    """Another process uses up all free space."""
+    with NodeUnderLoad(world, "last-byte") as node:
         for _ in range(3):
             node.fill()
-            said = node.commit("another-group", TOPIC, 7)
-            check(said in (7, "NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE"), f"a commit got {said}")
+            result = node.commit("another-group", TOPIC, 7)
+            check(result in (7, "NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE"), f"a commit got {result}")
             try:
                 node.create("made-on-a-full-disk", 1)
             except Exception:
                 pass  # may succeed or fail
             node.check_records()
             node.make_room()
-        equal(node.commit("another-group", TOPIC, 8), 8, "a group's offset, once there is room")
+        equal(node.commit("another-group", TOPIC, 8), 8, "a group's offset after space is freed")
         node.create("made-later", 1)
-        equal(node.produce_once("made-later", 0), (0, None), "a record for a new topic, once there is room")
+        equal(node.produce_once("made-later", 0), (0, None), "a record for a new topic after space is freed")
         node.finish()
 
 
-def test_killed_at_the_last_byte(world):
-    """Killed without a byte left, the node loses nothing."""
-    with Loaded(world, "killed") as node:
+def test_crash_on_completely_full_disk(world):
+    """A node killed with no free disk space loses no data."""
+    with NodeUnderLoad(world, "killed") as node:
         node.fill()
         node.node.kill()
         node.volumes[0].make_room()

@@ -7,7 +7,7 @@ from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 
 from tests.faults.disk.node_on_volumes import NodeOnVolumes
-from tests.faults.disk.test_broken import break_down
+from tests.faults.disk.test_broken import inject_failure
 from tests.harness.checks import TIMEOUT, check, equal, eventually
 from tests.harness.node import moldau_binary
 
@@ -24,27 +24,29 @@ class MovingNode(NodeOnVolumes):
     def directory(self, number):
         return self.volumes[number].path / "data"
 
-    def moldau(self, *words):
-        return subprocess.run([str(moldau_binary()), *map(str, words), "--bootstrap-server", self.node.bootstrap, "--json"], capture_output=True,
+    def moldau(self, *args):
+        return subprocess.run([str(moldau_binary()), *map(str, args), "--bootstrap-server", self.node.bootstrap, "--json"], capture_output=True,
                               text=True, timeout=TIMEOUT)
 
     def directories(self):
-        """Returns directory number -> (is offline, partitions of the topic, those still moving here), from DescribeLogDirs."""
-        said = self.moldau("directory", "list")
-        equal(said.returncode, 0, f"directory list: {said}")
+        """Returns directory number -> (is offline, the topic's current replicas, its future replicas), from
+        DescribeLogDirs.
+        """
+        result = self.moldau("directory", "list")
+        equal(result.returncode, 0, f"directory list: {result}")
         found = {}
-        for entry in json.loads(said.stdout):
+        for entry in json.loads(result.stdout):
             number = next(n for n in range(len(self.volumes)) if str(self.directory(n)) == entry["directory"])
-            of_topic = [p for p in entry["partitions"] if p["topic"] == TOPIC]
-            found[number] = (entry["offline"], sorted(p["partition"] for p in of_topic if not p["moving_here"]),
-                             sorted(p["partition"] for p in of_topic if p["moving_here"]))
+            partitions = [p for p in entry["partitions"] if p["topic"] == TOPIC]
+            found[number] = (entry["offline"], sorted(p["partition"] for p in partitions if not p["moving_here"]),
+                             sorted(p["partition"] for p in partitions if p["moving_here"]))
         return found
 
     def move(self, number):
         return self.moldau("directory", "move", TOPIC, "0", self.directory(number))
 
     def move_and_wait(self, number):
-        equal(self.move(number).returncode, 0, f"asking for the move to {number}")
+        equal(self.move(number).returncode, 0, f"requesting the move to {number}")
         eventually(lambda: self.directories()[number][1:] == ([0], []), f"the partition is in directory {number}")
 
     def set_rate(self, bytes_per_second):
@@ -64,32 +66,32 @@ class MovingNode(NodeOnVolumes):
     def write(self, count):
         failed = []
         producer = Producer({"bootstrap.servers": self.node.bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": 5, "log_level": 0,
-                             "batch.num.messages": 5})  # a move pauses after each batch
+                             "batch.num.messages": 5})  # a move is throttled batch by batch
         for _ in range(count):
             value = b"%06d " % len(self.values) + b"x" * 4000
             producer.produce(TOPIC, value, partition=0, on_delivery=lambda e, m: e and failed.append(e))
             self.values.append(value)
-        equal((producer.flush(TIMEOUT), failed), (0, []), "records that were refused")
+        equal((producer.flush(TIMEOUT), failed), (0, []), "unacknowledged and rejected records")
 
     def begin_slow_move(self, target):
         self.set_rate(10_000)
-        equal(self.move(target).returncode, 0, "asking for the move")
-        eventually(lambda: self.directories()[target][2] == [0], "the partition is on its way")
+        equal(self.move(target).returncode, 0, "requesting the move")
+        eventually(lambda: self.directories()[target][2] == [0], "the move is in progress")
 
     def check_values(self, what):
         equal(len(self.read_values(TOPIC, 0)), len(self.values), f"number of records {what}")
         equal(self.read_values(TOPIC, 0), self.values, f"records {what}")
 
-    def check_end(self, lies_in):
-        """The partition must accept records, be in directory `lies_in` only, and be the same after a restart."""
+    def check_final_state(self, expected_directory):
+        """The partition must accept records, be in directory `expected_directory` only, and be unchanged after a restart."""
         self.write(20)
-        self.check_values("in the end")
-        equal({n: found for n, (_, found, _) in self.directories().items() if found}, {lies_in: [0]}, "directory of the partition")
+        self.check_values("at the end")
+        equal({n: found for n, (_, found, _) in self.directories().items() if found}, {expected_directory: [0]}, "the partition's directory")
         self.node.stop()
         equal([f.name for v in self.volumes for f in (v.path / "data").glob(f"{TOPIC}-*")
-               if not f.name.endswith("-delete") and f.name != f"{TOPIC}-0"], [], "leftovers of moves")
+               if not f.name.endswith("-delete") and f.name != f"{TOPIC}-0"], [], "leftover future or stray logs")
         self.node.start()
-        self.check_values("after the next start")
+        self.check_values("after a restart")
 
 
 def test_target_fails(world):
@@ -97,86 +99,88 @@ def test_target_fails(world):
     with MovingNode(world, "target", 2) as node:
         node.prepare(0)
         node.begin_slow_move(1)
-        break_down(node, 1)
-        eventually(lambda: node.directories()[1][0], "DescribeLogDirs says that the directory is offline")
+        inject_failure(node, 1)
+        eventually(lambda: node.directories()[1][0], "DescribeLogDirs reports the directory as offline")
         node.write(50)
         node.check_values("after the target failed")
-        equal(node.directories(), {0: (False, [0], []), 1: (True, [], [])}, "result of DescribeLogDirs")
-        eventually(lambda: "because a log directory has failed" in node.node.said(200), "the node says what became of the move")
-        check(node.move(1).returncode != 0, "a move to a directory that is offline was accepted")
+        equal(node.directories(), {0: (False, [0], []), 1: (True, [], [])}, "DescribeLogDirs result")
+        eventually(lambda: "because a log directory has failed" in node.node.output(200), "the node logs the aborted move")
+        check(node.move(1).returncode != 0, "a move to an offline directory was accepted")
 
         node.node.kill()
         node.node.start()
-        node.check_values("after a start on the broken disk")
-        equal(node.directories()[0][1], [0], "directory after a start on the broken disk")
+        node.check_values("after a restart with the failed disk")
+        equal(node.directories()[0][1], [0], "directory after a restart with the failed disk")
         node.write(50)
         node.node.kill()
-        node.volumes[1].mend()
+        node.volumes[1].repair()
         node.node.start()
-        node.check_values("after a start on the mended disk")
+        node.check_values("after a restart with the repaired disk")
         node.set_rate(100_000_000)
         node.move_and_wait(1)
-        node.check_end(1)
+        node.check_final_state(1)
 
 
 def test_source_fails(world):
-    """If the source disk fails, the partition is offline until a repair, and the partial copy does not replace it."""
+    """If the source disk fails, the partition is offline until the disk is repaired. The incomplete future log is
+    not promoted.
+    """
     with MovingNode(world, "source", 3) as node:
         node.prepare(1)
         node.begin_slow_move(2)
-        break_down(node, 1)
-        check(node.is_refused(TOPIC, 0), "a record was acknowledged by a disk that takes none")
-        eventually(lambda: node.directories()[1][0], "DescribeLogDirs says that the directory is offline")
+        inject_failure(node, 1)
+        check(node.is_rejected(TOPIC, 0), "a record was acknowledged although the disk has failed")
+        eventually(lambda: node.directories()[1][0], "DescribeLogDirs reports the directory as offline")
         eventually(lambda: node.leaders(TOPIC)[0] == -1, "the partition has no leader")
-        eventually(lambda: node.directories() == {0: (False, [], []), 1: (True, [], []), 2: (False, [], [])}, "the partial copy is not listed")
+        eventually(lambda: node.directories() == {0: (False, [], []), 1: (True, [], []), 2: (False, [], [])}, "the future log is not listed")
 
         node.node.kill()
         node.node.start()
-        equal(node.leaders(TOPIC)[0], -1, "the leader after a start on the broken disk")
-        check(node.is_refused(TOPIC, 0), "a record was taken while the log is away")
-        check(not any((node.directory(n) / f"{TOPIC}-0").exists() for n in (0, 2)), "a log was made, or a half copy taken, while the directory was away")
+        equal(node.leaders(TOPIC)[0], -1, "the leader after a restart with the failed disk")
+        check(node.is_rejected(TOPIC, 0), "a record was accepted while the log was offline")
+        check(not any((node.directory(n) / f"{TOPIC}-0").exists() for n in (0, 2)), "a log was created, or the future log promoted, while the directory was offline")
 
         node.node.kill()
-        node.volumes[1].mend()
+        node.volumes[1].repair()
         node.node.start()
-        node.check_values("after a start on the mended disk")
+        node.check_values("after a restart with the repaired disk")
         node.set_rate(100_000_000)
         node.move_and_wait(2)
-        node.check_end(2)
+        node.check_final_state(2)
 
 
 def fail_unreported(node):
-    """Breaks the partition's disk while the metadata log accepts no more records."""
+    """Fails the partition's disk while the metadata log's disk is full."""
     node.prepare(1)
     node.volumes[0].fill()
     with pytest.raises(KafkaException):
         for number in range(4000):
             node.set_rate(1_000_000 + number)
-    break_down(node, 1)
-    check(node.is_refused(TOPIC, 0), "a record was acknowledged by a disk that takes none")
+    inject_failure(node, 1)
+    check(node.is_rejected(TOPIC, 0), "a record was acknowledged although the disk has failed")
 
 
 def check_repaired(node):
     node.node.kill()
     node.volumes[0].make_room()
-    node.volumes[1].mend()
+    node.volumes[1].repair()
     node.node.start()
     node.check_values("after the repair")
 
 
 def test_reported_late(world):
-    """The node reports a failed directory as soon as the controller can store it."""
+    """The node reports a failed directory as soon as the controller can persist the change."""
     with MovingNode(world, "late", 2, log_dir_failure_timeout_ms=3_600_000) as node:
         fail_unreported(node)
         node.volumes[0].make_room()
-        eventually(lambda: node.leaders(TOPIC)[0] == -1, "the controller knows, once there is room")
+        eventually(lambda: node.leaders(TOPIC)[0] == -1, "the controller records the failure once space is freed")
         check_repaired(node)
 
 
 def test_never_reported(world):
-    """If the node cannot report a failed directory within log.dir.failure.timeout.ms, it stops."""
+    """If the node cannot report a failed directory within log.dir.failure.timeout.ms, it shuts down (KIP-858)."""
     with MovingNode(world, "never", 2, log_dir_failure_timeout_ms=4000) as node:
         fail_unreported(node)
         equal(node.node.process.wait(TIMEOUT), 1, "the exit code")
-        check("could not report a failed log directory to the controller" in node.node.said(200), f"its output:\n{node.node.said(20)}")
+        check("could not report a failed log directory to the controller" in node.node.output(200), f"its output:\n{node.node.output(20)}")
         check_repaired(node)
