@@ -60,12 +60,12 @@ SMALL_JVM = ("-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare
 
 
 def jars(version=VERSION):
-    """Returns the directory of the jars, which install() fills."""
+    """Returns the jar directory, which install() populates."""
     return HOME / version / "lib"
 
 
 def tool_class(name, version=VERSION):
-    """Returns the main class of one of Kafka's tools. A name that is no tool's is taken for a class."""
+    """Returns the main class of a Kafka tool. Any other name is treated as a class name."""
     if name == "kafka-configs" and tuple(map(int, version.split(".")[:2])) >= (4, 4):
         return "org.apache.kafka.tools.ConfigCommand"
     return TOOLS.get(name, name)
@@ -84,7 +84,7 @@ def java(main, *args, jvm=SMALL_JVM, level="WARN", classpath=(), version=VERSION
 
 
 def java_command(main, *args, classpath, jvm=SMALL_JVM, level="WARN"):
-    """Returns the command line that runs class `main`, which logs to standard error from `level` on."""
+    """Returns the command line that runs class `main`, logging to stderr at `level` and above."""
     HOME.mkdir(parents=True, exist_ok=True)
     config = HOME / f"log4j2-{level}.xml"
     if not config.exists() or config.read_text() != LOG4J.replace("LEVEL", level):
@@ -96,8 +96,8 @@ def java_command(main, *args, classpath, jvm=SMALL_JVM, level="WARN"):
 
 
 def format_directory(properties_file, *more, version=VERSION):
-    """Formats the log directories of a node that is broker and only controller."""
-    done = subprocess.run(java(TOOLS["kafka-storage"], "format", "--standalone", "-t", CLUSTER_ID, "-c", properties_file, *more,
+    """Formats the log directories of a standalone combined-mode node."""
+    result = subprocess.run(java(TOOLS["kafka-storage"], "format", "--standalone", "-t", CLUSTER_ID, "-c", properties_file, *more,
                                version=version), capture_output=True, text=True)
-    if done.returncode:
-        raise RuntimeError(f"kafka-storage format failed:\n{done.stdout}{done.stderr}")
+    if result.returncode:
+        raise RuntimeError(f"kafka-storage format failed:\n{result.stdout}{result.stderr}")

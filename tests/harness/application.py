@@ -1,4 +1,4 @@
-"""Application: a program that a test starts, and may kill and start again."""
+"""Application: a program that a test starts, and may kill and restart."""
 import contextlib
 import os
 import pathlib
@@ -13,16 +13,16 @@ OPEN_TO_REFLECTION = ("--add-opens=java.base/java.lang=ALL-UNNAMED", "--add-open
 
 
 class Application:
-    """Its folder keeps the output of all starts in `said.log`."""
+    """The output of all runs is appended to `said.log` in the application's directory."""
 
-    def __init__(self, folder, name, command, environment=None):
-        self.folder, self.name, self.command, self.process = pathlib.Path(folder), name, command, None
+    def __init__(self, directory, name, command, environment=None):
+        self.directory, self.name, self.command, self.process = pathlib.Path(directory), name, command, None
         self.environment = {**os.environ, **(environment or {})}
-        self.folder.mkdir(exist_ok=True)
+        self.directory.mkdir(exist_ok=True)
 
     def start(self, *args):
-        with open(self.folder / "said.log", "ab") as log:
-            self.process = subprocess.Popen([*map(str, self.command), *map(str, args)], cwd=self.folder,
+        with open(self.directory / "said.log", "ab") as log:
+            self.process = subprocess.Popen([*map(str, self.command), *map(str, args)], cwd=self.directory,
                                             env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             start_new_session=True)
 
@@ -33,28 +33,28 @@ class Application:
         self.end(signal.SIGTERM)
 
     def end(self, sig):
-        """Signals the program and those that it has started. Fails if it has already ended by itself."""
+        """Signals the program's process group. Fails if the program has already exited."""
         if self.process is None:
             return
         process, self.process = self.process, None
-        ended = process.poll()
+        exit_code = process.poll()
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, sig)
         process.wait(TIMEOUT)
-        check(ended is None, f"{self.name} ended with code {ended}:\n{self.said()}")
+        check(exit_code is None, f"{self.name} exited with code {exit_code}:\n{self.output()}")
 
-    def expect(self, question, what, seconds=TIMEOUT):
-        """Waits like eventually() while the program runs. A failure tells its last output."""
-        def ask():
-            check(self.process.poll() is None, f"{self.name} has ended")
-            return question()
+    def expect(self, condition, what, seconds=TIMEOUT):
+        """Like eventually(), but also fails if the program exits. Failures include its latest output."""
+        def poll_condition():
+            check(self.process.poll() is None, f"{self.name} exited")
+            return condition()
         try:
-            return eventually(ask, what, seconds)
+            return eventually(poll_condition, what, seconds)
         except AssertionError as error:
-            raise AssertionError(f"{error}\n{self.said()}") from None
+            raise AssertionError(f"{error}\n{self.output()}") from None
 
-    def said(self, lines=40):
-        return "\n".join((self.folder / "said.log").read_text(errors="replace").splitlines()[-lines:])
+    def output(self, lines=40):
+        return "\n".join((self.directory / "said.log").read_text(errors="replace").splitlines()[-lines:])
 
     def __enter__(self):
         return self
@@ -67,14 +67,14 @@ class Application:
 
 
 class JavaApplication(Application):
-    def __init__(self, folder, main, *artifacts, logger=(maven.LOG4J,)):
-        """`main` is a class in one of the artifacts (group:name:version), or a source's path, which is compiled."""
+    def __init__(self, directory, main, *artifacts, logger=(maven.LOG4J,)):
+        """`main` is a class in one of the artifacts (group:name:version), or the path of a source file to compile."""
         jars = INSTALLED / "-".join(artifacts[0].split(":")[1:])
         maven.download(jars, *artifacts, *logger)
-        folder = pathlib.Path(folder)
-        folder.mkdir()
+        directory = pathlib.Path(directory)
+        directory.mkdir()
         if isinstance(main, pathlib.Path):
-            subprocess.run(["javac", "-parameters", "-d", folder, "-cp", f"{jars}/lib/*", main], check=True)
+            subprocess.run(["javac", "-parameters", "-d", directory, "-cp", f"{jars}/lib/*", main], check=True)
             main = main.stem
-        super().__init__(folder, main, apache_kafka.java_command(main, classpath=[folder, jars / "lib" / "*"],
+        super().__init__(directory, main, apache_kafka.java_command(main, classpath=[directory, jars / "lib" / "*"],
                                                                  jvm=(*apache_kafka.SMALL_JVM, *OPEN_TO_REFLECTION)))

@@ -1,4 +1,4 @@
-"""Browser: drives Chromium by its DevTools protocol."""
+"""Browser: drives Chromium through the DevTools protocol."""
 import itertools
 import json
 import os
@@ -15,7 +15,7 @@ from tests.harness.checks import TIMEOUT
 
 
 class Browser:
-    """One tab. `problems` has what its scripts threw or logged as errors."""
+    """One tab. `problems` collects uncaught exceptions and logged errors."""
 
     def __init__(self):
         self.profile = tempfile.mkdtemp(prefix="moldau-browser-")
@@ -46,22 +46,22 @@ class Browser:
                 self.problems.append(f"{message['params']['entry']['text']} {message['params']['entry'].get('url')}")
 
     def go(self, url):
-        self.call("Page.navigate", url="about:blank")  # otherwise another part of the same page would not load it again
+        self.call("Page.navigate", url="about:blank")  # forces a reload even if only the URL fragment differs
         self.call("Page.navigate", url=url)
 
     def run(self, script):
         """Runs the body of an async function and returns its value."""
-        answer = self.call("Runtime.evaluate", expression=f"(async () => {{ {script} }})()", awaitPromise=True, returnByValue=True)
-        if "exceptionDetails" in answer:
-            raise AssertionError(f"{script}: {answer['exceptionDetails']['exception'].get('description')}")
-        return answer["result"].get("value")
+        response = self.call("Runtime.evaluate", expression=f"(async () => {{ {script} }})()", awaitPromise=True, returnByValue=True)
+        if "exceptionDetails" in response:
+            raise AssertionError(f"{script}: {response['exceptionDetails']['exception'].get('description')}")
+        return response["result"].get("value")
 
     def wait(self, script, what, seconds=TIMEOUT):
         """Waits until the expression is true."""
         deadline = time.monotonic() + seconds
         while not self.run(f"return !!({script})"):
             if time.monotonic() > deadline:
-                raise AssertionError(f"not after {seconds} s: {what}; the page says:\n{self.text()}")
+                raise AssertionError(f"timed out after {seconds} s waiting for: {what}; page text:\n{self.text()}")
             time.sleep(0.1)
 
     def text(self):
@@ -73,7 +73,7 @@ class Browser:
         self.run(f"[...document.querySelectorAll('button')].filter(b => b.textContent === {json.dumps(label)}).at(-1).click()")
 
     def fill(self, name, value):
-        """Types into the field of the open dialog."""
+        """Types into a field of the open dialog."""
         self.run(f"const f = document.querySelector('dialog [name={name}]'); f.value = {json.dumps(value)}; f.dispatchEvent(new Event('input', {{bubbles: true}}))")
 
     def close(self):

@@ -11,25 +11,25 @@ def capture(world, node):
     return json.loads(world.tools.run("Capture", node.bootstrap).ok())
 
 
-def differences(told, seen, path=""):
+def differences(expected, actual, path=""):
     """Yields a line for each difference. Compares elements of a list by name if they have one, otherwise by position."""
-    if type(told) is dict and type(seen) is dict:
-        for key in sorted(told.keys() | seen.keys()):
-            if key not in seen:
-                yield f"{path}/{key}: gone, was {short(told[key])}"
-            elif key not in told:
-                yield f"{path}/{key}: new: {short(seen[key])}"
+    if type(expected) is dict and type(actual) is dict:
+        for key in sorted(expected.keys() | actual.keys()):
+            if key not in actual:
+                yield f"{path}/{key}: gone, was {short(expected[key])}"
+            elif key not in expected:
+                yield f"{path}/{key}: new: {short(actual[key])}"
             else:
-                yield from differences(told[key], seen[key], f"{path}/{key}")
-    elif type(told) is list and type(seen) is list:
+                yield from differences(expected[key], actual[key], f"{path}/{key}")
+    elif type(expected) is list and type(actual) is list:
         name = next((n for n in ("name", "groupId", "memberId", "partition", "producerId", "offset")
-                     if told and type(told[0]) is dict and n in told[0]), None)
-        if name and not (name == "partition" and "topic" in told[0]):
-            yield from differences({str(x[name]): x for x in told}, {str(x.get(name)): x for x in seen}, path)
-        elif told != seen:
-            yield f"{path}: {short(told)} -> {short(seen)}"
-    elif told != seen:
-        yield f"{path}: {short(told)} -> {short(seen)}"
+                     if expected and type(expected[0]) is dict and n in expected[0]), None)
+        if name and not (name == "partition" and "topic" in expected[0]):
+            yield from differences({str(x[name]): x for x in expected}, {str(x.get(name)): x for x in actual}, path)
+        elif expected != actual:
+            yield f"{path}: {short(expected)} -> {short(actual)}"
+    elif expected != actual:
+        yield f"{path}: {short(expected)} -> {short(actual)}"
 
 
 def short(value):
@@ -42,6 +42,6 @@ def allowed_patterns():
     return [line for line in ALLOWED.read_text().splitlines() if line and not line.startswith("#")]
 
 
-def unexpected(told, seen):
+def unexpected(expected, actual):
     patterns = [re.compile(p) for p in allowed_patterns()]
-    return [d for d in differences(told, seen) if not any(p.search(d) for p in patterns)]
+    return [d for d in differences(expected, actual) if not any(p.search(d) for p in patterns)]

@@ -1,33 +1,33 @@
-"""An authority that issues certificates for a test, with the openssl command."""
+"""A test certificate authority, based on the openssl command."""
 import pathlib
 import subprocess
 
 
-class Issued:
+class IssuedCertificate:
     """The files of one certificate: `both` holds the key and the certificate."""
 
-    def __init__(self, folder, name):
-        self.key, self.certificate, self.both = (folder / f"{name}.{kind}.pem" for kind in ("key", "certificate", "both"))
+    def __init__(self, directory, name):
+        self.key, self.certificate, self.both = (directory / f"{name}.{kind}.pem" for kind in ("key", "certificate", "both"))
 
 
-def openssl(*words, stdin=None):
-    done = subprocess.run(["openssl", *map(str, words)], input=stdin, capture_output=True, text=True)
-    if done.returncode:
-        raise AssertionError(f"openssl {words[0]} failed:\n{done.stderr}")
+def openssl(*args, stdin=None):
+    result = subprocess.run(["openssl", *map(str, args)], input=stdin, capture_output=True, text=True)
+    if result.returncode:
+        raise AssertionError(f"openssl {args[0]} failed:\n{result.stderr}")
 
 
 class Authority:
-    def __init__(self, folder):
-        self.folder = pathlib.Path(folder)
-        self.folder.mkdir(parents=True, exist_ok=True)
-        self.key, self.certificate = self.folder / "ca.key.pem", self.folder / "ca.pem"
+    def __init__(self, directory):
+        self.directory = pathlib.Path(directory)
+        self.directory.mkdir(parents=True, exist_ok=True)
+        self.key, self.certificate = self.directory / "ca.key.pem", self.directory / "ca.pem"
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "30", "-subj", "/CN=Test CA",
                 "-keyout", self.key, "-out", self.certificate)
 
     def issue(self, name, days=30, subject=None, file=None):
-        """A certificate for the host `name`, for servers and clients. `file`: the name of its files, if another."""
-        issued = Issued(self.folder, file or name)
-        request, extensions = self.folder / f"{name}.csr", self.folder / f"{name}.ext"
+        """Issues a server and client certificate for host `name`. `file` overrides the base name of its files."""
+        issued = IssuedCertificate(self.directory, file or name)
+        request, extensions = self.directory / f"{name}.csr", self.directory / f"{name}.ext"
         openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", subject or f"/CN={name}",
                 "-keyout", issued.key, "-out", request)
         extensions.write_text(f"subjectAltName=DNS:{name},IP:127.0.0.1\n")

@@ -1,8 +1,8 @@
-"""Assertions, and waits for a condition."""
+"""Assertions and polling helpers."""
 import time
 
-# Seconds after which every wait, request and command gives up. It only ends a case that hangs: on a busy machine, too,
-# no case comes near it. Limits of time belong on the simulator's clock or in bench/.
+# Timeout in seconds for every wait, request and command. It only catches hangs: no test comes close to it, even on a
+# busy machine. Timing assertions belong in the simulator or in bench/.
 TIMEOUT = 120
 
 
@@ -12,10 +12,10 @@ def check(condition, text):
         raise AssertionError(text)
 
 
-def equal(seen, wanted, what):
+def equal(actual, expected, what):
     __tracebackhide__ = True
-    if seen != wanted:
-        raise AssertionError(f"{what}:\n  wanted {shortened(wanted)}\n  seen   {shortened(seen)}")
+    if actual != expected:
+        raise AssertionError(f"{what}:\n  expected {shortened(expected)}\n  actual   {shortened(actual)}")
 
 
 def shortened(value, characters=1500):
@@ -28,15 +28,15 @@ def eventually(condition, what, seconds=TIMEOUT):
     __tracebackhide__ = True
     deadline = time.monotonic() + seconds
     while not (result := condition()):
-        check(time.monotonic() < deadline, f"not true after {seconds} s: {what}")
+        check(time.monotonic() < deadline, f"condition not met within {seconds} s: {what}")
         time.sleep(0.1)
     return result
 
 
 def settle(remaining, seconds=TIMEOUT):
-    """Calls `remaining` until it returns nothing. Fails with what it returned last."""
+    """Polls `remaining` until it returns a falsy value. On timeout, fails with its last result."""
     __tracebackhide__ = True
     deadline = time.monotonic() + seconds
     while left := remaining():
-        check(time.monotonic() < deadline, f"after {seconds} s there still is: {shortened(left)}")
+        check(time.monotonic() < deadline, f"still pending after {seconds} s: {shortened(left)}")
         time.sleep(0.1)

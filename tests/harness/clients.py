@@ -1,4 +1,4 @@
-"""The clients of the suite. All have the same methods, produce and consume (see tests/programs/clients/README.md)."""
+"""Test clients with a common interface: produce() and consume() (see tests/programs/clients/README.md)."""
 import base64
 import json
 import pathlib
@@ -9,7 +9,7 @@ from tests.harness.checks import TIMEOUT
 
 BUILT = pathlib.Path(__file__).resolve().parents[2] / "build" / "clients"
 NODE_PROGRAM = BUILT / "node" / "client.js"
-EVERY_CODEC = ("none", "gzip", "snappy", "lz4", "zstd")
+ALL_CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
 
 class Record:
@@ -41,14 +41,16 @@ def unb64(text):
 
 
 class Security:
-    """How a client protects its connection and who it is. Certificates are PEM files; without a mechanism there is no SASL."""
+    """A client's security protocol and credentials. Certificates are PEM files; SASL is used only if a mechanism is
+    set.
+    """
 
     def __init__(self, protocol="PLAINTEXT", ca=None, certificate=None, key=None, mechanism=None, username=None, password=None):
         self.protocol, self.ca, self.certificate, self.key = protocol, ca, certificate, key
         self.mechanism, self.username, self.password = mechanism, username, password
 
     def to_json(self):
-        """For the programs in other languages."""
+        """Returns the settings for client programs in other languages."""
         return {name: str(value) for name, value in vars(self).items() if value is not None}
 
     def for_java(self):
@@ -83,16 +85,16 @@ NO_SECURITY = Security()
 class Program:
     """A client in another language. Each call starts a process."""
 
-    def __init__(self, name, command, codecs=EVERY_CODEC, idempotent=True, security=NO_SECURITY):
+    def __init__(self, name, command, codecs=ALL_CODECS, idempotent=True, security=NO_SECURITY):
         self.name, self.command, self.codecs, self.idempotent = name, command, codecs, idempotent
         self.security = security
 
     def call(self, verb, options, stdin=""):
         options = options | {"security": self.security.to_json()}
-        done = subprocess.run([*self.command, verb, json.dumps(options)], input=stdin, capture_output=True, text=True, timeout=TIMEOUT)
-        if done.returncode:
-            raise AssertionError(f"{self.name} {verb} {json.dumps(options)} failed:\n{done.stdout[-500:]}\n{done.stderr[-2000:]}")
-        return done.stdout.splitlines()
+        result = subprocess.run([*self.command, verb, json.dumps(options)], input=stdin, capture_output=True, text=True, timeout=TIMEOUT)
+        if result.returncode:
+            raise AssertionError(f"{self.name} {verb} {json.dumps(options)} failed:\n{result.stdout[-500:]}\n{result.stderr[-2000:]}")
+        return result.stdout.splitlines()
 
     def produce(self, bootstrap, topic, records, codec="none", acks="all", idempotent=False):
         lines = self.call("produce", {"bootstrap": bootstrap, "topic": topic, "codec": codec, "acks": acks, "idempotent": idempotent},
@@ -116,24 +118,24 @@ class Java(Program):
 
 class Librdkafka:
     name = "librdkafka"
-    codecs = EVERY_CODEC
+    codecs = ALL_CODECS
     idempotent = True
 
     def __init__(self, security=NO_SECURITY, partitioner="murmur2_random"):
         self.security = security
-        self.partitioner = partitioner  # by default, that of the other clients
+        self.partitioner = partitioner  # the default matches the other clients
 
     def produce(self, bootstrap, topic, records, codec="none", acks="all", idempotent=False):
         from confluent_kafka import Producer
         producer = Producer({"bootstrap.servers": bootstrap, "compression.type": codec, "acks": acks, "enable.idempotence": idempotent,
                              "linger.ms": 20, "partitioner": self.partitioner, "message.max.bytes": 20_000_000,
                              **self.security.for_librdkafka()})
-        answers = [None] * len(records)
+        results = [None] * len(records)
 
         def delivered(index):
-            def note(error, message):
-                answers[index] = error or (message.partition(), message.offset())
-            return note
+            def callback(error, message):
+                results[index] = error or (message.partition(), message.offset())
+            return callback
 
         for index, r in enumerate(records):
             more = {} if r.partition is None else {"partition": r.partition}
@@ -142,10 +144,10 @@ class Librdkafka:
             producer.produce(topic, key=r.key, value=r.value, headers=list(r.headers), on_delivery=delivered(index), **more)
             producer.poll(0)
         producer.flush(TIMEOUT)
-        bad = [a for a in answers if not isinstance(a, tuple)]
+        bad = [a for a in results if not isinstance(a, tuple)]
         if bad:
             raise AssertionError(f"librdkafka could not produce {len(bad)} of {len(records)} records: {bad[0]}")
-        return answers
+        return results
 
     def consume(self, bootstrap, topic, count, group=None):
         from confluent_kafka import Consumer, TopicPartition
@@ -174,7 +176,7 @@ class Librdkafka:
 
 class KafkaPython:
     name = "kafka-python"
-    codecs = EVERY_CODEC
+    codecs = ALL_CODECS
     idempotent = True
 
     def __init__(self, security=NO_SECURITY):
@@ -188,9 +190,9 @@ class KafkaPython:
         sent = [producer.send(topic, key=r.key, value=r.value, headers=list(r.headers), partition=r.partition, timestamp_ms=r.timestamp)
                 for r in records]
         producer.flush(TIMEOUT)
-        answers = [f.get(timeout=TIMEOUT) for f in sent]
+        results = [f.get(timeout=TIMEOUT) for f in sent]
         producer.close(TIMEOUT)
-        return [(a.partition, a.offset) for a in answers]
+        return [(a.partition, a.offset) for a in results]
 
     def consume(self, bootstrap, topic, count, group=None):
         from kafka import KafkaConsumer, TopicPartition
@@ -203,7 +205,7 @@ class KafkaPython:
         got = []
         deadline = time.monotonic() + TIMEOUT
         while len(got) < count and time.monotonic() < deadline:
-            # One long poll: a member of kafka-python 3.0 has hung here, without partitions or heartbeats.
+            # Use one long poll: a kafka-python 3.0 member has been seen to hang here, with no assignment or heartbeats.
             for batch in consumer.poll(TIMEOUT * 1000, max_records=count - len(got)).values():
                 got += [Record(r.key, r.value, r.headers, r.partition, r.timestamp, r.offset) for r in batch]
         if group:
@@ -212,7 +214,7 @@ class KafkaPython:
         return got
 
 
-def every_client(tools, security=NO_SECURITY):
+def all_clients(tools, security=NO_SECURITY):
     return [Librdkafka(security), Java(tools, security), KafkaPython(security),
             Program("franz-go", [str(BUILT / "franz-go")], security=security),
             Program("kafkajs", ["node", str(NODE_PROGRAM)], codecs=("none", "gzip", "snappy"), security=security)]

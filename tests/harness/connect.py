@@ -1,4 +1,4 @@
-"""Worker: a distributed worker of Kafka Connect."""
+"""Worker: a Kafka Connect worker in distributed mode."""
 import json
 import urllib.error
 import urllib.request
@@ -8,8 +8,8 @@ from tests.harness.application import INSTALLED, JavaApplication
 from tests.harness.checks import TIMEOUT
 
 VERSION = "4.4.0"
-# Of 4.4.0, Maven Central has no connector for files. This one uses a class that Connect 4.4 lacks, so its folder must
-# also have the clients of 4.3.1.
+# Maven Central has no 4.4.0 file connector. This version uses a class that Connect 4.4 lacks, so its plugin directory
+# must also contain kafka-clients 4.3.1.
 FILES = "org.apache.kafka:connect-file:4.3.1"
 PROPERTIES = {
     "group.id": "workers",
@@ -22,11 +22,11 @@ PROPERTIES = {
 
 
 class Worker(JavaApplication):
-    def __init__(self, folder, node, port, connector, properties=None):
-        """`connector` is the artifact with the connectors' classes, `port` that of the worker's REST interface."""
-        super().__init__(folder, "org.apache.kafka.connect.cli.ConnectDistributed",
+    def __init__(self, directory, node, port, connector, properties=None):
+        """`connector` is the artifact with the connector classes; `port` is the worker's REST port."""
+        super().__init__(directory, "org.apache.kafka.connect.cli.ConnectDistributed",
                          f"org.apache.kafka:connect-runtime:{VERSION}")
-        self.port, self.properties_file = port, self.folder / "worker.properties"
+        self.port, self.properties_file = port, self.directory / "worker.properties"
         plugins = INSTALLED / "-".join(connector.split(":")[1:])
         maven.download(plugins, connector)
         properties = {"bootstrap.servers": node.bootstrap, "listeners": f"http://127.0.0.1:{port}",
@@ -37,16 +37,16 @@ class Worker(JavaApplication):
         super().start(self.properties_file)
 
     def run(self, name, configuration):
-        """Gives the worker a connector, once it has started."""
-        self.expect(lambda: self.ask(f"/connectors/{name}/config", configuration), f"Connect has connector {name}")
+        """Creates a connector, retrying until the worker has started."""
+        self.expect(lambda: self.call_rest(f"/connectors/{name}/config", configuration), f"Connect has connector {name}")
 
-    def ask(self, path, body=None):
-        """Returns the worker's answer, or None while it has none or refuses."""
+    def call_rest(self, path, body=None):
+        """Returns the worker's response, or None if it is unreachable or returns an error."""
         data = body and json.dumps(body).encode()
         request = urllib.request.Request(f"http://127.0.0.1:{self.port}{path}", data, method="PUT" if body else "GET",
                                          headers={"Content-Type": "application/json"})
         try:
-            with urllib.request.urlopen(request, timeout=TIMEOUT) as answer:
-                return json.load(answer)
+            with urllib.request.urlopen(request, timeout=TIMEOUT) as response:
+                return json.load(response)
         except (OSError, urllib.error.HTTPError):
             return None

@@ -6,17 +6,17 @@ from tests.harness.node import Node
 
 
 def node_with_directories(world, target, name, directories=2, **settings):
-    """Returns a node that is not started. Its `directories` has the paths of its log directories."""
-    paths = [world.folder / name / f"disk{i}" for i in range(directories)]
+    """Returns an unstarted node whose `directories` attribute lists its log directories."""
+    paths = [world.directory / name / f"disk{i}" for i in range(directories)]
     node = world.new_node({"log.dirs": ",".join(map(str, paths)), "offsets.topic.num.partitions": "4"}, target=target,
-                          folder=world.folder / name, **settings)
+                          directory=world.directory / name, **settings)
     node.directories = paths
     return node
 
 
-def on(world, target, node):
-    """Returns a node of another kind with the same directories and ports."""
-    other = Node(target, node.folder, node.port, node.properties, shards=world.shards)
+def with_target(world, target, node):
+    """Returns a node of implementation `target` with the same directories and ports."""
+    other = Node(target, node.directory, node.port, node.properties, shards=world.shards)
     other.directories = node.directories
     return other
 
@@ -24,8 +24,8 @@ def on(world, target, node):
 def log_dirs(world, node, topics=None):
     """Runs kafka-log-dirs. Returns directory name -> {"error": ..., "partitions": {partition: (size, lag, is future)}}."""
     more = ["--topic-list", topics] if topics else []
-    said = world.tools.run("kafka-log-dirs", "--bootstrap-server", node.bootstrap, "--describe", *more).ok()
-    line = next(line for line in said.splitlines() if line.startswith("{"))
+    output = world.tools.run("kafka-log-dirs", "--bootstrap-server", node.bootstrap, "--describe", *more).ok()
+    line = next(line for line in output.splitlines() if line.startswith("{"))
     found = {}
     for broker in json.loads(line)["brokers"]:
         for entry in broker["logDirs"]:
@@ -34,7 +34,7 @@ def log_dirs(world, node, topics=None):
     return found
 
 
-def place_of(world, node, partition):
+def log_dir_of(world, node, partition):
     """Returns the name of the partition's current directory."""
     return next(name for name, entry in log_dirs(world, node).items() if partition in entry["partitions"])
 
@@ -43,7 +43,7 @@ def plan(world, node, targets):
     """Writes a file for kafka-reassign-partitions from {"topic-0": path of the directory}."""
     entries = [{"topic": name.rsplit("-", 1)[0], "partition": int(name.rsplit("-", 1)[1]), "replicas": [1], "log_dirs": [str(path)]}
                for name, path in sorted(targets.items())]
-    path = node.folder / "reassignment.json"
+    path = node.directory / "reassignment.json"
     path.write_text(json.dumps({"version": 1, "partitions": entries}))
     return path
 
@@ -55,4 +55,4 @@ def reassign(world, node, targets, what, *more):
 
 def wait_until_done(world, node):
     eventually(lambda: not any(p[2] for entry in log_dirs(world, node).values() for p in entry["partitions"].values()),
-               "every move has ended")
+               "all moves have completed")

@@ -1,7 +1,7 @@
-"""Checks what clients saw of a topic while a test disturbed the cluster against what the topic holds at the end.
+"""Checks the history that clients observed during fault injection against the topic's final contents.
 
-`events` are the clients' reports (tests/programs/clients/README.md). `log` maps each partition to its records, [(offset,
-(producer, number))], as a read_committed consumer gets them. All functions return the faults that they find.
+`events` are the clients' reports (tests/programs/clients/README.md). `log` maps each partition to its records,
+[(offset, (producer, number))], as a read_committed consumer sees them. Each check returns a list of violations.
 """
 import collections
 import itertools
@@ -10,7 +10,7 @@ Event = collections.namedtuple("Event", "time client kind details")
 
 
 def event(line):
-    """Parses a client's line. Numbers become integers."""
+    """Parses one line of client output, converting numbers to int."""
     time, client, kind, *details = line.split(" ")
     return Event(int(time), client, kind, tuple(int(d) if d.lstrip("-").isdigit() else d for d in details))
 
@@ -19,8 +19,8 @@ def of_kind(events, kind):
     return [e for e in events if e.kind == kind]
 
 
-def longest_silence(events, partitions, since, until):
-    """Returns the longest time between `since` and `until` in which one of the partitions acknowledged nothing."""
+def longest_ack_gap(events, partitions, since, until):
+    """Returns the longest gap between acknowledgements on any partition, from `since` to `until`."""
     times = {partition: [since] for partition in range(partitions)}
     for e in sorted(of_kind(events, "acknowledged")):
         if since < e.time < until:
@@ -28,67 +28,70 @@ def longest_silence(events, partitions, since, until):
     return max(b - a for each in times.values() for a, b in itertools.pairwise([*each, until]))
 
 
-def faults_of_clients(events):
+def client_violations(events):
     """No client may fail, or have to replace its producer."""
     return [f"{e.client} failed: {' '.join(map(str, e.details))}" for e in events if e.kind in ("failed", "replaced")]
 
 
-def faults_of_writers(events, log, writer_of):
-    """Every acknowledged record must be at its offset, no aborted one may be visible, and each producer's records must
-    be there once and in order. `writer_of(partition, offset)` returns the producer id and epoch in the log: if they
-    differ, the client sent the record twice."""
-    places, faults = places_of_records(log, writer_of)
+def writer_violations(events, log, writer_of):
+    """Every acknowledged record must be at its offset, no aborted record may be visible, and each producer's records
+    must appear once and in order. `writer_of(partition, offset)` returns the producer id and epoch in the log. If
+    they differ between two copies of a record, the client resent it: idempotence only deduplicates within one
+    epoch.
+    """
+    offsets, violations = record_offsets(log, writer_of)
     for e in of_kind(events, "acknowledged"):
         partition, number, offset = e.details
-        found = places.get((partition, e.client, number))
+        found = offsets.get((partition, e.client, number))
         if not found or (offset >= 0 and offset not in found):
-            faults.append(f"partition {partition}: record {number} of {e.client} was acknowledged at {offset}; "
-                          f"it is at {found or 'no offset'}")
+            violations.append(f"partition {partition}: record {number} of {e.client} was acknowledged at {offset}; "
+                          f"found at {found or 'no offset'}")
     for e in of_kind(events, "aborted"):
         partition, number = e.details
-        if (partition, e.client, number) in places:
-            faults.append(f"partition {partition}: record {number} of {e.client} was aborted and can be read")
-    return faults
+        if (partition, e.client, number) in offsets:
+            violations.append(f"partition {partition}: record {number} of {e.client} was aborted and can be read")
+    return violations
 
 
-def places_of_records(log, writer_of):
-    """Returns (partition, producer, number) -> offsets, and the records that are doubled or out of order."""
-    places, faults = {}, []
+def record_offsets(log, writer_of):
+    """Returns (partition, producer, number) -> offsets, and a violation for each duplicated or reordered record."""
+    offsets, violations = {}, []
     for partition, records in log.items():
         highest = {}
         for offset, (producer, number) in records:
-            earlier = places.setdefault((partition, producer, number), [])
+            earlier = offsets.setdefault((partition, producer, number), [])
             if any(writer_of(partition, offset) == writer_of(partition, other) for other in earlier):
-                faults.append(f"partition {partition}: record {number} of {producer} is at {earlier} and at {offset}")
+                violations.append(f"partition {partition}: record {number} of {producer} is at {earlier} and at {offset}")
             elif not earlier and number < highest.get(producer, -1):
-                faults.append(f"partition {partition}: record {number} of {producer} at {offset} follows its record "
+                violations.append(f"partition {partition}: record {number} of {producer} at {offset} follows its record "
                               f"{highest[producer]}")
             earlier.append(offset)
             highest[producer] = max(number, highest.get(producer, -1))
-    return places, faults
+    return offsets, violations
 
 
-def faults_of_readers(events, log):
+def reader_violations(events, log):
     """Every reader must have read each partition's records once, in order, and to the end."""
-    seen = collections.defaultdict(list)
+    consumed = collections.defaultdict(list)
     for e in of_kind(events, "read"):
         partition, offset, producer, number = e.details
-        seen[e.client, partition].append((offset, (producer, number)))
-    faults = []
-    for client in sorted({client for client, _ in seen}):
+        consumed[e.client, partition].append((offset, (producer, number)))
+    violations = []
+    for client in sorted({client for client, _ in consumed}):
         for partition, records in log.items():
-            got = seen[client, partition]
+            got = consumed[client, partition]
             same = next((i for i, (a, b) in enumerate(zip(got, records)) if a != b), min(len(got), len(records)))
             if got != records:
-                faults.append(f"partition {partition}: {client} read {got[same:same + 1] or 'nothing more'} where the "
+                violations.append(f"partition {partition}: {client} read {got[same:same + 1] or 'nothing more'} where the "
                               f"log has {records[same:same + 1] or 'ended'}")
-    return faults
+    return violations
 
 
-def faults_of_members(events, log):
-    """The members of a group must have processed every record. Who is assigned a partition must go on at the offset
-    that was committed, or behind it: a lower one means that the group lost a commit."""
-    faults = []
+def group_violations(events, log):
+    """The group's members must have processed every record. A partition's new owner must resume at or after the
+    committed offset: a lower offset means that the group lost a commit.
+    """
+    violations = []
     content = {(partition, offset): record for partition, records in log.items() for offset, record in records}
     committed, first_allowed, processed = {}, {}, set()
     # A commit in the same millisecond as an assignment may have come after it.
@@ -102,12 +105,12 @@ def faults_of_members(events, log):
             partition, offset, producer, number = e.details
             processed.add((partition, offset))
             if content.get((partition, offset)) != (producer, number):
-                faults.append(f"partition {partition}: {e.client} read record {number} of {producer} at {offset}, "
+                violations.append(f"partition {partition}: {e.client} read record {number} of {producer} at {offset}, "
                               f"where the log has {content.get((partition, offset))}")
             if offset < first_allowed.get((e.client, partition), 0):
-                faults.append(f"partition {partition}: {e.client} began at {offset} after "
+                violations.append(f"partition {partition}: {e.client} began at {offset} after "
                               f"{first_allowed[e.client, partition]} was committed")
                 del first_allowed[e.client, partition]  # one report is enough
     if processed:
-        faults += [f"partition {p}: no member of the group read {offset}" for p, offset in content.keys() - processed]
-    return faults
+        violations += [f"partition {p}: no member of the group read {offset}" for p, offset in content.keys() - processed]
+    return violations

@@ -1,54 +1,58 @@
-"""Moves the leadership of partitions, by elections and by each way in which a leader can end."""
+"""Moves partition leadership through elections and through each way a leader can go down."""
 import random
 import time
 
 from tests.harness.checks import check, settle
-from tests.harness.requests import error_of_list_offsets
+from tests.harness.requests import list_offsets_error
 
 
-def others_lead(cluster, topic, broker):
-    settle(lambda: [f"{topic}-{p}: {state}" for p, state in cluster.look().topics[topic].items()
+def await_failover(cluster, topic, broker):
+    settle(lambda: [f"{topic}-{p}: {state}" for p, state in cluster.metadata().topics[topic].items()
                     if state.leader in (-1, broker.number)])
 
 
 def stopped(cluster, topic, leader):
-    """A controlled shutdown hands the leadership over first."""
+    """A controlled shutdown transfers leadership first."""
     leader.stop()
-    others_lead(cluster, topic, leader)
+    await_failover(cluster, topic, leader)
 
 
 def killed(cluster, topic, leader):
     leader.kill()
-    others_lead(cluster, topic, leader)
+    await_failover(cluster, topic, leader)
 
 
 def wiped(cluster, topic, leader):
     leader.kill()
     leader.wipe()
-    others_lead(cluster, topic, leader)
+    await_failover(cluster, topic, leader)
 
 
 def frozen(cluster, topic, leader):
-    """A leader that wakes up after its successor took over must not answer clients that know the successor."""
+    """A zombie leader that resumes after being replaced must reject requests that carry the new leader epoch
+    (KIP-320).
+    """
     leader.freeze()
-    others_lead(cluster, topic, leader)
-    epochs = {p: s.epoch for p, s in cluster.look().topics[topic].items()}
+    await_failover(cluster, topic, leader)
+    epochs = {p: s.epoch for p, s in cluster.metadata().topics[topic].items()}
     leader.thaw()
     for partition, epoch in epochs.items():
-        error = error_of_list_offsets(leader.port, topic, partition, epoch)
-        check(error, f"{leader} answers for partition {partition} as if it led")
+        error = list_offsets_error(leader.port, topic, partition, epoch)
+        check(error, f"{leader} still responds as the leader of partition {partition}")
 
 
 def move_leaders(cluster, topic, rounds):
-    """Moves the leadership of all partitions twenty times a round: three elections before each way to end a leader."""
-    ends = [(stopped, cluster.guest), (killed, cluster.guest), (frozen, cluster.guest), (wiped, cluster.guest),
+    """Moves the leadership of all partitions twenty times per round: three elections before each of five leader
+    failures.
+    """
+    failures = [(stopped, cluster.broker_under_test), (killed, cluster.broker_under_test), (frozen, cluster.broker_under_test), (wiped, cluster.broker_under_test),
             (killed, cluster.brokers[0])]
     for _ in range(rounds):
-        for end, leader in ends:
+        for fail, leader in failures:
             other = next(b for b in cluster.brokers if b is not leader)
             for broker in (leader, other, leader):
                 cluster.lead(topic, broker)
                 time.sleep(0.3)
-            end(cluster, topic, leader)
-            cluster.make_whole()
-        random.shuffle(ends)
+            fail(cluster, topic, leader)
+            cluster.ensure_healthy()
+        random.shuffle(failures)

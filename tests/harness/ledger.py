@@ -1,7 +1,9 @@
-"""Ledger: records what was sent, acknowledged and read, and finds violations of what an idempotent producer guarantees.
+"""Ledger: tracks sent, acknowledged and read records, and detects violations of the idempotent producer's
+guarantees.
 
-Each producer numbers its records in each partition, and sends each number once, in order. So the log must hold 0, 1, 2, ... for each producer without
-gaps, duplicates or reordering, and every acknowledged number at the acknowledged offset.
+Each producer numbers its records per partition, and sends each number once, in order. The log must therefore hold
+0, 1, 2, ... for each producer without gaps, duplicates or reordering, and every acknowledged number at its
+acknowledged offset.
 """
 import threading
 
@@ -21,51 +23,52 @@ class Ledger:
         return number
 
     def acknowledge(self, producer, partition, number, offset):
-        """Notes an acknowledgement. Returns a fault if another record was acknowledged with the same offset."""
+        """Records an acknowledgement. Returns a violation if another record was acknowledged at the same offset."""
         with self.lock:
-            told = self.acknowledged.setdefault(partition, {})
-            other = told.setdefault(offset, (producer, number))
+            offsets = self.acknowledged.setdefault(partition, {})
+            other = offsets.setdefault(offset, (producer, number))
         return None if other == (producer, number) else f"partition {partition}: offset {offset} was acknowledged for both {other} and {producer, number}"
 
     def acknowledged_so_far(self):
         with self.lock:
-            return {partition: dict(told) for partition, told in self.acknowledged.items()}
+            return {partition: dict(offsets) for partition, offsets in self.acknowledged.items()}
 
     def producers_acknowledged(self):
         with self.lock:
-            return {producer for told in self.acknowledged.values() for producer, _ in told.values()}
+            return {producer for offsets in self.acknowledged.values() for producer, _ in offsets.values()}
 
     def acknowledged_count(self):
         with self.lock:
             return sum(map(len, self.acknowledged.values()))
 
     def compare(self, partition, start, end, records, acknowledged):
-        """Returns the faults in `records`, [(offset, (producer, number))], which were read from `start` up to the high watermark `end`. `acknowledged`
-        must have been taken before the read started."""
-        faults = []
+        """Returns the violations in `records`, [(offset, (producer, number))], which were read from `start` up to
+        the high watermark `end`. `acknowledged` must be a snapshot from before the read started.
+        """
+        violations = []
         content = self.content.setdefault(partition, {})
-        for offset, who in records:
+        for offset, record in records:
             if offset in content:
-                if content[offset] != who:
-                    faults.append(f"partition {partition}: offset {offset} held {content[offset]} and holds {who} now")
+                if content[offset] != record:
+                    violations.append(f"partition {partition}: offset {offset} held {content[offset]} and holds {record} now")
                 continue
-            content[offset] = who
-            producer, number = who
+            content[offset] = record
+            producer, number = record
             last = self.last_read.get((producer, partition), -1)
             if number <= last:
-                faults.append(f"partition {partition}: {who} at offset {offset} is a duplicate or out of order: it follows {last}")
+                violations.append(f"partition {partition}: {record} at offset {offset} is a duplicate or out of order: it follows {last}")
             elif number > last + 1:
-                faults.append(f"partition {partition}: {who} at offset {offset} follows {last}: {number - last - 1} records are lost")
+                violations.append(f"partition {partition}: {record} at offset {offset} follows {last}: {number - last - 1} records are lost")
             self.last_read[(producer, partition)] = max(number, last)
         found = dict(records)
-        for offset, who in acknowledged.get(partition, {}).items():
+        for offset, record in acknowledged.get(partition, {}).items():
             if offset >= end:
-                faults.append(f"partition {partition}: {who} was acknowledged at offset {offset}, and the log ends at {end}")
-            elif offset >= start and found.get(offset) != who:
-                faults.append(f"partition {partition}: {who} was acknowledged at offset {offset}, where {found.get(offset)} is")
-        return faults
+                violations.append(f"partition {partition}: {record} was acknowledged at offset {offset}, but the log ends at {end}")
+            elif offset >= start and found.get(offset) != record:
+                violations.append(f"partition {partition}: {record} was acknowledged at offset {offset}, which holds {found.get(offset)}")
+        return violations
 
     def unread(self):
-        """Describes the partitions of which not every sent record was read."""
+        """Describes the partitions with records that were sent but not read."""
         return [f"producer {producer}, partition {partition}: sent {sent}, read {self.last_read.get((producer, partition), -1) + 1}"
                 for (producer, partition), sent in self.next_number.items() if self.last_read.get((producer, partition), -1) + 1 != sent]

@@ -1,4 +1,4 @@
-"""Messages of magic 0 and 1, which only logs from before Kafka 0.11 have."""
+"""Encodes the legacy message formats (magic 0 and 1), which predate Kafka 0.11."""
 import gzip
 import struct
 import zlib
@@ -17,7 +17,9 @@ def message(magic, offset, key, value, timestamp_ms=None, attributes=0):
 
 
 def wrapper(magic, records):
-    """Returns a compressed message of these (offset, key, value). In magic 1, the inner offsets start at 0."""
+    """Returns a compressed wrapper message for (offset, key, value) tuples. In magic 1, inner offsets are relative
+    (KIP-31).
+    """
     base = records[0][0] if magic else 0
     inner = b"".join(message(magic, offset - base, key, value, EPOCH_MS + offset) for offset, key, value in records)
     return message(magic, records[-1][0], None, gzip.compress(inner, mtime=0), attributes=1)

@@ -1,4 +1,6 @@
-"""The load of the crash test: idempotent producers and a committing consumer, which keep running while the node is killed and restarted."""
+"""The crash test's workload: idempotent producers and a committing consumer, which keep running while the node is
+killed and restarted.
+"""
 import random
 import threading
 import time
@@ -13,18 +15,20 @@ RECONNECT = {"reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 50, "log_le
 class Load:
     def __init__(self, bootstrap, topic, group, partitions, ledger, seed):
         self.bootstrap, self.topic, self.group, self.partitions, self.ledger = bootstrap, topic, group, partitions, ledger
-        self.chance = random.Random(seed)
-        self.faults = []
+        self.rng = random.Random(seed)
+        self.violations = []
         self.stopping = threading.Event()
         self.committed = {}   # partition -> the last offset whose commit was acknowledged
-        self.attempted = {}   # partition -> the last offset whose commit was tried
+        self.attempted = {}   # partition -> the last offset whose commit was attempted
         self.commits = 0
         self.threads = [threading.Thread(target=self.produce, args=(i, codec), daemon=True) for i, codec in enumerate(("none", "lz4", "zstd"))]
         self.threads.append(threading.Thread(target=self.consume, daemon=True))
 
     def start(self):
-        """Starts the clients and waits until each producer and the consumer got an acknowledgement. librdkafka requests a producer id only every half
-        second, and starts over if it loses its connection. Earlier kills could therefore keep it from ever starting."""
+        """Starts the clients and waits until each has received an acknowledgement. librdkafka requests a producer id
+        only every half second, and starts over if it loses its connection, so killing the node earlier could keep
+        it from ever starting.
+        """
         for thread in self.threads:
             thread.start()
         eventually(lambda: len(self.ledger.producers_acknowledged()) == len(self.threads) - 1 and self.commits,
@@ -34,22 +38,22 @@ class Load:
         producer = Producer({"bootstrap.servers": self.bootstrap, "enable.idempotence": True, "acks": "all", "compression.type": codec,
                              "linger.ms": 2, "message.timeout.ms": 0, "retry.backoff.ms": 20, "retry.backoff.max.ms": 100,
                              "queue.buffering.max.messages": 500, "error_cb": self.on_error, **RECONNECT})
-        chance = random.Random(producer_number)
+        rng = random.Random(producer_number)
 
         def delivered(partition, number):
-            def note(error, message):
+            def callback(error, message):
                 if error:
-                    self.faults.append(f"producer {producer_number}: record {number} of partition {partition} failed: {error}")
+                    self.violations.append(f"producer {producer_number}: record {number} of partition {partition} failed: {error}")
                 else:
-                    fault = self.ledger.acknowledge(producer_number, partition, number, message.offset())
-                    if fault:
-                        self.faults.append(fault)
-            return note
+                    violation = self.ledger.acknowledge(producer_number, partition, number, message.offset())
+                    if violation:
+                        self.violations.append(violation)
+            return callback
 
         while not self.stopping.is_set():
-            partition = chance.randrange(self.partitions)
+            partition = rng.randrange(self.partitions)
             number = self.ledger.send(producer_number, partition)
-            value = f"{producer_number}:{number}:".encode() + bytes(chance.randrange(200))
+            value = f"{producer_number}:{number}:".encode() + bytes(rng.randrange(200))
             while True:
                 try:
                     producer.produce(self.topic, value, partition=partition, on_delivery=delivered(partition, number))
@@ -60,11 +64,11 @@ class Load:
             if number % 4 == 0:
                 time.sleep(0.001)
         if producer.flush(TIMEOUT):
-            self.faults.append(f"producer {producer_number}: {len(producer)} records were not answered")
+            self.violations.append(f"producer {producer_number}: {len(producer)} records were not acknowledged")
 
     def on_error(self, error):
         if error.fatal():
-            self.faults.append(f"a client has a fatal error: {error}")
+            self.violations.append(f"fatal client error: {error}")
 
     def consume(self):
         consumer = Consumer({"bootstrap.servers": self.bootstrap, "group.id": self.group, "auto.offset.reset": "earliest",
@@ -78,13 +82,13 @@ class Load:
             upto = {m.partition(): m.offset() + 1 for m in messages}
             self.attempted.update(upto)
             try:
-                answers = consumer.commit(offsets=[TopicPartition(self.topic, p, o) for p, o in upto.items()], asynchronous=False)
-                for answer in answers:
-                    if not answer.error:
-                        self.committed[answer.partition] = answer.offset
+                results = consumer.commit(offsets=[TopicPartition(self.topic, p, o) for p, o in upto.items()], asynchronous=False)
+                for result in results:
+                    if not result.error:
+                        self.committed[result.partition] = result.offset
                         self.commits += 1
             except KafkaException:
-                pass  # the node was killed meanwhile; the commit may have succeeded or not
+                pass  # the node was killed; the commit may or may not have succeeded
         consumer.close()
 
     def stop(self):

@@ -14,27 +14,28 @@ def element(tag, artifact, more=""):
     return f"<{tag}>{''.join(f'<{name}>{part}</{name}>' for name, part in zip(COORDINATES, artifact.split(':')))}{more}</{tag}>"
 
 
-def download(folder, *artifacts, excluded=()):
-    """Puts these artifacts (group:name:version[:classifier]) and all that they need into folder/lib, unless that exists.
+def download(directory, *artifacts, excluded=()):
+    """Downloads the artifacts (group:name:version[:classifier]) and their dependencies into directory/lib, unless it
+    exists.
 
-    `excluded` (group:name) are left out of what they need.
+    `excluded` lists transitive dependencies (group:name) to omit.
     """
-    folder = pathlib.Path(folder)
-    if (folder / "lib").exists():
+    directory = pathlib.Path(directory)
+    if (directory / "lib").exists():
         return
-    folder.mkdir(parents=True, exist_ok=True)
+    directory.mkdir(parents=True, exist_ok=True)
     exclusions = f"<exclusions>{''.join(element('exclusion', each) for each in excluded)}</exclusions>"
-    (folder / "pom.xml").write_text(POM.format("".join(element("dependency", each, exclusions) for each in artifacts)))
-    partial = folder / f"lib.{os.getpid()}"
-    subprocess.run(["mvn", "-q", "-B", "-f", str(folder / "pom.xml"), "dependency:copy-dependencies",
+    (directory / "pom.xml").write_text(POM.format("".join(element("dependency", each, exclusions) for each in artifacts)))
+    partial = directory / f"lib.{os.getpid()}"
+    subprocess.run(["mvn", "-q", "-B", "-f", str(directory / "pom.xml"), "dependency:copy-dependencies",
                     f"-DoutputDirectory={partial}"], check=True, stdout=subprocess.DEVNULL)
     try:
-        partial.rename(folder / "lib")
-    except OSError:  # another process was faster
+        partial.rename(directory / "lib")
+    except OSError:  # another process won the race
         shutil.rmtree(partial)
 
 
-def copy(folder, artifact):
-    """Puts a single artifact (group:name:version, or group:name:version:type:classifier) into the folder."""
-    subprocess.run(["mvn", "-q", "-B", "dependency:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={folder}"],
-                   check=True, stdout=subprocess.DEVNULL, cwd=folder)
+def copy(directory, artifact):
+    """Downloads a single artifact (group:name:version, or group:name:version:type:classifier) into the directory."""
+    subprocess.run(["mvn", "-q", "-B", "dependency:copy", f"-Dartifact={artifact}", f"-DoutputDirectory={directory}"],
+                   check=True, stdout=subprocess.DEVNULL, cwd=directory)

@@ -1,4 +1,6 @@
-"""Member: a member of a consumer group in its own process (tests/programs/clients/group_member.py), which a test can kill."""
+"""Member: a consumer group member in its own process (tests/programs/clients/group_member.py), which a test can
+kill.
+"""
 import json
 import subprocess
 import sys
@@ -25,7 +27,7 @@ class Member:
             if line.endswith("\n"):
                 self.events.append(json.loads(line))
 
-    def said(self, what):
+    def events_of(self, what):
         return [e[what] for e in list(self.events) if what in e]
 
     def owned(self):
@@ -37,7 +39,7 @@ class Member:
         return sorted(owned)
 
     def records(self):
-        return [tuple(r) for r in self.said("record")]
+        return [tuple(r) for r in self.events_of("record")]
 
     def kill(self):
         self.process.kill()

@@ -1,4 +1,6 @@
-"""Encodes any request and decodes any response by its description in schema/. Messages are dicts with the schema's field names."""
+"""Encodes any request and decodes any response using the definitions in schema/. Messages are dicts keyed by field
+name.
+"""
 import functools
 import re
 import struct
@@ -48,9 +50,9 @@ class Codec:
     def is_nullable(self, field):
         return field.nullable is not None and self.version in field.nullable
 
-    def length_format(self, field, of_array):
-        """Returns the format of a length, or None for a varint."""
-        return None if self.is_flexible and not field.is_plain else ">h" if field.base == "string" and not of_array else ">i"
+    def length_format(self, field, is_array):
+        """Returns the struct format of a length prefix, or None for a varint."""
+        return None if self.is_flexible and not field.is_plain else ">h" if field.base == "string" and not is_array else ">i"
 
 
 class Encoder(Codec):
@@ -62,9 +64,9 @@ class Encoder(Codec):
             data += unsigned_varint(len(tagged))
         return data + b"".join(unsigned_varint(tag) + unsigned_varint(len(part)) + part for tag, part in tagged)
 
-    def length(self, field, value, of_array=False):
-        length, form = -1 if value is None else len(value), self.length_format(field, of_array)
-        return struct.pack(form, length) if form else unsigned_varint(length + 1)
+    def length(self, field, value, is_array=False):
+        length, layout = -1 if value is None else len(value), self.length_format(field, is_array)
+        return struct.pack(layout, length) if layout else unsigned_varint(length + 1)
 
     def field(self, field, value):
         if field.is_array:
@@ -83,19 +85,19 @@ class Encoder(Codec):
 
 
 class Decoder(Codec):
-    """Leaves out the fields that have their defaults, and gives error codes as names."""
+    """Omits fields with default values, and converts error codes to names."""
 
     def __init__(self, api, version, data):
         super().__init__(api, "response", version)
-        self.data, self.at = data, 0
+        self.data, self.position = data, 0
 
     def take(self, size):
-        assert self.at + size <= len(self.data), f"the {self.message.name} is too short"
-        self.at += size
-        return self.data[self.at - size:self.at]
+        assert self.position + size <= len(self.data), f"the {self.message.name} is too short"
+        self.position += size
+        return self.data[self.position - size:self.position]
 
-    def scalar(self, form):
-        return struct.unpack(form, self.take(struct.calcsize(form)))[0]
+    def scalar(self, layout):
+        return struct.unpack(layout, self.take(struct.calcsize(layout)))[0]
 
     def varint(self):
         byte = self.take(1)[0]
@@ -113,9 +115,9 @@ class Decoder(Codec):
                 self.take(size)
         return {f.name: ERROR_NAMES[value] if f.base == "errorCode" else value for f, value in values if value != default_of(f)}
 
-    def length(self, field, of_array=False):
-        form = self.length_format(field, of_array)
-        return self.scalar(form) if form else self.varint() - 1
+    def length(self, field, is_array=False):
+        layout = self.length_format(field, is_array)
+        return self.scalar(layout) if layout else self.varint() - 1
 
     def field(self, field):
         if field.is_array:
@@ -135,21 +137,21 @@ class Decoder(Codec):
 
 
 def encode_request(api, version, request, **header):
-    """Returns the frame of a request. Missing fields get their defaults; those of other versions are left out."""
+    """Returns a request frame. Missing fields get their defaults; fields that this version lacks are ignored."""
     encoder = Encoder(api, "request", version)
     return raw.request(encoder.message.key, version, b"\0" * encoder.is_flexible + encoder.struct(request), **header)
 
 
 def decode_response(api, version, frame):
-    """Decodes a response from its header on."""
+    """Decodes a response, starting at its header."""
     decoder = Decoder(api, version, frame)
-    decoder.take(4 + (decoder.is_flexible and api != "ApiVersions"))  # that one always has the old header (KIP-511)
+    decoder.take(4 + (decoder.is_flexible and api != "ApiVersions"))  # ApiVersions always uses header v0 (KIP-511)
     response = decoder.struct()
-    assert decoder.at == len(frame), f"bytes follow the {decoder.message.name}"
+    assert decoder.position == len(frame), f"trailing bytes after the {decoder.message.name}"
     return response
 
 
 def call(port, api, version, request, **header):
     """Sends a request on a new connection. Returns the response, or None if the node closes the connection."""
-    frame = raw.ask(port, encode_request(api, version, request, **header))
+    frame = raw.round_trip(port, encode_request(api, version, request, **header))
     return None if frame is None else decode_response(api, version, frame)

@@ -1,7 +1,8 @@
-"""Network: hosts for the nodes of a cluster, and a router between them that can drop what one host sends to another.
+"""Network: a host for each cluster node, and a router that can drop packets between hosts.
 
-Each host is a network namespace of this machine; so is the router. The test and its clients reach every host through the
-router. A cut is silent, as when a cable or a switch fails: nothing tells the nodes that their packets get lost.
+Each host and the router is a network namespace. The test and its clients reach every host through the router.
+Network partitions are silent, as when a cable or switch fails: the nodes get no indication that their packets are
+dropped.
 """
 import contextlib
 import ctypes
@@ -20,11 +21,11 @@ CLONE_NEWNET = 0x40000000
 
 class Network:
     def __init__(self, port, hosts):
-        """Makes the hosts 1 to `hosts`. `port` tells this network from those of other tests."""
-        self.name, self.subnet = f"moldau{port}", f"198.18.{port // ports.BLOCK_SIZE % 256}"  # RFC 2544: for tests
+        """Creates hosts 1 to `hosts`. `port` distinguishes this network from those of other tests."""
+        self.name, self.subnet = f"moldau{port}", f"198.18.{port // ports.BLOCK_SIZE % 256}"  # reserved for testing by RFC 2544
         self.namespaces = [f"{self.name}-{n}" for n in range(1, hosts + 1)]
-        self.router, self.cuts = f"{self.name}-router", []
-        self.close()  # what a killed run left
+        self.router, self.rules = f"{self.name}-router", []
+        self.close()  # cleans up after a killed run
         try:
             self.connect()
         except subprocess.CalledProcessError as error:
@@ -44,11 +45,11 @@ class Network:
             self.join(("-n", namespace), "eth0", number, f"host{number}")
             ip("-n", namespace, "route", "add", "default", "via", self.gateway(number))
 
-    def join(self, where, device, number, at_router):
-        """Sets both ends of a cable to the router: `device`, which is in the namespace `where`, and `at_router`."""
-        for place, end, address in ((where, device, self.address(number)), (("-n", self.router), at_router, self.gateway(number))):
-            ip(*place, "address", "add", f"{address}/31", "dev", end)
-            ip(*place, "link", "set", end, "up")
+    def join(self, where, device, number, router_device):
+        """Configures both ends of a veth pair to the router: `device`, in the namespace `where`, and `router_device`."""
+        for namespace_args, end, address in ((where, device, self.address(number)), (("-n", self.router), router_device, self.gateway(number))):
+            ip(*namespace_args, "address", "add", f"{address}/31", "dev", end)
+            ip(*namespace_args, "link", "set", end, "up")
 
     def address(self, host):
         """Returns a host's address. Host 0 is the test itself."""
@@ -58,23 +59,23 @@ class Network:
         return f"{self.subnet}.{2 * host}"
 
     def inside(self, host):
-        """Returns the words before a command that runs it on this host."""
+        """Returns the prefix that runs a command on this host."""
         return ["ip", "netns", "exec", self.namespaces[host - 1]]
 
-    def cut(self, source, target):
-        """From now on, nothing that `source` sends reaches `target`. The other direction still works."""
+    def block(self, source, target):
+        """Drops all packets from `source` to `target`. The reverse direction still works."""
         rule = ("from", self.address(source), "to", self.address(target), "blackhole")
         ip("-n", self.router, "rule", "add", *rule)
-        self.cuts.append(rule)
+        self.rules.append(rule)
 
-    def mend(self):
-        """Ends all cuts."""
-        while self.cuts:
-            ip("-n", self.router, "rule", "delete", *self.cuts.pop())
+    def heal(self):
+        """Heals all network partitions."""
+        while self.rules:
+            ip("-n", self.router, "rule", "delete", *self.rules.pop())
 
     def close(self):
-        """Kills what still runs on the hosts, and removes them."""
-        # The kernel removes the links of a deleted namespace later, which may be too late for the next network.
+        """Kills any processes still running on the hosts, and removes the hosts."""
+        # The kernel removes a deleted namespace's links asynchronously, which may be too late for the next network.
         subprocess.run(["ip", "link", "delete", self.name], capture_output=True)
         for namespace in (*self.namespaces, self.router):
             if pathlib.Path("/run/netns", namespace).exists():
@@ -83,13 +84,15 @@ class Network:
                 ip("netns", "delete", namespace)
 
 
-def ip(*words):
-    return subprocess.run(["ip", *words], check=True, capture_output=True, text=True).stdout
+def ip(*args):
+    return subprocess.run(["ip", *args], check=True, capture_output=True, text=True).stdout
 
 
 @contextlib.contextmanager
-def only_loopback():
-    """What this thread starts or opens in the block is on a network that has only loopback."""
+def loopback_only():
+    """Moves this thread, and any processes and sockets it creates in the block, into a loopback-only network
+    namespace.
+    """
     libc = ctypes.CDLL(None, use_errno=True)
     with open("/proc/thread-self/ns/net") as outside:
         if libc.unshare(CLONE_NEWNET):

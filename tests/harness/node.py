@@ -1,8 +1,8 @@
 """Node: runs Moldau or Apache Kafka for a test, with the same server.properties.
 
-    folder/server.properties   its configuration
-    folder/data                its log directory
-    folder/node.log            its output, from all starts
+    directory/server.properties   its configuration
+    directory/data                its log directory
+    directory/node.log            its output, across restarts
 """
 import os
 import pathlib
@@ -24,7 +24,7 @@ PROGRAMS = ROOT / "tests" / "programs"
 API_VERSIONS_V0 = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 
 # Exit codes of crashes: a ThreadSanitizer report (66), a failed assertion (SIGABRT), or a memory error.
-ENDED_BY_A_FAULT = (66, -signal.SIGABRT, -signal.SIGSEGV, -signal.SIGBUS, -signal.SIGILL)
+CRASH_EXIT_CODES = (66, -signal.SIGABRT, -signal.SIGSEGV, -signal.SIGBUS, -signal.SIGILL)
 
 
 def moldau_binary():
@@ -38,18 +38,18 @@ class NodeFailed(Exception):
 class Node:
     host = "127.0.0.1"
 
-    def __init__(self, target, folder, port, properties=None, shards=None, environment=None, jvm=apache_kafka.SMALL_JVM,
+    def __init__(self, target, directory, port, properties=None, shards=None, environment=None, jvm=apache_kafka.SMALL_JVM,
                  version=apache_kafka.VERSION, program=None):
         self.target = target  # "moldau" or "kafka"
         self.program = program or moldau_binary()
-        self.version = version  # of Apache Kafka
-        self.folder = pathlib.Path(folder)
+        self.version = version  # Apache Kafka version
+        self.directory = pathlib.Path(directory)
         self.port = port
         self.shards = shards
         self.jvm = jvm
         self.environment = environment or {}
         self.process, self.frozen = None, False
-        self.folder.mkdir(parents=True, exist_ok=True)
+        self.directory.mkdir(parents=True, exist_ok=True)
         self.properties = {
             "process.roles": "broker,controller", "node.id": "1",
             "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1}",
@@ -62,13 +62,13 @@ class Node:
             "share.coordinator.state.topic.min.isr": "1", "group.initial.rebalance.delay.ms": "0",
             "moldau.http.listener": f"127.0.0.1:{port + 2}",
         }
-        if "TSAN_OPTIONS" in os.environ:  # shards on one thread would hide their races
+        if "TSAN_OPTIONS" in os.environ:  # sharing a thread would hide races between shards
             self.properties["moldau.shards.share.threads"] = "false"
         self.properties.update(properties or {})
 
     @property
     def data(self):
-        return self.folder / "data"
+        return self.directory / "data"
 
     @property
     def bootstrap(self):
@@ -76,11 +76,11 @@ class Node:
 
     @property
     def properties_file(self):
-        return self.folder / "server.properties"
+        return self.directory / "server.properties"
 
     @property
     def log_file(self):
-        return self.folder / "node.log"
+        return self.directory / "node.log"
 
     def command(self):
         """Prepares the node's directory and returns the command line that starts it."""
@@ -93,40 +93,40 @@ class Node:
         return [str(self.program), "server", str(self.properties_file), *(["--override", f"moldau.shards={self.shards}"] if self.shards else [])]
 
     def format(self):
-        """Prepares an empty directory for Apache Kafka. Moldau does this itself."""
+        """Formats an empty directory for Apache Kafka. Moldau formats its own automatically."""
         apache_kafka.format_directory(self.properties_file, version=self.version)
 
     def start(self, seconds=TIMEOUT):
-        """Starts the node on its existing data and waits until it answers. Returns the time this took in seconds."""
+        """Starts the node on its existing data and waits until it responds. Returns the startup time in seconds."""
         started = self.launch()
-        self.wait_for_answer(started, seconds)
+        self.wait_until_ready(started, seconds)
         return time.monotonic() - started
 
     def launch(self):
-        """Starts the process without waiting for it. Returns the time of the start."""
+        """Starts the process without waiting for it. Returns the launch time (time.monotonic())."""
         assert self.process is None
-        if self.answers():
+        if self.is_responsive():
             raise NodeFailed(f"port {self.port} is in use")
         command = self.command()
         started = time.monotonic()
         with open(self.log_file, "ab") as log:
-            self.process = subprocess.Popen(command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+            self.process = subprocess.Popen(command, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             env={**os.environ, **self.environment}, start_new_session=True)
         return started
 
-    def wait_for_answer(self, started, seconds=TIMEOUT):
-        """Waits until the node answers, at most `seconds` after `started`."""
-        while not self.answers():
+    def wait_until_ready(self, started, seconds=TIMEOUT):
+        """Waits until the node responds, at most `seconds` after `started`."""
+        while not self.is_responsive():
             if self.process.poll() is not None:
                 code, self.process = self.process.returncode, None
-                raise NodeFailed(f"{self.target} exited with code {code} during its start; its output:\n{self.said()}")
+                raise NodeFailed(f"{self.target} exited with code {code} during startup; its output:\n{self.output()}")
             if time.monotonic() - started > seconds:
                 self.kill()
-                raise NodeFailed(f"{self.target} does not answer after {seconds} s; its output:\n{self.said()}")
+                raise NodeFailed(f"{self.target} did not respond within {seconds} s; its output:\n{self.output()}")
             time.sleep(0.02 if self.target == "moldau" else 0.1)
 
-    def answers(self):
-        """True if the node answers an ApiVersions request without an error."""
+    def is_responsive(self):
+        """True if the node responds to an ApiVersions request without an error."""
         try:
             with socket.create_connection((self.host, self.port), timeout=1) as s:
                 s.sendall(API_VERSIONS_V0)
@@ -140,13 +140,13 @@ class Node:
         """Stops the node with SIGTERM. Its exit code must be 0 (Apache Kafka: 143)."""
         code = self.end(signal.SIGTERM, seconds)
         if code not in (0, 143 if self.target == "kafka" else 0, -15 if self.target == "kafka" else 0):
-            raise NodeFailed(f"{self.target} stopped with code {code}; its output:\n{self.said()}")
+            raise NodeFailed(f"{self.target} stopped with code {code}; its output:\n{self.output()}")
 
     def kill(self):
-        """Kills the node. Fails if it had already crashed by itself."""
+        """Kills the node. Fails if it had already crashed."""
         code = self.end(signal.SIGKILL, TIMEOUT)
-        if code in ENDED_BY_A_FAULT:
-            raise NodeFailed(f"{self.target} had crashed with code {code} before it was killed; its output:\n{self.said(100)}")
+        if code in CRASH_EXIT_CODES:
+            raise NodeFailed(f"{self.target} had crashed with code {code} before it was killed; its output:\n{self.output(100)}")
 
     def end(self, sig, seconds):
         if self.process is None:
@@ -163,7 +163,7 @@ class Node:
     def running(self):
         return self.process is not None and self.process.poll() is None
 
-    def said(self, lines=30):
+    def output(self, lines=30):
         if not self.log_file.exists():
             return ""
         text = self.log_file.read_text(errors="replace").splitlines()
@@ -172,8 +172,8 @@ class Node:
         return "\n".join(text[-lines:])
 
     def http(self, path):
-        with urllib.request.urlopen(f"http://{self.host}:{self.port + 2}{path}", timeout=TIMEOUT) as answer:
-            return answer.read().decode()
+        with urllib.request.urlopen(f"http://{self.host}:{self.port + 2}{path}", timeout=TIMEOUT) as response:
+            return response.read().decode()
 
     def metric(self, name, **labels):
         """Returns the sum of the samples of a metric that have these labels; 0 if there are none."""
@@ -181,7 +181,7 @@ class Node:
         return sum(float(value) for found, value in samples if all(f'{k}="{v}"' in found for k, v in labels.items()))
 
     def peak_mib(self):
-        """Returns the most resident memory that the process has had."""
+        """Returns the process's peak RSS in MiB."""
         return int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1]) // 1024
 
     def freeze(self):

@@ -1,4 +1,4 @@
-"""Reads the terminal sessions in our Markdown pages, which tests run."""
+"""Extracts the terminal sessions from our Markdown pages so that tests can run them."""
 import re
 import textwrap
 
@@ -21,6 +21,6 @@ def sections(page):
 
 
 def anchors(page):
-    """The anchors that a git host gives to the headings of a page."""
+    """Returns the anchors that a Git hosting site generates for a page's headings."""
     headings = re.findall(r"^#+ (.+)$", re.sub(r"^```.*?^```$", "", page, flags=re.M | re.S), re.M)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}

@@ -1,4 +1,4 @@
-"""Reserves blocks of free ports on this machine, also against other test processes."""
+"""Reserves blocks of free local ports, safely across concurrent test processes."""
 import contextlib
 import itertools
 import pathlib
@@ -6,12 +6,12 @@ import socket
 
 BLOCK_SIZE = 200
 FIRST_PORT = 10_000
-# The kernel takes the local ports of outgoing connections from here on. One of those blocks a listener, even for a minute
-# after it was closed, so nodes must listen below.
-FIRST_OUTGOING_PORT = int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+# Start of the ephemeral port range. An outgoing connection blocks a listener on its port, even for a minute after it
+# closes (TIME_WAIT), so nodes must listen below this range.
+FIRST_EPHEMERAL_PORT = int(pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
 
-BLOCKS = range(FIRST_PORT, FIRST_OUTGOING_PORT - BLOCK_SIZE, BLOCK_SIZE)
-# In turn, so that a client that outlives its case does not meet the nodes of the next one.
+BLOCKS = range(FIRST_PORT, FIRST_EPHEMERAL_PORT - BLOCK_SIZE, BLOCK_SIZE)
+# Round-robin, so that a client that outlives its test does not connect to the next test's nodes.
 CANDIDATES = itertools.cycle(BLOCKS)
 
 
@@ -25,9 +25,9 @@ def is_free(port):
 
 @contextlib.contextmanager
 def reserved_block():
-    """Yields the first of BLOCK_SIZE ports on which nobody listens."""
+    """Yields the first of BLOCK_SIZE consecutive free ports."""
     for first in itertools.islice(CANDIDATES, len(BLOCKS)):
-        # A name in the abstract namespace (unix(7)) is a lock that ends with its process.
+        # An abstract socket name (unix(7)) acts as a lock that is released when the process exits.
         with socket.socket(socket.AF_UNIX) as lock:
             try:
                 lock.bind(f"\0moldau-test-ports-{first}")
@@ -36,5 +36,5 @@ def reserved_block():
             if all(map(is_free, range(first, first + BLOCK_SIZE))):
                 yield first
                 return
-    raise RuntimeError(f"no {BLOCK_SIZE} consecutive ports between {FIRST_PORT} and {FIRST_OUTGOING_PORT} are free; "
+    raise RuntimeError(f"no {BLOCK_SIZE} consecutive ports between {FIRST_PORT} and {FIRST_EPHEMERAL_PORT} are free; "
                        "net.ipv4.ip_local_port_range must begin above them")

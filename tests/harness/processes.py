@@ -1,4 +1,4 @@
-"""Finds the processes that a case has started, also those whose parent has ended, by a variable in their environment."""
+"""Finds the processes that a test started, including orphans, by a marker variable in their environment."""
 import contextlib
 import os
 import pathlib
@@ -9,8 +9,8 @@ VARIABLE = "MOLDAU_TEST_CASE"
 
 
 @contextlib.contextmanager
-def killed_afterwards():
-    """Kills all processes that were started in the block and still run at its end."""
+def kill_on_exit():
+    """On exit, kills all processes that were started in the block and are still running."""
     os.environ[VARIABLE] = mark = uuid.uuid4().hex
     try:
         yield

@@ -28,7 +28,7 @@ def string(text):
 
 
 def request(api, version, body=b"", correlation=1, client="by-hand"):
-    """Returns a frame with a request header of version 1."""
+    """Returns a frame with a v1 request header."""
     content = struct.pack(">hhi", api, version, correlation) + string(client) + body
     return struct.pack(">i", len(content)) + content
 
@@ -40,21 +40,21 @@ class Connection:
     def send(self, data):
         self.socket.sendall(data)
 
-    def answer(self):
+    def receive(self):
         """Returns the next frame, or None if the node has closed the connection."""
-        head = self.exactly(4)
-        return None if head is None else self.exactly(struct.unpack(">i", head)[0])
+        head = self.read_exactly(4)
+        return None if head is None else self.read_exactly(struct.unpack(">i", head)[0])
 
-    def exactly(self, size):
+    def read_exactly(self, size):
         got = bytearray()
         while len(got) < size:
             try:
-                more = self.socket.recv(size - len(got))
+                extra = self.socket.recv(size - len(got))
             except ConnectionResetError:
                 return None
-            if not more:
+            if not extra:
                 return None
-            got += more
+            got += extra
         return bytes(got)
 
     def close(self):
@@ -67,11 +67,11 @@ class Connection:
         self.close()
 
 
-def ask(port, frame):
+def round_trip(port, frame):
     """Sends a frame. Returns the response, or None if the node closes the connection."""
     with Connection(port) as c:
         c.send(frame)
-        return c.answer()
+        return c.receive()
 
 
 def varint(n):
@@ -116,30 +116,30 @@ def produce_frame(topic, partition, records, acks=-1, version=8, transactional_i
     return request(PRODUCE, version, body + struct.pack(">ii", 1, partition) + data, **header)
 
 
-class Produced:
-    """The response to a Produce request of version 8 for one partition."""
+class ProduceResponse:
+    """A Produce v8 response for a single partition."""
 
     def __init__(self, data):
-        at = 4 + 4
-        at += 2 + struct.unpack_from(">h", data, at)[0] + 4
-        self.partition, self.error, self.base_offset, self.append_time, self.log_start = struct.unpack_from(">ihqqq", data, at)
-        at += 30
+        position = 4 + 4
+        position += 2 + struct.unpack_from(">h", data, position)[0] + 4
+        self.partition, self.error, self.base_offset, self.append_time, self.log_start = struct.unpack_from(">ihqqq", data, position)
+        position += 30
         self.record_errors = []
-        (count,) = struct.unpack_from(">i", data, at)
-        at += 4
+        (count,) = struct.unpack_from(">i", data, position)
+        position += 4
         for _ in range(count):
-            index, size = struct.unpack_from(">ih", data, at)
-            at += 6
+            index, size = struct.unpack_from(">ih", data, position)
+            position += 6
             text = None
             if size >= 0:
-                text = data[at:at + size].decode()
-                at += size
+                text = data[position:position + size].decode()
+                position += size
             self.record_errors.append((index, text))
-        (size,) = struct.unpack_from(">h", data, at)
-        self.message = None if size < 0 else data[at + 2:at + 2 + size].decode()
+        (size,) = struct.unpack_from(">h", data, position)
+        self.message = None if size < 0 else data[position + 2:position + 2 + size].decode()
 
 
-def produce(port, topic, records, partition=0, **more):
+def produce(port, topic, records, partition=0, **extra):
     """Sends these bytes in a Produce request. Returns the response, or None if the node closes the connection."""
-    data = ask(port, produce_frame(topic, partition, records, **more))
-    return None if data is None else Produced(data)
+    data = round_trip(port, produce_frame(topic, partition, records, **extra))
+    return None if data is None else ProduceResponse(data)

@@ -1,4 +1,4 @@
-"""Writes the input of the programs while their node is killed, and reads their output."""
+"""Produces input for applications under test, across node crashes, and reads their output."""
 import itertools
 import threading
 import time
@@ -7,7 +7,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.harness.checks import TIMEOUT, eventually
-from tests.harness.reading import asked
+from tests.harness.reading import with_retries
 
 QUICK = {"log_level": 0, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100}
 
@@ -23,11 +23,13 @@ def write(node, topic, values):
     for value in values:
         producer.produce(topic, value)
     left = producer.flush(TIMEOUT)
-    assert not left, f"{left} records were not answered"
+    assert not left, f"{left} records were not acknowledged"
 
 
 class Input:
-    """Writes the records that `records_of(number)` returns as (topic, key, value, *headers) for 0, 1, 2, ..., each exactly once."""
+    """Produces `records_of(number)` exactly once for each number 0, 1, 2, ... Each record is (topic, key, value,
+    *headers).
+    """
 
     def __init__(self, node, records_of, pause_s=0.002):
         self.records_of, self.pause_s = records_of, pause_s
@@ -40,22 +42,22 @@ class Input:
     def write(self):
         for number in itertools.count():
             for topic, key, value, *headers in self.records_of(number):
-                self.producer.produce(topic, value, key, headers=headers, on_delivery=self.note)
+                self.producer.produce(topic, value, key, headers=headers, on_delivery=self.on_delivery)
             self.count = number + 1
             self.producer.poll(self.pause_s)
             if self.stopping.is_set():
                 return
 
-    def note(self, error, _):
+    def on_delivery(self, error, _):
         if error:
             self.errors.append(str(error))
 
     def finish(self):
-        """Ends the input once all of it is acknowledged. Returns how many numbers there were."""
+        """Stops producing and waits for all acknowledgements. Returns the count of numbers produced."""
         self.stopping.set()
         self.thread.join()
         left = self.producer.flush(TIMEOUT)
-        assert not left and not self.errors, f"{left} records were not answered, {len(self.errors)} failed: {self.errors[:3]}"
+        assert not left and not self.errors, f"{left} records were not acknowledged, {len(self.errors)} failed: {self.errors[:3]}"
         return self.count
 
     def __enter__(self):
@@ -67,14 +69,14 @@ class Input:
 
 
 def committed(node, topic):
-    """Returns the committed records of a topic as (key, value), those of each partition in their order."""
+    """Returns a topic's committed records as (key, value), in order within each partition."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", "enable.auto.commit": False,
                          "auto.offset.reset": "error", "enable.partition.eof": True, **QUICK})
     left = set(consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions)
     consumer.assign([TopicPartition(topic, p, 0) for p in left])
     records, deadline = [], time.monotonic() + TIMEOUT
     while left:
-        assert time.monotonic() < deadline, f"{topic} could not be read to its end"
+        assert time.monotonic() < deadline, f"timed out before reaching the end of {topic}"
         for message in consumer.consume(10_000, timeout=0.2):
             if message.error() is None:
                 records.append(tuple(part and part.decode() for part in (message.key(), message.value())))
@@ -87,16 +89,16 @@ def committed(node, topic):
 
 
 def committed_size(node, topic):
-    """Returns the sum of the offsets up to which the partitions of a topic are committed."""
+    """Returns the sum of the read_committed end offsets of a topic's partitions."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", **QUICK})
     partitions = consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions
-    size = sum(asked(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]) for p in partitions)
+    size = sum(with_retries(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]) for p in partitions)
     consumer.close()
     return size
 
 
 def commit(consumer, offsets):
-    """Commits as soon as the group's coordinator has loaded its state: it may have started a moment ago."""
+    """Commits offsets, retrying on COORDINATOR_LOAD_IN_PROGRESS because the coordinator may have just started."""
 
     def is_committed():
         try:

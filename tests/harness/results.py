@@ -1,9 +1,9 @@
-"""Where a case of pytest keeps its files, and how to repeat it. tests/conftest.py and tests/report share it."""
+"""A pytest test's artifact directory and rerun command. Shared by tests/conftest.py and tests/report."""
 import re
 import shlex
 
 
-def folder_of(results, node_id):
+def artifact_directory_of(results, node_id):
     return results / re.sub(r"[^\w/.-]+", "-", node_id.replace(".py::", "/")).strip("-")
 
 

@@ -1,4 +1,4 @@
-"""ScheduledLoad: writes records with random due times to a schedule topic while a case disturbs the cluster."""
+"""ScheduledLoad: writes records with random due times to a schedule topic while a test injects faults."""
 import collections
 import heapq
 import random
@@ -11,7 +11,7 @@ Written = collections.namedtuple("Written", "due_ms offset acknowledged_ms value
 
 
 class ScheduledLoad(Input):
-    """The target needs LogAppendTime, so that its own leader tells when each record came."""
+    """The target must use LogAppendTime, so that its leader records each delivery time."""
 
     def __init__(self, cluster):
         self.cluster, self.written = cluster, collections.defaultdict(list)
@@ -22,19 +22,19 @@ class ScheduledLoad(Input):
         due_ms = now_ms() + random.choice((0, random.randrange(3000)))
         yield SCHEDULE, str(number), f"{number} {due_ms}", ("moldau.deliver.at", str(due_ms))
 
-    def note(self, error, message):
-        super().note(error, message)
+    def on_delivery(self, error, message):
+        super().on_delivery(error, message)
         written, value = self.written[message.partition()], message.value().decode()
         written.append(Written(int(value.split()[1]), len(written), now_ms(), value))
 
     def await_delivery(self):
-        """Waits until each partition has delivered a record that is yet to be written."""
-        first, partitions = self.count, self.cluster.look().topics[SCHEDULE].keys()
+        """Waits until each partition has delivered a record written after this call began."""
+        first, partitions = self.count, self.cluster.metadata().topics[SCHEDULE].keys()
         eventually(lambda: {r.partition for r in read(self.cluster) if int(r.value.split()[0]) > first} == partitions,
                    "each partition delivers")
 
     def verify(self):
-        """Ends the load. Each record must come exactly once, in order, and not early."""
+        """Stops the load. Each record must be delivered exactly once, in order, and not early."""
         print(f"    {self.finish()} records")
         write(self.cluster, [record("end", partition=p, deliver_at=max(written).due_ms) for p, written in self.written.items()])
         eventually(lambda: values(read(self.cluster)).count("end") >= len(self.written), "the last records are delivered")
@@ -45,14 +45,14 @@ class ScheduledLoad(Input):
 
 def verify_partition(written, delivered):
     origins = [int(dict(r.headers)["moldau.delayed.offset"]) for r in delivered]
-    seen, wanted = collections.Counter(origins), collections.Counter(range(len(written)))
-    equal((sorted(wanted - seen), sorted(seen - wanted)), ([], []), "the offsets that never came, and those that came twice")
-    later, waiting = collections.deque(written), []
+    actual, expected = collections.Counter(origins), collections.Counter(range(len(written)))
+    equal((sorted(expected - actual), sorted(actual - expected)), ([], []), "missing and duplicated offsets")
+    later, pending = collections.deque(written), []
     for copy, origin in zip(delivered, origins):
         original = written[origin]
         equal(copy.value.decode(), original.value, f"the value from offset {origin}")
-        check(copy.timestamp >= original.due_ms, f"{original} came early, at {copy.timestamp}")
-        # Only these are known to have waited when it was chosen.
+        check(copy.timestamp >= original.due_ms, f"{original} was delivered early, at {copy.timestamp}")
+        # Only these records are known to have been pending when this one was selected.
         while later and (later[0].offset <= origin or later[0].acknowledged_ms < original.due_ms):
-            heapq.heappush(waiting, later.popleft())
-        equal(original, heapq.heappop(waiting), f"the record at offset {copy.offset} of partition {copy.partition}")
+            heapq.heappush(pending, later.popleft())
+        equal(original, heapq.heappop(pending), f"the record at offset {copy.offset} of partition {copy.partition}")

@@ -1,6 +1,6 @@
-"""Schedule topics (docs/delivery-times.md). Unless a case says otherwise, SCHEDULE delivers to TARGET.
+"""Schedule topic helpers (docs/delivery-times.md). By default, SCHEDULE delivers to TARGET.
 
-Names of headers and settings have `_` in place of `.`.
+Header and setting names use `_` instead of `.`.
 """
 import time
 
@@ -21,14 +21,14 @@ def now_ms():
 
 
 def record(value, key="key", partition=0, timestamp=None, **headers):
-    """`headers` lack their `moldau.`."""
+    """Names in `headers` omit the `moldau.` prefix."""
     headers = [(f"moldau.{name.replace('_', '.')}", str(number).encode()) for name, number in headers.items()]
     return Record(key and key.encode(), value.encode(), headers, partition, timestamp)
 
 
-def create(world, partitions=1, of_target=None, **settings):
-    """Creates both topics. `settings` lack their `moldau.schedule.`."""
-    world.create(TARGET, partitions, **(of_target or {}))
+def create(world, partitions=1, target_configs=None, **settings):
+    """Creates both topics. Names in `settings` omit the `moldau.schedule.` prefix."""
+    world.create(TARGET, partitions, **(target_configs or {}))
     world.create(SCHEDULE, partitions, moldau_schedule_target=TARGET,
                  **{f"moldau_schedule_{name}": value for name, value in settings.items()})
 
@@ -40,8 +40,8 @@ def alter(node, topic=SCHEDULE, **settings):
     check("errorCode" not in response, f"{topic} cannot be altered: {response}")
 
 
-def end_delay(node, topic=SCHEDULE):
-    """Makes the records without a delivery header due. So a case need not race against a short delay."""
+def remove_delay(node, topic=SCHEDULE):
+    """Makes all records without a delivery header due, so that tests need not race against a short delay."""
     alter(node, topic, moldau_schedule_delay_ms=0)
 
 
@@ -58,15 +58,15 @@ def begin_transaction(node, name, records):
     producer.begin_transaction()
     for r in records:
         producer.produce(SCHEDULE, r.value, r.key, partition=r.partition, headers=r.headers)
-    equal(producer.flush(TIMEOUT), 0, "records without a response")
+    equal(producer.flush(TIMEOUT), 0, "unacknowledged records")
     return producer
 
 
 def delete_records(node, topic, offset):
-    """Returns the log start offset that partition 0 has afterwards."""
+    """Returns the new log start offset of partition 0."""
     request = {"topics": [{"name": topic, "partitions": [{"offset": offset}]}], "timeoutMs": TIMEOUT * 1000}
     (response,) = messages.call(node.port, "DeleteRecords", 2, request)["topics"][0]["partitions"]
-    equal(response.get("errorCode"), None, "the error of DeleteRecords")
+    equal(response.get("errorCode"), None, "DeleteRecords error code")
     return response.get("lowWatermark", 0)
 
 
@@ -78,18 +78,20 @@ def offsets(node, topic, partition=0):
     return offset_at(-2), offset_at(-1)
 
 
-def await_metrics(node, topic=SCHEDULE, **wanted):
-    """Waits until these metrics, which lack their `moldau_schedule_`, have these sums over the partitions of the topic."""
+def await_metrics(node, topic=SCHEDULE, **expected):
+    """Waits until the metrics, summed over the topic's partitions, have the given values. Names omit the
+    `moldau_schedule_` prefix.
+    """
     __tracebackhide__ = True
 
     def differences():
-        seen = {name: node.metric(f"moldau_schedule_{name}", topic=topic) for name in wanted}
-        return seen != wanted and f"{seen} instead of {wanted}"
+        actual = {name: node.metric(f"moldau_schedule_{name}", topic=topic) for name in expected}
+        return actual != expected and f"{actual} instead of {expected}"
     settle(differences)
 
 
 def read(node, topic=TARGET):
-    """Returns all that a topic has now, committed or not, by partition and offset."""
+    """Returns all records currently in a topic, committed or not, sorted by partition and offset."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": "none", "enable.auto.commit": False, "check.crcs": True,
                          "isolation.level": "read_uncommitted", "enable.partition.eof": True, "fetch.wait.max.ms": 10, **QUICK})
     left = set(consumer.list_topics(topic, timeout=TIMEOUT).topics[topic].partitions)
@@ -97,9 +99,9 @@ def read(node, topic=TARGET):
     records = []
     while left:
         m = consumer.poll(TIMEOUT)
-        check(m is not None, f"{topic} could not be read to its end")
+        check(m is not None, f"timed out before reaching the end of {topic}")
         if m.error():
-            equal(m.error().code(), KafkaError._PARTITION_EOF, f"the error of reading {topic}")
+            equal(m.error().code(), KafkaError._PARTITION_EOF, f"error while reading {topic}")
             left.discard(m.partition())
         else:
             records.append(Record(m.key(), m.value(), m.headers() or [], m.partition(), m.timestamp()[1], m.offset()))
@@ -111,19 +113,19 @@ def values(records):
     return [r.value.decode() for r in records]
 
 
-def await_values(node, wanted, topic=TARGET):
-    """Waits until the topic has as many records as `wanted`, compares their values, and returns them."""
+def await_values(node, expected, topic=TARGET):
+    """Waits until the topic has as many records as `expected`, compares their values, and returns them."""
     __tracebackhide__ = True
-    eventually(lambda: len(read(node, topic)) >= len(wanted), f"{topic} has {len(wanted)} records")
+    eventually(lambda: len(read(node, topic)) >= len(expected), f"{topic} has {len(expected)} records")
     records = read(node, topic)
-    equal(values(records), wanted, f"the values in {topic}")
+    equal(values(records), expected, f"the values in {topic}")
     return records
 
 
 def deliver_some(world, count):
-    """Has `count` records delivered to two partitions, and returns them as the target has them.
+    """Delivers `count` records to two partitions, and returns them as read from the target.
 
-    They were written in a transaction, between others that no reader may see: waiting, expired and aborted ones.
+    They are written in a transaction, between pending, expired and aborted records that no consumer may see.
     """
     def records(name, **headers):
         return [record(f"{name} {n}", f"key {n}", 2 * n // count, **headers) for n in range(count)]
@@ -135,5 +137,5 @@ def deliver_some(world, count):
     begin_transaction(world, "committing", due).commit_transaction(TIMEOUT)
     write(world, records("last", deliver_after=DAY_MS))
     await_metrics(world.node, delivered_records_total=count, expired_records_total=count, waiting_records=2 * count)
-    equal([offsets(world.node, TARGET, p) for p in range(2)], [(0, count // 2)] * 2, "the offsets of a target without markers")
+    equal([offsets(world.node, TARGET, p) for p in range(2)], [(0, count // 2)] * 2, "target offsets, which must not include transaction markers")
     return await_values(world, values(due))

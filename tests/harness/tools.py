@@ -12,14 +12,14 @@ CLASSES = pathlib.Path(__file__).resolve().parents[2] / "build" / "clients" / "j
 JVM = ("-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
 
 
-class Answer:
+class ToolResult:
     def __init__(self, command, code, out, err):
         self.command, self.code, self.out, self.err = command, code, out, err
 
     def ok(self):
         """Returns the output. Raises an AssertionError if the tool failed."""
         if self.code:
-            raise AssertionError(f"{self.command} ended with code {self.code}:\n{self.out}\n{self.err}"[:3000])
+            raise AssertionError(f"{self.command} exited with code {self.code}:\n{self.out}\n{self.err}"[:3000])
         return self.out
 
 
@@ -47,9 +47,9 @@ class Tools:
         if not line:
             self.process.kill()
             self.process = None
-            raise AssertionError(f"the JVM of the tools crashed or timed out in {main} {' '.join(map(str, args))}")
-        said = json.loads(line)
-        return Answer(" ".join([main, *map(str, args)]), said["exit"], said["out"], said["err"])
+            raise AssertionError(f"the tool JVM crashed or timed out in {main} {' '.join(map(str, args))}")
+        response = json.loads(line)
+        return ToolResult(" ".join([main, *map(str, args)]), response["exit"], response["out"], response["err"])
 
     def close(self):
         if self.process:

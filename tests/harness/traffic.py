@@ -1,6 +1,6 @@
-"""Traffic: clients in Java and with librdkafka that use a topic while a test disturbs the cluster.
+"""Traffic: Java and librdkafka clients that use a topic while a test injects faults.
 
-tests/programs/clients/README.md describes the clients and what they report.
+tests/programs/clients/README.md describes the clients and the events they report.
 """
 import bisect
 import json
@@ -25,7 +25,7 @@ LIBRDKAFKA = ({"kind": "producer", "name": "librdkafka", "settings": {"compressi
 
 
 class Program:
-    """One process of clients. Its reports are in a file."""
+    """A process that runs clients and writes their events to a file."""
 
     def __init__(self, command, options, path):
         self.names = {client["name"] for client in options["clients"]}
@@ -37,22 +37,22 @@ class Program:
         self.reports = open(path)
 
     def update(self):
-        """Adds what was reported since the last call to `events`. Fails if the process has crashed."""
+        """Appends the events reported since the last call to `events`. Fails if the process has crashed."""
         code = self.process.poll()
-        check(not code, f"clients have ended with code {code}:\n{self.errors.read_text()[-2000:]}")
+        check(not code, f"the client process exited with code {code}:\n{self.errors.read_text()[-2000:]}")
         while True:
-            at = self.reports.tell()
+            position = self.reports.tell()
             line = self.reports.readline()
             if not line.endswith("\n"):
-                self.reports.seek(at)
+                self.reports.seek(position)
                 return
             if line == "written\n":
                 self.has_written = True
             else:
                 self.events.append(history.event(line[:-1]))
 
-    def go_on(self):
-        """Ends the writers; the second call ends the readers."""
+    def next_phase(self):
+        """The first call stops the writers; the second stops the readers."""
         self.process.stdin.write("\n")
         self.process.stdin.flush()
 
@@ -65,13 +65,13 @@ class Program:
 class Traffic:
     def __init__(self, cluster, topic, java=JAVA, librdkafka=LIBRDKAFKA, pause_ms=10):
         """Starts the clients, and waits until each has written or read a record. The topic must exist and be empty."""
-        self.cluster, self.topic, self.partitions = cluster, topic, len(cluster.look().topics[topic])
+        self.cluster, self.topic, self.partitions = cluster, topic, len(cluster.metadata().topics[topic])
         options = {"bootstrap": cluster.bootstrap, "topic": topic, "partitions": self.partitions, "pause_ms": pause_ms}
         commands = {"librdkafka": ([sys.executable, str(LIBRDKAFKA_PROGRAM)], librdkafka)}
         if java:
             commands["java"] = (apache_kafka.java("Traffic", jvm=JVM, level="ERROR", classpath=[CLASSES],
                                                   version=cluster.tools.version), java)
-        self.programs = [Program(command, {**options, "clients": clients}, cluster.folder / f"{topic}-{name}.txt")
+        self.programs = [Program(command, {**options, "clients": clients}, cluster.directory / f"{topic}-{name}.txt")
                          for name, (command, clients) in commands.items()]
         names = set().union(*(p.names for p in self.programs))
         settle(lambda: names - {e.client for e in self.events()})
@@ -82,51 +82,54 @@ class Traffic:
         return [e for program in self.programs for e in program.events]
 
     def await_writes(self):
-        """Waits until every partition has acknowledged a record from now on, and then another: the first may have been
-        written before."""
+        """Waits for two successive new acknowledgements on every partition: the first may be for a record written
+        before this call.
+        """
         partitions = set(range(self.partitions))
         for _ in range(2):
             since = time.monotonic() * 1000
             settle(lambda: partitions - {e.details[0] for e in history.of_kind(self.events(), "acknowledged") if e.time > since})
 
     def finish(self):
-        """Ends the writers, waits until the readers have everything, and fails unless the topic holds what the clients
-        were told. Returns its records: partition -> [(offset, (producer, number))]."""
-        self.cluster.make_whole()
+        """Stops the writers, waits for the readers to catch up, and checks the clients' history against the topic.
+        Returns its records: partition -> [(offset, (producer, number))].
+        """
+        self.cluster.ensure_healthy()
         for program in self.programs:
-            program.go_on()
-        eventually(lambda: self.events() and all(p.has_written for p in self.programs), "all records are answered")
+            program.next_phase()
+        eventually(lambda: self.events() and all(p.has_written for p in self.programs), "all records have a response")
         log = read(self.cluster, self.topic)
         settle(lambda: self.unread(log))
         for program in self.programs:
-            program.go_on()
+            program.next_phase()
             program.process.wait(TIMEOUT)
         self.check(log)
         return log
 
     def unread(self, log):
-        """Returns the clients that have not reported the last record of each partition. Of a group, one is enough.
-        Fails with its error if a client has failed, because that one reads no more."""
+        """Returns the clients that have not yet reported the last record of each partition. In a group, any one
+        member suffices. Fails if a client has failed, because it would never catch up.
+        """
         events = self.events()
-        failures = history.faults_of_clients(events)
+        failures = history.client_violations(events)
         check(not failures, "\n".join(failures[:10]))
         last = {(partition, records[-1][0]) for partition, records in log.items() if records}
-        seen = {}
+        consumed = {}
         for e in events:
             if e.kind in ("read", "processed", "copied"):
-                seen.setdefault("the group" if e.kind == "processed" else e.client, set()).add(e.details[:2])
-        return {client: sorted(last - records) for client, records in seen.items() if last - records}
+                consumed.setdefault("the group" if e.kind == "processed" else e.client, set()).add(e.details[:2])
+        return {client: sorted(last - records) for client, records in consumed.items() if last - records}
 
     def check(self, log):
         events = self.events()
-        faults = [*history.faults_of_clients(events), *history.faults_of_readers(events, log),
-                  *history.faults_of_writers(events, log, writers(self.cluster, self.topic)),
-                  *history.faults_of_members(events, log)]
-        check(not faults, f"{len(faults)} faults:\n" + "\n".join(faults[:10]))
+        violations = [*history.client_violations(events), *history.reader_violations(events, log),
+                  *history.writer_violations(events, log, writers(self.cluster, self.topic)),
+                  *history.group_violations(events, log)]
+        check(not violations, f"{len(violations)} violations:\n" + "\n".join(violations[:10]))
         check_replicas(self.cluster, self.topic)
         acknowledged = len(history.of_kind(events, "acknowledged"))
-        twice = sum(map(len, log.values())) - acknowledged
-        print(f"    {acknowledged} records acknowledged, {twice} sent twice by their clients")
+        duplicates = sum(map(len, log.values())) - acknowledged
+        print(f"    {acknowledged} records acknowledged, {duplicates} sent twice by their clients")
 
     def __enter__(self):
         return self
@@ -137,11 +140,11 @@ class Traffic:
 
 
 def read(cluster, topic):
-    """Returns the records of a topic that such clients wrote, as a read_committed consumer gets them."""
+    """Returns the records that Traffic clients wrote to a topic, as a read_committed consumer sees them."""
     from confluent_kafka import Consumer, KafkaError, TopicPartition
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "none", "enable.auto.commit": False,
                          "auto.offset.reset": "error", "enable.partition.eof": True, "log_level": 0})
-    log = {p: [] for p in cluster.look().topics[topic]}
+    log = {p: [] for p in cluster.metadata().topics[topic]}
     consumer.assign([TopicPartition(topic, p, 0) for p in log])
     left = set(log)
 
@@ -170,16 +173,16 @@ def records_of(log):
     return {partition: [record for _, record in records] for partition, records in log.items()}
 
 
-def folders(cluster, topic, partition):
-    """Returns the folders of a partition's replicas on running brokers, the leader's first."""
-    state = cluster.look().topics[topic][partition]
+def replica_directories(cluster, topic, partition):
+    """Returns a partition's replica directories on running brokers, leader first."""
+    state = cluster.metadata().topics[topic][partition]
     running = [b for b in map(cluster.broker, state.replicas) if b.running()]
     return [b.data / f"{topic}-{partition}" for b in sorted(running, key=lambda b: b.number != state.leader)]
 
 
 def writers(cluster, topic):
-    """Returns a function that tells from the leader's log which producer id and epoch wrote an offset."""
-    logs = {p: list(batches(folders(cluster, topic, p)[0])) for p in cluster.look().topics[topic]}
+    """Returns a function that looks up an offset's producer id and epoch in the leader's log."""
+    logs = {p: list(batches(replica_directories(cluster, topic, p)[0])) for p in cluster.metadata().topics[topic]}
 
     def writer(partition, offset):
         log = logs[partition]
@@ -192,17 +195,17 @@ def high_watermarks(cluster, topic):
     from confluent_kafka import Consumer, TopicPartition
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "none", "log_level": 0})
     ends = {p: consumer.get_watermark_offsets(TopicPartition(topic, p), timeout=TIMEOUT)[1]
-            for p in cluster.look().topics[topic]}
+            for p in cluster.metadata().topics[topic]}
     consumer.close()
     return ends
 
 
 def check_replicas(cluster, topic):
-    """Fails unless all replicas of each partition soon are equal below the high watermark, byte for byte."""
+    """Waits until all replicas of each partition are byte-for-byte identical below the high watermark."""
     ends = high_watermarks(cluster, topic)
 
     def different():
-        found = {f"{topic}-{p}": difference(folders(cluster, topic, p), end) for p, end in ends.items()}
+        found = {f"{topic}-{p}": difference(replica_directories(cluster, topic, p), end) for p, end in ends.items()}
         return {partition: text for partition, text in found.items() if text}
 
     settle(different)

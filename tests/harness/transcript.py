@@ -1,4 +1,4 @@
-"""Transcript: what Kafka's tools say of a node, compared with what they said of Apache Kafka."""
+"""Transcript: compares the output of Kafka's tools with golden output recorded against Apache Kafka."""
 import difflib
 import re
 
@@ -18,7 +18,7 @@ class Transcript:
     def __enter__(self):
         return self
 
-    def normalised(self, text):
+    def normalized(self, text):
         """Replaces everything that differs between runs: addresses, ids, times, directories."""
         text = text.replace(str(self.world.node.data), "DATA").replace(self.world.bootstrap, "BOOTSTRAP")
         text = text.replace(f"127.0.0.1:{self.world.node.port + 1}", "CONTROLLER")
@@ -36,19 +36,19 @@ class Transcript:
     def run(self, tool, *args, stdin="", ordered=True, keep=None, bootstrap=True):
         """Runs a tool. `ordered=False` ignores the order of its lines. `keep` is a pattern; other lines are ignored."""
         first = ("--bootstrap-server", self.world.bootstrap) if bootstrap else ()
-        answer = self.world.tools.run(tool, *first, *args, stdin=stdin)
-        said = self.normalised(answer.out + "\n" + answer.err)
-        lines = [line for line in said.splitlines() if line and not re.match(NOISE, line)]
+        result = self.world.tools.run(tool, *first, *args, stdin=stdin)
+        output = self.normalized(result.out + "\n" + result.err)
+        lines = [line for line in output.splitlines() if line and not re.match(NOISE, line)]
         if keep:
             lines = [line for line in lines if re.search(keep, line)]
         if not ordered:
             lines = sorted(lines)
-        shown = self.normalised(" ".join(map(str, args)))
-        self.lines += [f"$ {tool} {shown}", *lines, f"[{answer.code}]", ""]
-        return answer
+        arguments = self.normalized(" ".join(map(str, args)))
+        self.lines += [f"$ {tool} {arguments}", *lines, f"[{result.code}]", ""]
+        return result
 
     def note(self, text):
-        self.lines += [self.normalised(text), ""]
+        self.lines += [self.normalized(text), ""]
 
     def __exit__(self, kind, *unused):
         if kind:
@@ -62,4 +62,4 @@ class Transcript:
         if text != path.read_text():
             differences = difflib.unified_diff(path.read_text().splitlines(), text.splitlines(), "Apache Kafka", self.world.target,
                                                lineterm="", n=2)
-            equal("\n".join(list(differences)[:60]), "", "the answers differ from Apache Kafka's")
+            equal("\n".join(list(differences)[:60]), "", "the output differs from Apache Kafka's")

@@ -1,4 +1,4 @@
-"""Runs Apache Kafka's own integration tests against Moldau. tests/programs/upstream/README.md says how."""
+"""Runs Apache Kafka's own integration tests against Moldau. See tests/programs/upstream/README.md."""
 import fcntl
 import hashlib
 import os
@@ -9,10 +9,10 @@ import subprocess
 import tempfile
 
 from tests.harness import apache_kafka, maven
-from tests.harness.network import only_loopback
+from tests.harness.network import loopback_only
 from tests.harness.node import PROGRAMS, ROOT, moldau_binary
 
-VERSION = "4.4.0"  # the manifest is of this release
+VERSION = "4.4.0"  # the release that the test manifest describes
 SUITES = ("kafka_2.13", "kafka-server", "kafka-tools")
 ARTIFACTS = (
     *(f"org.apache.kafka:{name}:{VERSION}" for name in (*SUITES, "kafka-streams", "kafka-test-common-runtime")),
@@ -22,13 +22,13 @@ ARTIFACTS = (
     "org.junit.jupiter:junit-jupiter:5.14.4", "org.junit.platform:junit-platform-launcher:1.14.4",
     "org.mockito:mockito-junit-jupiter:5.20.0", "org.bouncycastle:bcpkix-jdk18on:1.84", "org.bitbucket.b_c:jose4j:0.9.6",
     "no.nav.security:mock-oauth2-server:2.2.1", "org.javassist:javassist:3.30.2-GA", maven.LOG4J,
-    # The Kerberos server of the tests
+    # The tests' Kerberos KDC
     "org.apache.directory.api:api-all:1.0.2", "org.apache.mina:mina-core:2.0.22",
     *(f"org.apache.directory.server:apacheds-{name}:2.0.0-M24"
       for name in ("core-api", "interceptor-kerberos", "protocol-shared", "protocol-kerberos", "protocol-ldap",
                    "ldif-partition", "mavibot-partition", "jdbm-partition")),
 )
-# Second copies of what is above
+# Duplicates of the artifacts above
 EXCLUDED = ("*:api-ldap-schema-data", "org.bouncycastle:bcprov-jdk15on", "xml-apis:xml-apis", "ch.qos.logback:*")
 
 
@@ -40,25 +40,27 @@ JARS = apache_kafka.HOME / f"tests-{digest(*ARTIFACTS, *EXCLUDED)}" / "lib"
 
 
 def install():
-    """Downloads the jars and compiles the agent, unless that is done. Returns the agent's jar."""
+    """Downloads the jars and compiles the agent if necessary. Returns the agent's jar."""
     sources = sorted((PROGRAMS / "upstream").glob("*.java"))
     agent = ROOT / "build" / "upstream" / f"{digest(str(JARS), *(source.read_text() for source in sources))}.jar"
     agent.parent.mkdir(parents=True, exist_ok=True)
-    with open(agent.parent / "lock", "w") as lock, tempfile.TemporaryDirectory(dir=agent.parent) as folder:
+    with open(agent.parent / "lock", "w") as lock, tempfile.TemporaryDirectory(dir=agent.parent) as directory:
         fcntl.flock(lock, fcntl.LOCK_EX)
         maven.download(JARS.parent, *ARTIFACTS, excluded=EXCLUDED)
         if not agent.exists():
-            subprocess.run(["javac", "-proc:none", "-d", folder, "-cp", JARS / "*", *sources], check=True)
+            subprocess.run(["javac", "-proc:none", "-d", directory, "-cp", JARS / "*", *sources], check=True)
             for name, text in (("MANIFEST.MF", "Premain-Class: moldau.Agent\n"),
                                ("services/org.junit.jupiter.api.extension.Extension", "moldau.Runner$Listing\n")):
-                pathlib.Path(folder, "META-INF", name).parent.mkdir(exist_ok=True)
-                pathlib.Path(folder, "META-INF", name).write_text(text)
-            os.rename(shutil.make_archive(folder, "zip", folder), agent)
+                pathlib.Path(directory, "META-INF", name).parent.mkdir(exist_ok=True)
+                pathlib.Path(directory, "META-INF", name).write_text(text)
+            os.rename(shutil.make_archive(directory, "zip", directory), agent)
     return agent
 
 
 class Runner:
-    """A JVM that runs one test after the other, in a network that has only loopback: some tests dial other addresses."""
+    """A JVM that runs tests sequentially. It has a loopback-only network, because some tests connect to external
+    addresses.
+    """
 
     def __init__(self):
         self.agent, self.process = install(), None
@@ -71,30 +73,30 @@ class Runner:
                *(f"-Dkeystore.pkcs12.{name}IterationCount=1" for name in ("certPbe", "keyPbe", "mac")),  # saves time
                "--add-opens=java.base/java.util=ALL-UNNAMED", "--add-opens=java.security.jgss/sun.security.krb5=ALL-UNNAMED")
         command = apache_kafka.java_command("moldau.Runner", classpath=sorted(JARS.iterdir()), jvm=jvm)
-        with only_loopback():
+        with loopback_only():
             self.process = subprocess.Popen(command, cwd=self.scratch, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                                             process_group=0)
 
-    def send(self, *words):
+    def send(self, *args):
         if self.process is None:
             self.start()
-        print(*words, sep="\t", file=self.process.stdin, flush=True)
+        print(*args, sep="\t", file=self.process.stdin, flush=True)
 
-    def tests(self, folder):
+    def tests(self, directory):
         """Returns the names of all tests that start a cluster."""
-        self.send("list", folder, *(JARS / f"{name}-{VERSION}-test.jar" for name in SUITES))
+        self.send("list", directory, *(JARS / f"{name}-{VERSION}-test.jar" for name in SUITES))
         return list(iter(lambda: self.process.stdout.readline().strip(), ""))
 
-    def run(self, name, folder):
-        """Returns the outcome (passed, failed, skipped, internals or crashed) and its detail. The logs are in `folder`."""
-        reply = []
+    def run(self, name, directory):
+        """Returns the outcome (passed, failed, skipped, internals or crashed) and its detail. The logs are in `directory`."""
+        response = []
         try:
-            self.send("run", folder, name)
-            reply = self.process.stdout.readline().rstrip("\n").split("\t")
+            self.send("run", directory, name)
+            response = self.process.stdout.readline().rstrip("\n").split("\t")
         finally:
-            if len(reply) != 2:
+            if len(response) != 2:
                 self.close()
-        return tuple(reply[:2]) if len(reply) > 1 else ("crashed", "the JVM has ended")
+        return tuple(response[:2]) if len(response) > 1 else ("crashed", "the JVM exited")
 
     def close(self):
         """Kills the JVM and its nodes."""

@@ -1,6 +1,6 @@
 """Volume: a small file system that a test can fill, empty and break. It is ext4 on a loop device, or tmpfs.
 
-The test has its own mount namespace so that its mounts always end with it.
+The test has its own mount namespace, so its mounts never outlive it.
 """
 import ctypes
 import functools
@@ -16,19 +16,19 @@ CLONE_NEWNS = 0x20000
 
 @functools.cache
 def enter_mount_namespace():
-    """Gives this thread, and all that it starts from now on, mounts of their own."""
+    """Moves this thread, and any processes it starts later, into a private mount namespace."""
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS):
         pytest.skip(f"mounting needs root: {os.strerror(ctypes.get_errno())}")
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
 
 
 class Volume:
-    def __init__(self, folder, name, size_mb):
+    def __init__(self, directory, name, size_mb):
         enter_mount_namespace()
-        self.path = pathlib.Path(folder) / name
+        self.path = pathlib.Path(directory) / name
         self.path.mkdir(parents=True)
         self.kind = None
-        self.image = image = pathlib.Path(folder) / f"{name}.img"
+        self.image = image = pathlib.Path(directory) / f"{name}.img"
         with open(image, "wb") as file:
             file.truncate(size_mb << 20)
         # Reserve no blocks for root (-m 0), because the test runs as root.
@@ -62,12 +62,12 @@ class Volume:
     def make_room(self):
         self.ballast.unlink(missing_ok=True)
 
-    def break_down(self):
+    def inject_failure(self):
         """Makes all writes fail, as after an error in ext4's journal. A tmpfs becomes read-only."""
         option = "remount,abort" if self.kind == "ext4" else "remount,ro"
         return subprocess.run(["mount", "-o", option, self.path], capture_output=True).returncode == 0
 
-    def mend(self):
+    def repair(self):
         """Repairs and remounts the file system, which must not be in use."""
         if self.kind == "ext4":
             subprocess.run(["umount", self.path], check=True)
