@@ -1,7 +1,7 @@
-"""`moldau doctor` on a node of Apache Kafka."""
+"""`moldau doctor` against an Apache Kafka node."""
 from tests.clients.test_doctor import check_pitfalls
 
 
 def test_pitfalls(world):
-    """It finds each pitfall, names the culprit, and finds nothing before, besides, or after the cure."""
+    """The doctor finds each pitfall and its cause, with no false positives before, during or after."""
     check_pitfalls(world, "kafka")

@@ -9,8 +9,8 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from tests.harness import apache_kafka
 from tests.harness.captures import capture, unexpected
 from tests.harness.checks import TIMEOUT, check, equal
-from tests.harness.clients import EVERY_CODEC, Librdkafka, Record
-from tests.harness.log_files import faults_in_files
+from tests.harness.clients import ALL_CODECS, Librdkafka, Record
+from tests.harness.log_files import dump_log_errors
 from tests.harness.node import Node, moldau_binary
 from tests.harness.records import commit
 
@@ -27,7 +27,7 @@ def write(world, node, prefix):
     tool("kafka-topics", "--create", "--topic", f"{prefix}-codecs", "--partitions", "3", "--config", "compression.type=producer")
     tool("kafka-topics", "--create", "--topic", f"{prefix}-deleted", "--partitions", "3")
     tool("kafka-topics", "--create", "--topic", f"{prefix}-empty", "--partitions", "1")
-    for i, codec in enumerate(EVERY_CODEC):
+    for i, codec in enumerate(ALL_CODECS):
         client.produce(node.bootstrap, f"{prefix}-codecs",
                        [Record(None if n % 5 == 0 else b"key-%d" % n, None if n % 7 == 0 else b"value " * (n % 50), [("codec", codec.encode())])
                         for n in range(100)], codec=codec, idempotent=i % 2 == 0)
@@ -41,18 +41,19 @@ def write(world, node, prefix):
         commit(consumer, [TopicPartition(f"{prefix}-segments", p, n * 10 + p, metadata=f"note {n}") for p in (0, 1)])
         consumer.close()
     read = client.consume(node.bootstrap, f"{prefix}-codecs", 500, group=f"{prefix}-subscribed")
-    equal(len(read), 500, "records that a group read")
+    equal(len(read), 500, "records consumed by the group")
 
 
 def write_transactions(node, prefix):
-    """Commits a transaction and aborts the next one, with the producer that did so on the node before."""
+    """Commits one transaction and aborts the next, reusing the transactional id from the previous node."""
     producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": f"{prefix}-producer"})
     producer.init_transactions(TIMEOUT)
     for end in (producer.commit_transaction, producer.abort_transaction):
         producer.begin_transaction()
         for n in range(10):
             producer.produce(f"{prefix}-codecs", b"in a transaction", str(n), partition=n % 3)
-        # A transaction that ends before its first partition is added, while the last one is still being completed, is a fatal error.
+        # Flush first: ending a transaction before its first partition is added, while the previous transaction is still
+        # completing, is a fatal error.
         producer.flush(TIMEOUT)
         end(TIMEOUT)
 
@@ -78,86 +79,86 @@ def format_for(release, node):
 
 
 def round_trip(world, end, version=None):
-    """Goes to Apache Kafka of this version and back; without one, to the newest."""
-    folder = world.folder / end
+    """Moves a directory to this Apache Kafka version (by default, the latest) and back."""
+    directory = world.directory / end
 
-    def same(before, after, where):
+    def check_same(before, after, where):
         found = unexpected(before, after)
         check(not found, f"{len(found)} differences {where}:\n" + "\n".join(found[:40]))
 
-    with Node(world.target, folder, world.port, shards=world.shards) as node:
+    with Node(world.target, directory, world.port, shards=world.shards) as node:
         if version:
             format_for(version, node)
         node.start()
         write(world, node, "first")
-        mine = capture(world, node)
+        original = capture(world, node)
         getattr(node, end)()
         if end == "stop":
-            equal(faults_in_files(world.tools, node.data), [], "faults that kafka-dump-log found in the files")
-    with Node("kafka", folder, world.port, version=version or apache_kafka.VERSION) as kafka:
+            equal(dump_log_errors(world.tools, node.data), [], "errors that kafka-dump-log found in the files")
+    with Node("kafka", directory, world.port, version=version or apache_kafka.VERSION) as kafka:
         kafka.start()
-        same(mine, capture(world, kafka), "between what the writer and Apache Kafka show")
+        check_same(original, capture(world, kafka), "between the original node and Apache Kafka")
         add(world, kafka, "first")
         write(world, kafka, "second")
-        kafkas = capture(world, kafka)
+        from_kafka = capture(world, kafka)
         getattr(kafka, end)()
-    with Node(world.target, folder, world.port, shards=world.shards) as node:
+    with Node(world.target, directory, world.port, shards=world.shards) as node:
         node.start()
-        same(kafkas, capture(world, node), "between what Apache Kafka showed and what the writer shows on its return")
+        check_same(from_kafka, capture(world, node), "between Apache Kafka and the original node after the round trip")
         add(world, node, "second")
-        again = capture(world, node)
+        after_return = capture(world, node)
         node.stop()
         node.start()
-        same(again, capture(world, node), "after one more restart")
+        check_same(after_return, capture(world, node), "after one more restart")
 
 
 def test_stopped(world):
-    """To Apache Kafka and back after clean stops."""
+    """A round trip through Apache Kafka with clean shutdowns."""
     round_trip(world, "stop")
 
 
 def test_killed_between(world):
-    """To Apache Kafka and back after SIGKILL."""
+    """A round trip through Apache Kafka with SIGKILL."""
     round_trip(world, "kill")
 
 
 def test_older(world):
-    """To Apache Kafka 4.3 and back."""
+    """A round trip through Apache Kafka 4.3."""
     round_trip(world, "stop", version="4.3.1")
 
 
-def test_prepared(world):
-    """A directory that kafka-storage formatted is served, also with a separate metadata directory."""
-    for name, apart in (("one", False), ("apart", True)):
-        folder = world.folder / name
-        more = {"log.dirs": f"{folder}/data,{folder}/data-2", "metadata.log.dir": f"{folder}/metadata"} if apart else {}
-        with Node(world.target, folder, world.port, more, world.shards) as node:
+def test_formatted_by_kafka(world):
+    """A directory formatted by kafka-storage is served, with or without a separate metadata.log.dir."""
+    for name, has_metadata_dir in (("one", False), ("apart", True)):
+        directory = world.directory / name
+        overrides = {"log.dirs": f"{directory}/data,{directory}/data-2", "metadata.log.dir": f"{directory}/metadata"} if has_metadata_dir else {}
+        with Node(world.target, directory, world.port, overrides, world.shards) as node:
             node.data.mkdir()
             node.properties_file.write_text("".join(f"{k}={v}\n" for k, v in node.properties.items()))
             apache_kafka.format_directory(node.properties_file, "--feature", "transaction.version=1")
             node.start()
             Librdkafka().produce(node.bootstrap, "t", [Record(b"k", b"v")])
-            said = world.tools.run("kafka-features", "--bootstrap-server", node.bootstrap, "describe").ok()
-            check(re.search(r"transaction.version\s.*FinalizedVersionLevel: 1\s", said), said)
-            equal((folder / ("metadata" if apart else "data") / "__cluster_metadata-0").is_dir(), True, "the metadata log is in its place")
+            output = world.tools.run("kafka-features", "--bootstrap-server", node.bootstrap, "describe").ok()
+            check(re.search(r"transaction.version\s.*FinalizedVersionLevel: 1\s", output), output)
+            equal((directory / ("metadata" if has_metadata_dir else "data") / "__cluster_metadata-0").is_dir(), True, "the metadata log is in the expected directory")
             node.stop()
-        with Node("kafka", folder, world.port, more) as kafka:
+        with Node("kafka", directory, world.port, overrides) as kafka:
             kafka.start()
             equal([r.value for r in Librdkafka().consume(kafka.bootstrap, "t", 1)], [b"v"], "records that Apache Kafka reads")
 
 
-def test_prepared_by_moldau(world):
-    """Apache Kafka starts on directories that `moldau storage format` made."""
-    folder = world.folder / "ours"
-    more = {"log.dirs": f"{folder}/data,{folder}/data-2", "metadata.log.dir": f"{folder}/metadata"}
-    with Node("kafka", folder, world.port, more) as kafka:
+def test_formatted_by_moldau(world):
+    """Apache Kafka starts on directories formatted by `moldau storage format`."""
+    directory = world.directory / "ours"
+    overrides = {"log.dirs": f"{directory}/data,{directory}/data-2", "metadata.log.dir": f"{directory}/metadata"}
+    with Node("kafka", directory, world.port, overrides) as kafka:
         kafka.properties_file.write_text("".join(f"{k}={v}\n" for k, v in kafka.properties.items()))
         subprocess.run([moldau_binary(), "storage", "format", "--standalone", "--cluster-id", apache_kafka.CLUSTER_ID, "--config", kafka.properties_file,
                         "--feature", "transaction.version=1"], check=True)
         kafka.start()
         Librdkafka().produce(kafka.bootstrap, "t", [Record(b"k", b"v")])
-        said = world.tools.run("kafka-features", "--bootstrap-server", kafka.bootstrap, "describe").ok()
+        output = world.tools.run("kafka-features", "--bootstrap-server", kafka.bootstrap, "describe").ok()
         for feature, level in (("transaction.version", "1"), ("group.version", "1"), ("metadata.version", "4.4-IV2"), ("kraft.version", "1")):
-            check(re.search(rf"{feature}\s.*FinalizedVersionLevel: {level}\s", said), said)
-        said = world.tools.run("kafka-cluster", "cluster-id", "--bootstrap-server", kafka.bootstrap).ok()
-        check(apache_kafka.CLUSTER_ID in said, said)
+            check(re.search(rf"{feature}\s.*FinalizedVersionLevel: {level}\s", output), output)
+        output = world.tools.run("kafka-cluster", "cluster-id", "--bootstrap-server", kafka.bootstrap).ok()
+        check(apache_kafka.CLUSTER_ID in output, output)

@@ -1,4 +1,4 @@
-"""MirrorMaker 2 between Moldau and Apache Kafka. It makes a row of the table of tests/clients/ecosystem."""
+"""MirrorMaker 2 between Moldau and Apache Kafka. Contributes a row to the table of tests/clients/ecosystem."""
 import pytest
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
@@ -11,8 +11,8 @@ from tests.harness.node import Node
 from tests.harness.records import QUICK, committed, create_topics, write
 from tests.harness.requests import metadata_of
 
-MIRROR = "4.3.2"  # of 4.4.0, Maven Central has no MirrorMaker
-# Only what MirrorMaker needs between two single nodes.
+MIRROR = "4.3.2"  # Maven Central has no MirrorMaker 4.4.0
+# The minimal MirrorMaker config for two single-node clusters.
 ONE_WAY = """clusters=here,there
 here.bootstrap.servers={here}
 there.bootstrap.servers={there}
@@ -28,7 +28,7 @@ config.storage.replication.factor=1
 BOTH_WAYS = ONE_WAY + """there->here.enabled=true
 topics=orders
 sync.group.offsets.enabled=true
-# Offsets of groups are translated exactly, instead of to at most 100 records before.
+# Translate group offsets exactly; by default they may be up to 100 records too low.
 offset.lag.max=0
 emit.checkpoints.interval.seconds=1
 sync.group.offsets.interval.seconds=1
@@ -37,7 +37,7 @@ refresh.groups.interval.seconds=1
 
 
 def read_as_member(node, group, topic, count):
-    """Returns the next `count` values that a group reads from a topic of one partition, and commits them."""
+    """Consumes, commits and returns a group's next `count` values from a single-partition topic."""
     consumer = Consumer({"bootstrap.servers": node.bootstrap, "group.id": group, "auto.offset.reset": "earliest",
                          **QUICK})
     consumer.subscribe([topic])
@@ -47,10 +47,10 @@ def read_as_member(node, group, topic, count):
 
 
 def offset_of(node, group, topic):
-    """Returns what a group has committed for partition 0, or a negative number."""
+    """Returns the group's committed offset for partition 0, or a negative number."""
     admin = AdminClient({"bootstrap.servers": node.bootstrap, **QUICK})
-    asked = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, 0)])
-    return admin.list_consumer_group_offsets([asked])[group].result(TIMEOUT).topic_partitions[0].offset
+    request = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, 0)])
+    return admin.list_consumer_group_offsets([request])[group].result(TIMEOUT).topic_partitions[0].offset
 
 
 def setting(node, topic, name):
@@ -59,52 +59,52 @@ def setting(node, topic, name):
 
 
 @program("MirrorMaker 2", MIRROR, "processing",
-         "mirrors a topic with its settings to Apache Kafka and another one back; a group goes on at the other cluster "
-         "where it was")
+         "mirrors a topic with its settings to Apache Kafka and another topic back; a group resumes at its translated "
+         "offsets on the other cluster")
 def test_mirror_maker(world):
     def orders(name, start, end):
         return [f"{name} {number}" for number in range(start, end)]
 
-    with world.start_node() as here, Node("kafka", world.folder / "there", world.port + 20) as there, \
-            JavaApplication(world.folder / "mirror", "org.apache.kafka.connect.mirror.MirrorMaker",
+    with world.start_node() as here, Node("kafka", world.directory / "there", world.port + 20) as there, \
+            JavaApplication(world.directory / "mirror", "org.apache.kafka.connect.mirror.MirrorMaker",
                             f"org.apache.kafka:connect-mirror:{MIRROR}") as mirror:
         there.start()
         clusters = [("here", here, there), ("there", there, here)]
         for name, node, _ in clusters:
             create_topics(node, "orders", partitions=1, config={"max.message.bytes": "123456"})
             write(node, "orders", orders(name, 0, 100))
-            equal(read_as_member(node, f"group-{name}", "orders", 100), orders(name, 0, 100), f"what group-{name} read")
-        properties = mirror.folder / "mirror.properties"
+            equal(read_as_member(node, f"group-{name}", "orders", 100), orders(name, 0, 100), f"the records that group-{name} consumed")
+        properties = mirror.directory / "mirror.properties"
         properties.write_text(BOTH_WAYS.format(here=here.bootstrap, there=there.bootstrap))
         mirror.start(properties)
         for name, _, other in clusters:
             mirror.expect(lambda: offset_of(other, f"group-{name}", f"{name}.orders") == 100,
-                          f"group-{name} has its offset at the other cluster")
+                          f"the offset of group-{name} is synced to the other cluster")
         for name, node, other in clusters:
             write(node, "orders", orders(name, 100, 150))
             equal(read_as_member(other, f"group-{name}", f"{name}.orders", 50), orders(name, 100, 150),
-                  f"what group-{name} read after it had moved to the other cluster")
+                  f"the records that group-{name} consumed after moving to the other cluster")
             equal([value for _, value in committed(other, f"{name}.orders")], orders(name, 0, 150), "the mirror")
             equal(setting(other, f"{name}.orders", "max.message.bytes"), "123456", "max.message.bytes of the mirror")
 
 
 @pytest.mark.moldau_only("Apache Kafka has no schedule topics")
 def test_schedule_topic_and_its_target(world):
-    """With its defaults, MirrorMaker copies both to Apache Kafka, which would refuse Moldau's settings."""
+    """With its defaults, MirrorMaker mirrors both topics to Apache Kafka, which would reject Moldau's configs."""
     def contents(node, topic):
         return [(r.partition, r.timestamp, r.content()) for r in schedules.read(node, topic)]
 
     schedules.deliver_some(world, 100)
     there = world.start_node(target="kafka", auto_create_topics_enable="false")
-    with JavaApplication(world.folder / "mirror", "org.apache.kafka.connect.mirror.MirrorMaker",
+    with JavaApplication(world.directory / "mirror", "org.apache.kafka.connect.mirror.MirrorMaker",
                          f"org.apache.kafka:connect-mirror:{MIRROR}") as mirror:
-        properties = mirror.folder / "mirror.properties"
+        properties = mirror.directory / "mirror.properties"
         properties.write_text(ONE_WAY.format(here=world.bootstrap, there=there.bootstrap))
         mirror.start(properties)
         for topic in (schedules.TARGET, schedules.SCHEDULE):
-            wanted = contents(world, topic)
-            mirror.expect(lambda: len(contents(there, f"here.{topic}")) >= len(wanted), f"{topic} is mirrored")
-            equal(contents(there, f"here.{topic}"), wanted, f"the mirror of {topic}")
-    kept = [setting(there, f"here.{schedules.SCHEDULE}", name) for name in ("retention.ms", "message.timestamp.type")]
-    equal(kept, ["-1", "CreateTime"], "the settings of an ordinary topic without retention")
+            expected = contents(world, topic)
+            mirror.expect(lambda: len(contents(there, f"here.{topic}")) >= len(expected), f"{topic} is mirrored")
+            equal(contents(there, f"here.{topic}"), expected, f"the mirror of {topic}")
+    mirrored_configs = [setting(there, f"here.{schedules.SCHEDULE}", name) for name in ("retention.ms", "message.timestamp.type")]
+    equal(mirrored_configs, ["-1", "CreateTime"], "the settings of an ordinary topic without retention")
     equal([topic for topic in metadata_of(there.port).topics if schedules.JOURNAL in topic], [], "mirrors of the journal")

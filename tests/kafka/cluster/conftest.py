@@ -3,7 +3,9 @@ import pytest
 
 @pytest.fixture
 def cluster(world):
-    """A running controller and two brokers of Apache Kafka, the peers, and the broker under test, the guest."""
+    """A running cluster: an Apache Kafka controller, two Apache Kafka brokers (the peers), and the broker under
+    test.
+    """
     started = world.new_cluster()
     started.start()
     return started

@@ -1,7 +1,7 @@
-"""`moldau cluster` with a controller of Apache Kafka."""
+"""`moldau cluster` with an Apache Kafka controller."""
 from tests.faults.cluster.test_commands import operate
 
 
-def test_of_kafka(cluster):
-    """moldau cluster watches and rearranges a cluster of Apache Kafka."""
+def test_cluster_commands_against_kafka(cluster):
+    """`moldau cluster` inspects an Apache Kafka cluster and reassigns its partitions."""
     operate(cluster)

@@ -1,5 +1,6 @@
-"""Runs docs/migrate-from-kafka.md: every command in its order, on three Apache Kafka brokers that serve clients, until
-neither they nor their controller are left."""
+"""Runs every command in docs/migrate-from-kafka.md in order, on three Apache Kafka brokers under client load, until
+the brokers and their controller have all been replaced.
+"""
 import re
 import shlex
 import subprocess
@@ -20,32 +21,32 @@ class Shell:
 
     def __init__(self, cluster):
         self.cluster = cluster
-        self.hosts = {**{f"kafka{b.number}": b for b in cluster.peers}, "moldau1": cluster.guest,
+        self.hosts = {**{f"kafka{b.number}": b for b in cluster.peers}, "moldau1": cluster.broker_under_test,
                       "controller1": cluster.controller, "controller2": cluster.new_controller()}
 
     def run(self, command):
-        """Returns what the command prints."""
+        """Returns the command's output."""
         for host, node in self.hosts.items():
             command = command.replace(f"{host}:9092", node.bootstrap)
-        program, *words = shlex.split(command)
+        program, *args = shlex.split(command)
         if program == "ssh":
-            return self.systemctl(self.hosts[words[0]], *words[1:])
+            return self.systemctl(self.hosts[args[0]], *args[1:])
         if program.startswith("kafka-"):
-            words = [self.cluster.folder / word if word.endswith(".json") else word for word in words]
-            return self.cluster.tools.run(program, *words).ok()
+            args = [self.cluster.directory / arg if arg.endswith(".json") else arg for arg in args]
+            return self.cluster.tools.run(program, *args).ok()
         if program == "moldau":
-            command = f"{self.cluster.guest.program} {shlex.join(words)}"
-        return subprocess.run(["bash", "-c", command], cwd=self.cluster.folder, stdout=subprocess.PIPE, text=True,
+            command = f"{self.cluster.broker_under_test.program} {shlex.join(args)}"
+        return subprocess.run(["bash", "-c", command], cwd=self.cluster.directory, stdout=subprocess.PIPE, text=True,
                               check=True, timeout=TIMEOUT).stdout
 
     def systemctl(self, node, systemctl, verb, unit):
         equal(systemctl, "systemctl", "the command for a host")
         if verb == "start":
-            node.target = "kafka" if unit == "kafka" else self.cluster.guest.target
+            node.target = "kafka" if unit == "kafka" else self.cluster.broker_under_test.target
             node.start()
         else:
             node.stop()
-            if verb == "restart":  # the page's text changes the file first
+            if verb == "restart":  # the page tells the operator to edit the config first
                 node.properties.pop("controller.quorum.voters", None)
                 node.properties["controller.quorum.bootstrap.servers"] = ",".join(
                     c.bootstrap for c in self.cluster.controllers)
@@ -54,30 +55,30 @@ class Shell:
 
 
 def without_times(text):
-    """Removes what differs between runs, and empty lines."""
+    """Removes timestamped log lines and empty lines."""
     text = re.sub(r"^\[\d{4}-\d\d-\d\d .*\n", "", text, flags=re.M)
     return "".join(line.rstrip() + "\n" for line in text.splitlines() if line.strip())
 
 
-def check_command(shell, command, shown):
-    """Runs a command. It must print what the page shows; what the page says to repeat may take a while."""
-    shown, seen = without_times(shown), without_times(shell.run(command))
+def check_command(shell, command, expected):
+    """Runs a command and compares its output with the page. Commands that the page says to repeat are polled."""
+    expected, actual = without_times(expected), without_times(shell.run(command))
     is_repeated = "--under-replicated-partitions" in command or "--verify" in command
     deadline = time.monotonic() + TIMEOUT
-    while is_repeated and seen != shown and time.monotonic() < deadline:
-        seen = without_times(shell.run(command))
-    if shown or is_repeated:
-        equal(seen, shown, f"the output of {command}")
+    while is_repeated and actual != expected and time.monotonic() < deadline:
+        actual = without_times(shell.run(command))
+    if expected or is_repeated:
+        equal(actual, expected, f"the output of {command}")
 
 
 def test_page(world):
     """The commands of docs/migrate-from-kafka.md replace brokers and controllers under load."""
-    cluster = world.new_cluster(peers=3, guests=1, static_quorum=True)
+    cluster = world.new_cluster(peers=3, brokers_under_test=1, static_quorum=True)
     shell = Shell(cluster)
     cluster.run([cluster.controller, *cluster.peers])
     cluster.create_topic("orders", replicas_on(cluster.peers, 3))
     with Traffic(cluster, "orders", JAVA, LIBRDKAFKA) as traffic:
-        for command, shown in commands(PAGE.read_text()):
-            check_command(shell, command, shown)
-        cluster.guests.clear()  # its registration was removed
+        for command, expected in commands(PAGE.read_text()):
+            check_command(shell, command, expected)
+        cluster.brokers_under_test.clear()  # its registration was removed
         traffic.finish()

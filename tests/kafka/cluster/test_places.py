@@ -1,4 +1,4 @@
-"""Schedule topics get no replica on Apache Kafka, which would deliver nothing."""
+"""Schedule topic replicas are never placed on Apache Kafka brokers, which would not deliver the records."""
 import pytest
 
 from tests.harness.checks import check, equal, eventually
@@ -20,16 +20,16 @@ def test_schedule_topics_avoid_kafka(world):
         equal(code, expected, f"the error for {placement}")
         check("Apache Kafka" in message, message)
     equal(create_topic(kafka.port, "scheduled", partitions=4, configs=SCHEDULE), (0, ""), "the response through Kafka")
-    partitions = eventually(lambda: cluster.look(kafka).topics.get("scheduled"), "Kafka knows the topic")
+    partitions = eventually(lambda: cluster.metadata(kafka).topics.get("scheduled"), "Kafka knows the topic")
     equal([p.replicas for p in partitions.values()], [[moldau.number]] * 4, "the replicas")
 
 
 @pytest.mark.moldau_only("Apache Kafka has no schedule topics")
-def test_kafka_keeps_what_tells_the_brokers_apart(world):
-    """The feature with which Moldau registers is in the snapshots of Kafka's controller."""
+def test_kafka_preserves_the_moldau_feature_flag(world):
+    """The feature that identifies Moldau brokers is preserved in a Kafka controller's metadata snapshots."""
     cluster = world.new_cluster(peers=0)
     cluster.controller.properties["metadata.log.max.snapshot.interval.ms"] = "1000"
     cluster.start()
-    folder = cluster.controller.data / "__cluster_metadata-0"
-    eventually(lambda: any(b"moldau.schedules" in file.read_bytes() for file in folder.glob("*.checkpoint")),
+    directory = cluster.controller.data / "__cluster_metadata-0"
+    eventually(lambda: any(b"moldau.schedules" in file.read_bytes() for file in directory.glob("*.checkpoint")),
                "a snapshot has the feature")

@@ -1,17 +1,17 @@
-"""Controllers of both kinds in one quorum."""
+"""Moldau and Apache Kafka controllers in one quorum."""
 from tests.harness.checks import check
 from tests.harness.cluster import replicas_on
 
 
 def test_mixed_quorum(world):
-    """A quorum of both kinds survives the loss of each voter, and all of them have the same metadata log."""
-    cluster = world.new_cluster(controller=None, peers=1, guests=2)
+    """A mixed quorum survives the loss of each voter, and all voters have the same metadata log."""
+    cluster = world.new_cluster(controller=None, peers=1, brokers_under_test=2)
     cluster.start()
     for lost in cluster.brokers:
         lost.kill()
         others = [b for b in cluster.brokers if b is not lost]
         cluster.create_topic(f"without-{lost.number}", replicas_on(others, 2))
-        cluster.make_whole()
+        cluster.ensure_healthy()
     for node in cluster.brokers:
         node.stop()
     logs = [metadata_log(node) for node in cluster.brokers]
@@ -21,5 +21,5 @@ def test_mixed_quorum(world):
 
 
 def metadata_log(node):
-    """Returns the first segment. An Apache Kafka that stops leaves zeros behind the last batch of a preallocated file."""
+    """Returns the first segment. On shutdown, Apache Kafka leaves zeros after the last batch of a preallocated file."""
     return next((node.data / "__cluster_metadata-0").glob("00000000000000000000.log")).read_bytes()

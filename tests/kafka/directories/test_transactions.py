@@ -3,7 +3,7 @@ from confluent_kafka import Producer
 
 from tests.faults.directories.test_during_moves import QUIET, check_files, create, other_directory, read
 from tests.harness.checks import TIMEOUT, check, equal
-from tests.harness.directories import node_with_directories, on, place_of, reassign, wait_until_done
+from tests.harness.directories import node_with_directories, with_target, log_dir_of, reassign, wait_until_done
 
 
 def write_in_transactions(node):
@@ -23,7 +23,7 @@ def write_in_transactions(node):
     plain = Producer({**common, "enable.idempotence": True})
     for n in range(300):
         plain.produce("in-transactions", b"plain %05d" % n + b"z" * 600, partition=n % 3)
-    equal(plain.flush(TIMEOUT), 0, "records without an answer")
+    equal(plain.flush(TIMEOUT), 0, "unacknowledged records")
     hanging = Producer({**common, "transactional.id": "open", "transaction.timeout.ms": 600000})
     hanging.init_transactions(TIMEOUT)
     hanging.begin_transaction()
@@ -31,54 +31,56 @@ def write_in_transactions(node):
     hanging.flush(TIMEOUT)
     for n in range(60):
         plain.produce("in-transactions", b"behind %05d" % n, partition=n % 3)
-    equal(plain.flush(TIMEOUT), 0, "records without an answer")
+    equal(plain.flush(TIMEOUT), 0, "unacknowledged records")
     return hanging
 
 
 def test_transactions(world):
-    """A log of Apache Kafka with transactions and idempotent producers stays the same, also for Apache Kafka afterwards."""
+    """Moves preserve an Apache Kafka log with transactions and idempotent producers, and Apache Kafka can still read
+    it.
+    """
     kafka = node_with_directories(world, "kafka", "transactions", log_segment_bytes=1048576)
 
-    def known(node):
+    def describe_producers(node):
         producers = {}
         for partition in range(3):
-            said = world.tools.run("kafka-transactions", "--bootstrap-server", node.bootstrap, "describe-producers", "--topic", "in-transactions",
+            output = world.tools.run("kafka-transactions", "--bootstrap-server", node.bootstrap, "describe-producers", "--topic", "in-transactions",
                                    "--partition", str(partition)).ok()
-            # Omits the time of the last record.
-            producers[partition] = sorted(tuple(line.split()[i] for i in (0, 1, 2, 3, 5)) for line in said.splitlines()[1:])
+            # Omit the last timestamp.
+            producers[partition] = sorted(tuple(line.split()[i] for i in (0, 1, 2, 3, 5)) for line in output.splitlines()[1:])
         return producers
 
-    def everything(node):
+    def read_all(node):
         return {(p, isolation): read(node, "in-transactions", p, isolation) for p in range(3) for isolation in ("read_committed", "read_uncommitted")}
 
     with kafka:
         kafka.start()
         create(world, kafka, "in-transactions", partitions=3)
         hanging = write_in_transactions(kafka)
-        before, producers = everything(kafka), known(kafka)
+        before, producers = read_all(kafka), describe_producers(kafka)
         kafka.stop()
     del hanging
     check(any(b"aborted" in v for _, _, v in before[0, "read_uncommitted"]) and not any(b"aborted" in v for _, _, v in before[0, "read_committed"]),
-          "the transactions were not as planned")
-    check(not any(b"behind" in v for _, _, v in before[2, "read_committed"]), "the open transaction holds nothing back")
-    node = on(world, "moldau", kafka)
+          "the setup did not produce the expected aborted transactions")
+    check(not any(b"behind" in v for _, _, v in before[2, "read_committed"]), "the open transaction does not hold back the last stable offset")
+    node = with_target(world, "moldau", kafka)
     with node:
         node.start()
-        equal(everything(node), before, "the records before any move")
+        equal(read_all(node), before, "the records before any move")
         for number in range(2):
             targets = {f"in-transactions-{p}": other_directory(world, node, f"in-transactions-{p}") for p in range(3)}
             reassign(world, node, targets, "execute").ok()
             wait_until_done(world, node)
-            equal({p: place_of(world, node, p) for p in targets}, {p: d.name for p, d in targets.items()}, "the partitions' directories")
-            equal(everything(node), before, f"the records after move {number}")
-            equal(known(node), producers, f"the producers after move {number}")
+            equal({p: log_dir_of(world, node, p) for p in targets}, {p: d.name for p, d in targets.items()}, "the partitions' directories")
+            equal(read_all(node), before, f"the records after move {number}")
+            equal(describe_producers(node), producers, f"the producers after move {number}")
             node.kill()
             node.start()
-            equal(everything(node), before, f"the records after move {number} and a kill")
-            equal(known(node), producers, f"the producers after move {number} and a kill")
+            equal(read_all(node), before, f"the records after move {number} and a crash")
+            equal(describe_producers(node), producers, f"the producers after move {number} and a crash")
         check_files(world, node)
-    again = on(world, "kafka", kafka)
-    with again:
-        again.start()
-        equal(everything(again), before, "the records as Apache Kafka finds them")
-        again.stop()
+    reopened = with_target(world, "kafka", kafka)
+    with reopened:
+        reopened.start()
+        equal(read_all(reopened), before, "the records that Apache Kafka reads")
+        reopened.stop()

@@ -1,4 +1,4 @@
-"""Apache Kafka's own integration tests, with Moldau as their nodes. Each must end as manifest.txt says."""
+"""Runs Apache Kafka's own integration tests against Moldau nodes. Each outcome must match manifest.txt."""
 import pathlib
 import re
 import shutil
@@ -19,29 +19,29 @@ def runner():
 
 
 @pytest.fixture
-def folder(request):
-    """For the logs. It is where tests/report looks for them."""
-    kept = pathlib.Path(dict(request.node.user_properties)["folder"])
-    shutil.rmtree(kept, ignore_errors=True)
-    kept.mkdir(parents=True)
-    return kept
+def directory(request):
+    """The directory for node logs, where tests/report expects them."""
+    path = pathlib.Path(dict(request.node.user_properties)["folder"])
+    shutil.rmtree(path, ignore_errors=True)
+    path.mkdir(parents=True)
+    return path
 
 
 def pytest_generate_tests(metafunc):
-    """Leaves out the tests that need internals, unless --campaign is given. As skips they would fill the report."""
+    """Omits the tests that need Kafka internals unless --campaign is given; as skips, they would clutter the report."""
     if "name" in metafunc.fixturenames:
         metafunc.parametrize("name", [pytest.param(name, id=f"{verdict.kind.replace(' ', '_')}-{name}")
                                       for name, verdict in sorted(VERDICTS.items())
                                       if verdict.kind != verdicts.NEEDS_INTERNALS or metafunc.config.option.campaign])
 
 
-def test_every_test_has_a_verdict(runner, folder):
-    tests = set(runner.tests(folder))
-    assert (sorted(tests - VERDICTS.keys()), sorted(VERDICTS.keys() - tests)) == ([], []), "without a verdict; without a test"
-    shutil.rmtree(folder)
+def test_every_test_has_a_verdict(runner, directory):
+    tests = set(runner.tests(directory))
+    assert (sorted(tests - VERDICTS.keys()), sorted(VERDICTS.keys() - tests)) == ([], []), "(tests without a verdict, verdicts without a test)"
+    shutil.rmtree(directory)
 
 
-def test_verdict(runner, folder, name):
-    outcome, verdict = ": ".join(runner.run(name, folder)), VERDICTS[name]
-    assert re.match(verdict.outcome, outcome), f"{outcome}\nbut {verdicts.MANIFEST.name} says: {verdict}"
-    shutil.rmtree(folder)
+def test_verdict(runner, directory, name):
+    outcome, verdict = ": ".join(runner.run(name, directory)), VERDICTS[name]
+    assert re.match(verdict.outcome, outcome), f"{outcome}\nbut {verdicts.MANIFEST.name} expects: {verdict}"
+    shutil.rmtree(directory)

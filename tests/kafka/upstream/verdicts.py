@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Reads manifest.txt. As a program it checks that README.md and docs/compatibility.md give the manifest's counts and
-reasons; with --write it updates them."""
+"""Parses manifest.txt. When run as a script, checks that README.md and docs/compatibility.md match the manifest's
+counts and reasons; with --write, updates them.
+"""
 import collections
 import dataclasses
 import pathlib
@@ -10,7 +11,7 @@ import sys
 MANIFEST = pathlib.Path(__file__).with_name("manifest.txt")
 ROOT = MANIFEST.resolve().parents[3]
 PASSES, NEEDS_INTERNALS = "passes", "needs internals"
-# Each with the words that follow its count in the pages.
+# Verdict kind -> the phrase that follows its count in the docs.
 KINDS = {PASSES: "pass", NEEDS_INTERNALS: "need Kafka's internals", "differs on purpose": "differ on purpose",
          "known fault": "show known faults", "not judged": "are not judged yet"}
 
@@ -23,7 +24,7 @@ class Verdict:
 
 
 def read():
-    """Returns the verdicts by the names of their tests. Raises ValueError for a line that is wrong."""
+    """Returns the verdicts by test name. Raises ValueError for a malformed line."""
     verdicts, verdict, test_class = {}, None, None
     for number, line in enumerate(MANIFEST.read_text().splitlines(), 1):
         if not line or line.startswith("#"):
@@ -37,32 +38,32 @@ def read():
         elif verdict and verdict.outcome and re.fullmatch(r"  [\w.]+", line):
             test_class = line.strip()
         elif test_class and (test := re.fullmatch(r"    (\w+)(?:\[([\d,]+)\])?", line)):
-            for suffix in [f"[{each}]" for each in test[2].split(",")] if test[2] else [""]:
+            for suffix in [f"[{invocation}]" for invocation in test[2].split(",")] if test[2] else [""]:
                 if verdicts.setdefault(f"{test_class}.{test[1]}{suffix}", verdict) != verdict:
-                    raise ValueError(f"{MANIFEST}:{number}: this test has another verdict above")
+                    raise ValueError(f"{MANIFEST}:{number}: this test already has a different verdict")
         else:
             raise ValueError(f"{MANIFEST}:{number}: expected a verdict, its outcome, a class or a test, in this order")
     return verdicts
 
 
 def pages(verdicts):
-    """Returns the text that each page must have between its two marks."""
+    """Returns the expected text between each page's two markers."""
     kinds = collections.Counter(verdict.kind for verdict in verdicts.values())
     reasons = collections.Counter((verdict.kind, verdict.reason) for verdict in verdicts.values())
-    counts = ", ".join(f"{kinds[kind]:,} {words}" for kind, words in KINDS.items() if kinds[kind])
+    counts = ", ".join(f"{kinds[kind]:,} {phrase}" for kind, phrase in KINDS.items() if kinds[kind])
     summary = f"Of {len(verdicts):,} tests, {counts}."
     rows = "".join(f"| {kind} | {count} | {reason} |\n" for (kind, reason), count in reasons.items() if kind != PASSES)
     return {"README.md": summary, "docs/compatibility.md": f"\n\n{summary}\n\n| verdict | tests | reason |\n|---|---|---|\n{rows}\n"}
 
 
 def main():
-    for name, wanted in pages(read()).items():
+    for name, expected in pages(read()).items():
         before, found, after = re.fullmatch(r"(.*<!-- made by tests/kafka/upstream -->)(.*?)(<!-- end -->.*)",
                                             (ROOT / name).read_text(), re.S).groups()
         if sys.argv[1:] == ["--write"]:
-            (ROOT / name).write_text(before + wanted + after)
-        elif found != wanted:
-            sys.exit(f"{name} does not agree with {MANIFEST.relative_to(ROOT)}: run tests/kafka/upstream/verdicts.py --write")
+            (ROOT / name).write_text(before + expected + after)
+        elif found != expected:
+            sys.exit(f"{name} does not match {MANIFEST.relative_to(ROOT)}: run tests/kafka/upstream/verdicts.py --write")
 
 
 if __name__ == "__main__":
